@@ -133,7 +133,7 @@ void DirectoryAccounts::look_up(std::deque<Handle> accounts, Instant deadline, c
   const Checked<void> done = directory_->run(job, deadline, cancelled);
   if (cancelled) return;
   if (is_failing_.exchange(!done) != !done) {
-    if (done) log_.info("Users are looked up in the LDAP directory again");
+    if (done) log_.info("User lookups in the LDAP directory work again");
     if (!done) log_.warn("Users keep their last known state and groups, because {}", done.error().reason);
   }
   const std::lock_guard lock(mutex_);

@@ -119,7 +119,7 @@ Membership GroupSources::without_directory(LoginSource source, const sasl::Ident
   if (!groups->are_known() && now >= quiet_until_.load()) {
     quiet_until_ = now + token_warning_interval;
     log_.warn("The groups of {} are unknown: {}", sasl::excerpt(identity.user),
-              claimed ? "the token has too many, or too long a name" : claimed.error().text);
+              claimed ? "the token has too many groups, or a group name is too long" : claimed.error().text);
   }
   return {source, std::move(groups)};
 }
@@ -153,7 +153,7 @@ io::Task<Result<Membership, sasl::Rejection>> GroupSources::admit(io::Reactor& r
   const std::optional<access::GroupsHandle> groups = watch->groups_of(standing);
   // An error that clients retry is better than denials, which they do not.
   if (needs_entry && standing.is_outdated && standing.state != DirectoryState::present)
-    co_return directory_unavailable("the LDAP directory does not tell the groups of " + sasl::excerpt(identity.user));
+    co_return directory_unavailable("the LDAP directory did not return the groups of " + sasl::excerpt(identity.user));
   if (!groups)
     co_return sasl::reject(sasl::excerpt(identity.user) + " is disabled in the directory, or missing",
                            "Authentication failed: the directory has no enabled account for this user");

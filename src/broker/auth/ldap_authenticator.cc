@@ -37,7 +37,7 @@ class LdapAuthenticator final : public Authenticator {
     if (auto verdict = cached(credentials)) co_return std::move(*verdict);
     // The job may outlast this coroutine, or be dropped with it.
     std::unique_ptr<Place> place = take_place(credentials);
-    if (place == nullptr) co_return directory_unavailable("too many logins wait for the LDAP directory");
+    if (place == nullptr) co_return directory_unavailable("too many logins are waiting for the LDAP directory");
     io::BlockingWorker& worker = place->queue->second.lane->worker;
     std::move_only_function<Verdict()> job = [this, &worker, place = std::move(place),
                                               credentials = std::move(credentials),

@@ -23,7 +23,7 @@ Result<std::shared_ptr<LdapDirectory>> LdapDirectory::create(const Properties& v
   io::tls::ContextHandle tls;
   for (const sasl::LdapServer& server : settings.servers) {
     if (server.security == sasl::LdapServer::Security::none) {
-      log.warn("Passwords go to {} without TLS; use ldaps:// or set highwater.ldap.starttls=true", server.url);
+      log.warn("Passwords are sent to {} without TLS; use ldaps:// or set highwater.ldap.starttls=true", server.url);
     } else if (tls == nullptr) {
       HW_ASSIGN(tls, load_directory_tls(values, log));
     }

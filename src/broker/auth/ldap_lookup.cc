@@ -82,7 +82,7 @@ struct GroupSearch {
 
   Checked<bool> is_new(const std::string& dn) {
     const bool added = seen.insert(dn).second;
-    if (std::ssize(seen) > groups_max) return sasl::reject(fmt::format("there are more than {}", groups_max));
+    if (std::ssize(seen) > groups_max) return sasl::reject(fmt::format("there are more than {} groups", groups_max));
     return added;
   }
 
@@ -142,7 +142,7 @@ struct GroupSearch {
         is_partial |= group.is_partial;
       }
     }
-    if (is_partial) return sasl::reject("the directory lists only a part of them");
+    if (is_partial) return sasl::reject("the directory returned an incomplete list of groups");
     if (!seen.empty()) return {};
     HW_ASSIGN(const auto others,
               session.search_users(fmt::format("({}=*)", settings.member_of_attribute), {no_attributes}, 1));
@@ -197,7 +197,7 @@ struct MemberSearch {
                                                        user_attributes(settings), members_max + 1));
       add_users(users);
     }
-    if (group.is_partial) return sasl::reject("the directory lists only a part of them");
+    if (group.is_partial) return sasl::reject("the directory returned an incomplete list of groups");
     return {};
   }
 
@@ -215,7 +215,7 @@ struct MemberSearch {
                                                 {settings.groups->member_attribute, "objectSid"}));
       for (const io::LdapEntry& group : groups) HW_TRY(add_group(group, pending));
     }
-    if (!pending.empty() || names.size() > members_max) return sasl::reject("there are too many");
+    if (!pending.empty() || names.size() > members_max) return sasl::reject("there are too many groups");
     return {};
   }
 };

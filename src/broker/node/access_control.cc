@@ -34,8 +34,9 @@ void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const met
         acls.by_range().begin()->second->host);
   const std::size_t count = image.acls().size();
   if (count == 0 || configs::has_authorizer(settings.text)) return;
-  log.warn("{} {} not act: every client of this node may do everything. To enforce ACLs, set authorizer.class.name={}",
-           count, count == 1 ? "ACL is stored and does" : "ACLs are stored and do", configs::standard_authorizer);
+  log.warn(
+      "{} {} not take effect: every client of this node has full access. To enforce ACLs, set authorizer.class.name={}",
+      count, count == 1 ? "ACL is stored and does" : "ACLs are stored and do", configs::standard_authorizer);
 }
 
 quota::Window quota_window(const configs::BrokerSettings& settings, const std::string& prefix) {

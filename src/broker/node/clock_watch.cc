@@ -12,8 +12,8 @@ io::Task<void> watch_clock(io::Reactor& reactor, Logger log, std::int64_t doubte
     const std::int64_t doubted_ms = reactor.wall_now().ms - reactor.expiry_now().ms;
     if (doubted_ms > told_ms + ExpiryClock::jump_min_ms) {
       log.warn(
-          "The wall clock jumped ahead by {} s. Until it has stayed there for {} minutes, this jump does not make "
-          "records, committed offsets, producer ids or transactional ids expire",
+          "The wall clock jumped ahead by {} s. For the next {} minutes, the expiry of records, committed offsets, "
+          "producer ids and transactional ids ignores this jump",
           (doubted_ms - told_ms) / 1000, ExpiryClock::trial.ms() / 60'000);
     }
     told_ms = doubted_ms;

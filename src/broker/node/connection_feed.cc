@@ -186,9 +186,9 @@ void ConnectionFeed::take(const metadata::MetadataImage& image) {
   if (std::exchange(told_hosts_, hosts.unknown) == hosts.unknown) return;
   for (const std::string& host : hosts.unknown)
     log_.warn(
-        "{} is no numeric address, and names are looked up at the start alone, in max.connections.per.ip.overrides of "
-        "the configuration file: what else limits it (a later change of that key, quotas of entity type ip) does not "
-        "act",
+        "{} is not an IP address. Host names are resolved only at startup, from max.connections.per.ip.overrides in "
+        "the configuration file, so other limits for this host (a dynamic change of that key, quotas of entity type "
+        "ip) have no effect",
         host);
 }
 

@@ -38,8 +38,8 @@ std::string DirectoryLocks::refusal(const std::string& directory, io::IoError er
         directory);
   if (error == io::IoError::permission)
     return fmt::format(
-        "log directory {0} cannot be written ({1}): give it to the user that runs "
-        "highwater, or name another directory in log.dirs",
+        "log directory {0} cannot be written ({1}): make the user that runs highwater its owner, or specify another "
+        "directory in log.dirs",
         directory, io::io_error_text(error));
   return fmt::format("log directory {0} cannot be locked ({0}/.lock: {1})", directory, io::io_error_text(error));
 }

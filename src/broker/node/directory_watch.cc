@@ -32,9 +32,10 @@ io::Task<Result<void>> DirectoryWatch::report_start(Instant deadline, const bool
   io::Reactor& reactor = deps_.cores.reactor(0);
   co_await take_news();
   while (!untold_.empty()) {
-    if (is_given_up) co_return failure("the node was stopped before a controller let it serve");
+    if (is_given_up) co_return failure("the node was stopped before a controller unfenced it");
     if (reactor.now() >= deadline)
-      co_return failure("no controller took the directories of the logs within initial.broker.registration.timeout.ms");
+      co_return failure(
+          "no controller accepted the log directory assignments within initial.broker.registration.timeout.ms");
     const bool is_heard = co_await tell_misplaced(reactor.now() + request_timeout);
     if (!is_heard) co_await reactor.sleep_until(reactor.now() + look_interval);
   }
@@ -108,7 +109,8 @@ io::Task<bool> DirectoryWatch::tell_misplaced(Instant deadline) {
   const ErrorCode error = api::error_from_wire(answer.error_code);
   const bool heard = error == ErrorCode::none || error == ErrorCode::unsupported_version;
   if (!heard) {
-    deps_.log.warn("The controller did not take the directories of {} logs: {}", told.size(), api::error_name(error));
+    deps_.log.warn("The controller did not accept the directory assignments of {} logs: {}", told.size(),
+                   api::error_name(error));
     co_return false;
   }
   for (const auto& [partition, directory] : told) untold_.erase(partition);

@@ -15,8 +15,8 @@ namespace {
 constexpr Duration space_interval = Duration::from_seconds(1);
 constexpr Duration low_space_interval = Duration::from_ms(250);
 constexpr std::string_view full_disk_remedy =
-    "To lose nothing, add space, move partitions, or make the uploads of tiered topics work. Otherwise delete a topic, "
-    "or lower a retention or delete records, which frees whole segments only";
+    "To keep all data, add space, move partitions, or fix the uploads of tiered topics. Otherwise delete a topic, "
+    "lower retention or delete records; the last two free whole segments only";
 
 std::int64_t signed_bytes(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 4));
@@ -194,7 +194,7 @@ void DiskReserves::report(const Directory& directory, replica::DiskReserve::Repo
       if (holds_logs) {
         log_.error("The disk of {} is full. Producers are refused until more than {:.1f} MiB are free. {}",
                    directory.path, in_mebibytes(reserve.floors().producers), full_disk_remedy);
-        log_.info("For now, deletions in {} wait for neither file.delete.delay.ms nor log.retention.check.interval.ms",
+        log_.info("For now, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
                   directory.path);
       } else {
         log_.error("The disk of {} is full, and the metadata log is using the reserve. Free some space",

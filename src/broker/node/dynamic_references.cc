@@ -20,8 +20,9 @@ bool is_spliced_into_pem(std::string_view key, const auth::ResolvedValue& value)
 
 Failure ListenerConfig::without_secrets(Failure cause) const {
   if (resolved_key.empty()) return cause;
-  return {fmt::format("the stores are not accepted; write out the value of {} to see the cause, which may quote it",
-                      resolved_key)};
+  return {fmt::format(
+      "the key store or trust store is invalid; set {} to a literal value to see the cause, which may quote that value",
+      resolved_key)};
 }
 
 Result<ListenerConfig> resolve_listener_config(const configs::BrokerLayers& layers, const std::string& listener) {

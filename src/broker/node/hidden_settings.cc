@@ -22,8 +22,9 @@ void warn_of_hidden_settings(const configs::BrokerSettings& settings, const meta
     // The file's references to secrets are resolved, and the stored ones are not.
     if (found == stored.end() || found->second == value || found->second.contains("${")) continue;
     log.warn(
-        "{} in this node's configuration has no effect, because the cluster stores another value. Change that one "
-        "with: highwater configs --bootstrap-server HOST:9092 --alter --entity-type brokers {} --add-config {}=VALUE",
+        "{} in this node's configuration has no effect, because the cluster stores another value. Change the stored "
+        "value with: highwater configs --bootstrap-server HOST:9092 --alter --entity-type brokers {} --add-config "
+        "{}=VALUE",
         key, own.contains(name) ? "--entity-name " + id : "--entity-default", name);
   }
 }

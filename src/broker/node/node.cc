@@ -256,7 +256,7 @@ io::Task<Result<void>> Node::Body::take_directories() {
     if (directory.state == engine::DirectoryState::formatted || !can_do_without(directory)) continue;
     leave_out(directory.path, directory.state == engine::DirectoryState::unreadable
                                   ? directory.problem
-                                  : "it is not there or not formatted; mount it, or format it with --ignore-formatted");
+                                  : "it is missing or not formatted; mount it, or format it with --ignore-formatted");
   }
   auto checked = engine::check_identity(directories_read, settings.node_id);
   if (!checked) co_return std::unexpected(checked.error());
@@ -506,7 +506,7 @@ io::Task<Result<void>> Node::Body::start_broker() {
   broker.previous_epoch = directories->previous_broker_epoch().value_or(-1);
 
   const auto on_unreported_failure = [this] {
-    fail("no controller heard of an offline log directory within log.dir.failure.timeout.ms");
+    fail("an offline log directory could not be reported to a controller within log.dir.failure.timeout.ms");
   };
   lifecycle.emplace(
       engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), quorum->images(), quorum->status(),

@@ -174,7 +174,7 @@ void PartitionFeed::take_defaults(const metadata::MetadataImage& image) {
   if (defaults) {
     defaults_ = *defaults;
   } else {
-    deps_.log.error("Defaults of topics stay as they were: {}", defaults.error().text);
+    deps_.log.error("The topic defaults are unchanged: {}", defaults.error().text);
   }
 }
 
@@ -190,7 +190,7 @@ configs::TopicSettings PartitionFeed::settings_of(const metadata::MetadataImage&
   if (values.empty()) return defaults_;
   configs::StoredTopic stored = configs::read_stored_topic(defaults_, values);
   for (const std::string& problem : stored.invalid)
-    deps_.log.error("Topic {} uses the default for one key: {}", topic, problem);
+    deps_.log.error("Topic {} has an invalid configuration value, and uses the default instead: {}", topic, problem);
   configs::TopicSettings& settings = stored.settings;
   if (settings.remote_storage && !engine::is_tierable(topic)) {
     deps_.log.warn("Topic {} is not tiered: remote.storage.enable has no effect on internal topics", topic);

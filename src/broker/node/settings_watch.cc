@@ -76,9 +76,9 @@ void SettingsWatch::tell(const metadata::ConfigResource& resource, const configs
   std::string list;
   for (const auto& [name, value] : names) list += (list.empty() ? "" : ", ") + name;
   const std::string who = topic                   ? fmt::format("Topic {}", resource.name)
-                          : resource.name.empty() ? std::string("The default of all brokers")
+                          : resource.name.empty() ? std::string("The cluster-wide broker default")
                                                   : fmt::format("Broker {}", resource.name);
-  log_.warn("{} is configured with settings that are kept and change nothing yet: {}", who, list);
+  log_.warn("{} is configured with settings that are stored but have no effect yet: {}", who, list);
 }
 
 }  // namespace highwater::node

@@ -63,7 +63,7 @@ TEST_CASE("a topic whose settings wait is told of once per change") {
   rig.configure(metadata::ResourceType::topic, "orders", "max.message.bytes", "7");
   rig.configure(metadata::ResourceType::topic, "orders", "key.of.tomorrow.ms", "6");
   const std::string line =
-      "Topic orders is configured with settings that are kept and change nothing yet: key.of.tomorrow.ms";
+      "Topic orders is configured with settings that are stored but have no effect yet: key.of.tomorrow.ms";
   CHECK(rig.lines.texts == std::vector<std::string>{line, line});
 }
 
@@ -75,7 +75,7 @@ TEST_CASE("what was set before the start is told at the start, and never a value
   SettingsWatch watch(rig.publisher, 1, rig.security, Logger(rig.lines, "test"));
   watch.start();
   REQUIRE(rig.lines.texts.size() == 2);
-  CHECK(rig.lines.texts[0].starts_with("The default of all brokers is configured"));
+  CHECK(rig.lines.texts[0].starts_with("The cluster-wide broker default is configured"));
   CHECK(rig.lines.texts[1].ends_with(": listener.name.x.ssl.keystore.password"));
   CHECK(rig.lines.texts[1].find("secret") == std::string::npos);
 }

@@ -260,7 +260,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       co_return;
     case CompactionPass::End::unreadable:
       skipped_.insert(partition.identity().id);
-      logger_.warn("Cleaning of log {} has ended and is tried again: {}", name, report.trouble);
+      logger_.warn("Cleaning of log {} was interrupted and will be retried: {}", name, report.trouble);
       partitions_.report_suspect(partition.identity().id, no_offset);
       co_return;
     case CompactionPass::End::over_limit:
@@ -268,7 +268,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       logger_.warn("The log {} is not compacted until its limit is raised: {}", name, report.trouble);
       co_return;
     case CompactionPass::End::no_room:
-      logger_.warn("Cleaning of log {} ended for want of space; it is tried again", name);
+      logger_.warn("Cleaning of log {} ran out of disk space and will be retried", name);
       co_return;
     case CompactionPass::End::cut_short:
     case CompactionPass::End::fenced:
@@ -282,7 +282,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
   partition.compacted_to = report.cleaned_to;
   LogDirs::LogEnd reached{{identity.directory, identity.topic, identity.id.index}, report.cleaned_to};
   auto checkpointed = co_await log_dirs_.note_compacted(std::move(reached));
-  if (!checkpointed.has_value()) logger_.warn("What was cleaned cannot be written down: {}", checkpointed.error().text);
+  if (!checkpointed.has_value()) logger_.warn("Cannot write the cleaner checkpoint: {}", checkpointed.error().text);
   logger_.info(
       "Log cleaner thread 0 cleaned log {} (dirty section = [{}, {}]): {:.1f} MB of log processed in {:.1f} seconds, "
       "{:.1f} MB indexed, buffer utilization {:.1f}%, {} of {} messages kept, {:.1f} MB written",

@@ -186,7 +186,7 @@ io::Task<void> LogRetention::delete_segments(std::vector<Due> due) {
   co_await roll_active_segments(due);
   const auto checkpointed = co_await checkpoint_starts(due);
   if (!checkpointed.has_value())
-    logger_.warn("The starts of logs cannot be written down, their oldest files go first: {}",
+    logger_.warn("Cannot checkpoint the log start offsets; deleting the oldest segment files first: {}",
                  checkpointed.error().text);
   for (Due& one : due) {
     HostedPartition& hosted = partitions_.at(one.id);

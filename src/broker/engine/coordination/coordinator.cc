@@ -104,7 +104,7 @@ io::Task<void> Coordinator::load(std::uint64_t life) {
   co_await reactor_.sleep_until(reactor_.now());
   const Instant begun = reactor_.now();
   const std::string name = partition_directory_name(partition_.identity().topic, partition_.identity().id.index);
-  deps_.logger.info("Loading of metadata from {} with epoch {} has begun", name, partition_.leader_epoch());
+  deps_.logger.info("Started loading metadata from {} with epoch {}", name, partition_.leader_epoch());
   for (;;) {
     LoadRange range{partition_.identity().id, partition_.store().start(), partition_.store().end(),
                     load_buffer_bytes()};

@@ -105,11 +105,11 @@ TEST_CASE("a metadata.version above ours or an unknown feature is refused with i
   const std::string log = content_of(lab, log_name);
   put(lab, log_name, with_feature(log, "metadata.version", 34));
   CHECK(holds(refusal(lab, log_name),
-              "/data/__cluster_metadata-0: metadata.version is at level 34, this release knows 7 to 33"));
+              "/data/__cluster_metadata-0: metadata.version is at level 34, but this release supports 7 to 33"));
   put(lab, log_name, with_feature(log, "metadata.version", 6));
   CHECK(holds(refusal(lab, log_name), "metadata.version is at level 6"));
   put(lab, log_name, with_feature(log, "later.feature", 1));
-  CHECK(holds(refusal(lab, log_name), "later.feature is at level 1, this release knows 0 to 0"));
+  CHECK(holds(refusal(lab, log_name), "later.feature is at level 1, but this release supports 0 to 0"));
 }
 
 TEST_CASE("the levels in bootstrap.checkpoint matter only while the log is empty") {
@@ -140,7 +140,7 @@ TEST_CASE("a metadata log with the topic id of another log is refused before any
   lab.live(short_life);
   put(lab, "partition.metadata", "version: 0\ntopic_id: 3tudIK30S5-qnFgcf5rNig");
   const std::string text = refusal(lab, "partition.metadata");
-  CHECK(holds(text, "/data/__cluster_metadata-0/partition.metadata names topic id '3tudIK30S5-qnFgcf5rNig'"));
+  CHECK(holds(text, "/data/__cluster_metadata-0/partition.metadata has topic id '3tudIK30S5-qnFgcf5rNig'"));
   put(lab, "partition.metadata", "version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ\n");
   lab.witness.failure.clear();
   lab.live(short_life);

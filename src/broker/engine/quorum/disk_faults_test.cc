@@ -527,7 +527,7 @@ TEST_CASE("a broker that is behind, or whose last records were never committed, 
   nodes.run(8);
   nodes.start(broker);
   CHECK(nodes.copies(broker));
-  CHECK(nodes.said(broker, "The metadata log is cut"));
+  CHECK(nodes.said(broker, "Truncating the metadata log"));
   nodes.kill(broker);
   nodes.restore(broker, older);
   nodes.start(broker);

@@ -166,7 +166,7 @@ io::Task<Result<void>> Quorum::Impl::start() {
 
 void Quorum::Impl::give_up() {
   given_up = true;
-  status.end_catch_up(failure("the node was stopped before a controller answered"));
+  status.end_catch_up(failure("the node was stopped before a controller responded"));
 }
 
 io::Task<void> Quorum::Impl::stop() {
@@ -203,7 +203,7 @@ io::Task<void> Quorum::Impl::stop() {
 
 // Releases everything that waits, and lets another voter take over.
 void Quorum::Impl::on_failure() {
-  log.error("The {} stops: {}", options.is_controller ? "controller" : "broker", status.failure_reason());
+  log.error("The {} is stopping: {}", options.is_controller ? "controller" : "broker", status.failure_reason());
   leader.abort();
   images.release_waiters();
   metadata_log.release_waiter();

@@ -228,7 +228,7 @@ TEST_CASE("a damaged snapshot that the log needs stops the start, names the file
   REQUIRE(lab.machine.disk().flip_bit(file, 400, 1));
   auto& process = lab.start(refused);
   lab.world.run_for(Duration::from_seconds(1));
-  CHECK(lab.witness.failure.find(file + " is damaged or foreign: the batch at offset ") == 0);
+  CHECK(lab.witness.failure.find(file + " is damaged or invalid: the batch at offset ") == 0);
   CHECK(lab.machine.disk().content(file).has_value());
   lab.machine.kill(process);
   lab.world.run_for(Duration::from_ms(1));
@@ -280,7 +280,7 @@ TEST_CASE("a log without the snapshot that covers its missing beginning is refus
   }
   lab.start(refused);
   lab.world.run_for(Duration::from_seconds(1));
-  CHECK(lab.witness.failure.find("and no snapshot covers what was before") != std::string::npos);
+  CHECK(lab.witness.failure.find("and no snapshot covers the earlier offsets") != std::string::npos);
 }
 
 TEST_CASE("what an earlier process left unfinished or meant to remove is removed") {

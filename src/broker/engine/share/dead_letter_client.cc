@@ -65,7 +65,7 @@ io::Task<DeadLetterTopics::Response> DeadLetterClient::append(share::DeadLetterR
   for (const auto& of_topic : response->value.responses)
     for (const auto& of_partition : of_topic.partition_responses)
       if (of_partition.index == route.partition.index) co_return response_in(of_partition);
-  co_return Response{api::ErrorCode::unknown_server_error, "The response does not name the partition."};
+  co_return Response{api::ErrorCode::unknown_server_error, "The response does not contain the partition."};
 }
 
 io::Task<DeadLetterTopics::Response> DeadLetterClient::create(std::string name) {

@@ -117,7 +117,8 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
 
   if (route.partition.topic_id == key.partition.topic_id)
     warn(Warning::own_topic, key,
-         "The group consumes its own dead-letter topic, so each record that it gives up there returns as a new one.");
+         "The group consumes its own dead-letter topic, so each record that fails there is delivered again as a new "
+         "dead letter.");
   ++counters_of(key.group).produces;
   const DeadLetterTopics::Response response = co_await deps_.topics.append(route, batch.bytes);
   DeadLetterCounters& counters = counters_of(key.group);
@@ -135,7 +136,7 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
     warn(Warning::without_copy, key,
          fmt::format(
              "Some dead letters from offset {} on have only headers: their records are deleted or cannot be "
-             "decompressed, or {} does not take them. highwater_share_dead_letters_without_copy_total counts them.",
+             "decompressed, or {} does not accept them. highwater_share_dead_letters_without_copy_total counts them.",
              batch.letters.front().first, route.topic));
   }
   outcome.sizing.on_written();

@@ -160,9 +160,9 @@ io::Task<void> ShareDriver::write([[maybe_unused]] std::shared_ptr<ShareDriver> 
     operation.state_epoch = state_epoch_;
     operation.leader_epoch = loaded_epoch_;
     if (lacks_dead_letter_feature(operation, *deps_.image, key_.group))
-      deps_.dead_letters.warn(
-          DeadLetterWriter::Warning::feature_missing, key_,
-          "Records that are given up get no dead letters until the feature share.version is raised to 2.");
+      deps_.dead_letters.warn(DeadLetterWriter::Warning::feature_missing, key_,
+                              "Records that are rejected or exceed the delivery limit get no dead letters until the "
+                              "feature share.version is raised to 2.");
     share_state::Outcome outcome = co_await deps_.persister.call(key_, std::move(operation));
     ShareError error{consumer_error(outcome.error), std::move(outcome.message)};
     // A successor may have read the state before this write, and would deliver the records again.

@@ -44,8 +44,8 @@ io::Task<void> ShareDriver::write_dead_letters([[maybe_unused]] std::shared_ptr<
       delay = retry.next_delay();
       if (retry.failures() > silent_dead_letter_failures)
         deps_.dead_letters.warn(DeadLetterWriter::Warning::pending, key_,
-                                fmt::format("{} records wait for their dead letters. {}", state_->records_archiving(),
-                                            outcome.explanation));
+                                fmt::format("{} records are waiting to be written to the dead-letter topic. {}",
+                                            state_->records_archiving(), outcome.explanation));
       continue;
     }
     retry.reset();

@@ -195,7 +195,7 @@ void AutoBalancer::plan_batch(const Snapshot& snapshot, const DiskReports& repor
   Result<Plan> plan = make_plan(cluster, snapshot.settings.disk_percent_max);
   std::vector<std::string> warnings = plan ? plan->notes : std::vector{plan.error().text};
   if (plan && !plan->obstacle.empty())
-    warnings.push_back(fmt::format("A dead broker keeps replicas: {}.", plan->obstacle));
+    warnings.push_back(fmt::format("Replicas of a dead broker cannot be moved: {}.", plan->obstacle));
   warn(std::move(warnings), batch);
   if (!plan) return;
   std::map<NodeId, std::int64_t> rooms;

@@ -32,7 +32,7 @@ ThrottleConfigs configs_of(const metadata::MetadataImage& image, const std::vect
 
 std::unexpected<Failure> refusal_of(std::string_view what, const auto& result) {
   return failure(fmt::format(
-      "the controller refuses {}: {}", what,
+      "the controller rejected {}: {}", what,
       result.error_message ? result.error_message->view() : api::error_name(api::error_from_wire(result.error_code))));
 }
 

@@ -45,7 +45,7 @@ Result<Activation> for_empty_log(std::optional<Offset> open, const BootstrapSour
   const std::int16_t level = level_of(bootstrap.records, metadata::metadata_version_feature);
   const metadata::MetadataVersion* version = metadata::find_metadata_version(level);
   if (version == nullptr) {
-    return failure(fmt::format("{} names no metadata.version that this release knows ({})", bootstrap.name, level));
+    return failure(fmt::format("{} has no metadata.version that this release supports ({})", bootstrap.name, level));
   }
   const bool transactional = metadata::has_metadata_transactions(level);
   Activation activation;
@@ -53,8 +53,8 @@ Result<Activation> for_empty_log(std::optional<Offset> open, const BootstrapSour
   if (open.has_value()) {
     if (!transactional) {
       return failure(
-          fmt::format("the bootstrap records stop in a transaction at offset {}, which metadata.version {} "
-                      "does not know; format the directories anew",
+          fmt::format("the bootstrap records end inside a transaction at offset {}, which metadata.version {} does not "
+                      "support; format the directories again",
                       *open, version->text()));
     }
     activation.records.push_back(abort_record());

@@ -133,7 +133,7 @@ Decision<messages::DeleteAclsResponse> delete_acls(const metadata::MetadataImage
     }
     for (access::AclCandidates candidates(image.acl_index(), filter); const auto* entry = candidates.next();) {
       if (++examined > examined_acls_max || listed == listed_acls_max || listed_bytes > listed_acl_bytes_max)
-        return rejected("The filters cover too many ACLs: send fewer or narrower filters.");
+        return rejected("The filters match too many ACLs: send fewer or narrower filters.");
       if (!filter.matches(*entry->second)) continue;
       ids.insert(entry->first.id);
       if (ids.size() > records_per_operation_max)

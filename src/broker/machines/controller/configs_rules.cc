@@ -89,7 +89,7 @@ std::optional<Refusal> Controller::check_topic_configs(const ConfigChange& chang
   if (change.after.contains(configs::restore_key)) {
     return Refusal{ErrorCode::invalid_config,
                    change.before->contains(configs::restore_key)
-                       ? "The topic is being restored. Run `highwater tiered restore` to its end first."
+                       ? "The topic is being restored. Run `highwater tiered restore` to completion first."
                        : fmt::format("{} is set only by `highwater tiered restore`.", configs::restore_key)};
   }
   if (change.after.contains(api::mirror_topic_key) && api::is_internal_topic(change.name))

@@ -29,7 +29,7 @@ Decision<messages::ControllerRegistrationResponse> register_controller(
   if (request.controller_id == controller.settings().node) {
     refuse(request,
            {api::ErrorCode::invalid_registration,
-            "Node id " + std::to_string(request.controller_id) + " is that of the active controller."},
+            "Node id " + std::to_string(request.controller_id) + " belongs to the active controller."},
            decision.answer);
     return decision;
   }

@@ -71,7 +71,7 @@ void replay_group_record(Book& book, ByteView key_bytes, std::optional<ByteView>
     group = created.get();
   }
   if (!key || !group->apply(*key, value))
-    return book.log.warn("A record of type {} cannot be read and is left out.", type);
+    return book.log.warn("A record of type {} cannot be read and is skipped.", type);
   if (created) book.groups.insert_or_assign(std::string(key->group), std::move(created));
 }
 

@@ -162,7 +162,7 @@ void ClassicGroups::join_new(ClassicGroup& group, Join& join) {
     book_.log.info("Dynamic member with unknown member id joins group {} in {} state and gets the member id {}.",
                    group.id(), group.state_name(), id);
   } else if (group.pending_members() == pending_members_told) {
-    book_.log.warn("Group {} has given out {} member ids that nobody has joined with. Further ones are not told here.",
+    book_.log.warn("Group {} has issued {} member ids that no member has joined with. Further ones are not logged.",
                    group.id(), pending_members_told);
   }
   if (!knows_id_first) return add_member(group, join, std::move(id));
@@ -284,7 +284,7 @@ void ClassicGroups::answer_take_over(ClassicGroup& group, ClassicMember& member,
                                        member.id, join.reason),
                            join.now);
   }
-  book_.log.info("Static member {} of group {} goes on in generation {} without a rebalance.", member.id, group.id(),
+  book_.log.info("Static member {} of group {} continues in generation {} without a rebalance.", member.id, group.id(),
                  group.generation());
   book_.write(std::move(record));
   group.set_join(member, std::nullopt);

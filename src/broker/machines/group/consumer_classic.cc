@@ -113,8 +113,7 @@ ErrorCode ConsumerGroups::check_join(const ConsumerGroup& group, std::string_vie
   // It was a member until its session ended, and does not know that yet. Let in again, it would commit offsets of what
   // others read by now. Apache Kafka lets it in here, but neither in a classic group nor with the new protocol.
   if (member == nullptr && !what.member_id.empty() && !owned.empty() && std::ranges::count(given_ids_, id) == 0) {
-    book_.log.info("[GroupId {}] Member {} claims partitions that it has no more, and has to join anew.", group.id(),
-                   id);
+    book_.log.info("[GroupId {}] Member {} claims partitions that it no longer owns, and must rejoin.", group.id(), id);
     return ErrorCode::unknown_member_id;
   }
   return member != nullptr && must_rejoin(*member, owned) ? ErrorCode::fenced_member_epoch : ErrorCode::none;

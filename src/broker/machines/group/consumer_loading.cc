@@ -110,7 +110,7 @@ void ConsumerGroups::replay_as(ByteView key, std::optional<ByteView> value) {
   Key decoded_key;
   Value decoded_value;
   if (!decode_key(key, decoded_key) || (value && !decode_value(*value, decoded_value))) {
-    book_.log.warn("A record of type {} cannot be read and is left out.", Key::message_key);
+    book_.log.warn("A record of type {} cannot be read and is skipped.", Key::message_key);
     return;
   }
   apply(decoded_key, value ? &decoded_value : nullptr);
@@ -134,7 +134,7 @@ void ConsumerGroups::replay(std::int16_t type, ByteView key, std::optional<ByteV
     case ConsumerGroupRegularExpressionKey::message_key:
       return replay_as<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(key, value);
     default:
-      book_.log.debug("A record of type {} is not of consumer groups and is left out.", type);
+      book_.log.debug("A record of type {} is not a consumer group record and is skipped.", type);
   }
 }
 

@@ -244,7 +244,7 @@ bool ConsumerGroups::downgrade(ConsumerGroup& group, const std::set<std::string,
   for (StateRecord& record : end) book_.write(std::move(record));
   book_.timers.cancel_all(id);
   book_.groups.erase(id);
-  if (!is_settled && !rebalance_reason) rebalance_reason = "partitions were on their way from member to member";
+  if (!is_settled && !rebalance_reason) rebalance_reason = "partitions were being moved between members";
   classic_.adopt(std::move(classic), now, rebalance_reason);
   book_.log.info("[GroupId {}] Converted the consumer group to a classic group.", id);
   return true;

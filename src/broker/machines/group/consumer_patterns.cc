@@ -106,7 +106,7 @@ void ConsumerGroups::on_patterns_resolved(PatternResult result, Now now) {
     if (!book_.can_store(state_record(key, value_of(resolved), version))) {
       book_.log.error(
           "[GroupId {}] Regular expression '{}' matches more topics than max.message.bytes of __consumer_offsets "
-          "allows: the group keeps those it had.",
+          "allows: the group keeps its previous topics.",
           group.id(), pattern);
       resolved.topics = topics_before;
     }

@@ -45,7 +45,7 @@ std::string subtopology_defect(const Subtopology& subtopology) {
   for (const auto& group : subtopology.copartition_groups)
     if (!all_below(group.source_topics, subtopology.source_topics.size()) ||
         !all_below(group.repartition_source_topics, subtopology.repartition_source_topics.size()))
-      return fmt::format("A copartition group of subtopology {} has an index that names no topic.", id);
+      return fmt::format("A copartition group of subtopology {} has an invalid topic index.", id);
   for (const InternalTopic& topic : subtopology.repartition_source_topics)
     if (topic.partitions < 0)
       return fmt::format("A repartition topic of subtopology {} has a negative number of partitions.", id);

@@ -27,19 +27,19 @@ api::ErrorCode kafka_error(AppendReject reject) {
 std::string_view explain(AppendReject reject) {
   switch (reject) {
     case AppendReject::stale_producer_epoch:
-      return "a newer epoch of this producer has written here";
+      return "the partition has a newer epoch of this producer";
     case AppendReject::out_of_order_sequence:
-      return "the sequence number does not follow the producer's last one here";
+      return "the sequence number does not follow the producer's last one in this partition";
     case AppendReject::invalid_transaction_state:
-      return "the write does not fit the state of the producer's transaction";
+      return "the write is invalid in the current state of the producer's transaction";
     case AppendReject::stale_coordinator_epoch:
-      return "a newer transaction coordinator has written here";
+      return "a newer transaction coordinator has written to this partition";
     case AppendReject::larger_than_segment:
       return "the batch is larger than segment.bytes";
     case AppendReject::too_many_producers:
-      return "this partition has state of too many producers; idle ones expire";
+      return "this partition has state for too many producers; idle producers expire";
     case AppendReject::late_marker:
-      return "the marker came over an old connection, and the open transaction may be a later one";
+      return "the marker arrived on an old connection, and the open transaction may be a later one";
   }
   HW_CHECK(false);
 }

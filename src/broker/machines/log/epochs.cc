@@ -108,7 +108,7 @@ Result<EpochCache> EpochCache::from_checkpoint_text(std::string_view text) {
     }
     cache.assign(static_cast<Epoch>(*epoch), *start);
   }
-  if (!text.empty()) return failure("leader epoch checkpoint: there is more than the number of entries says");
+  if (!text.empty()) return failure("leader epoch checkpoint: there are more entries than declared");
   return cache;
 }
 

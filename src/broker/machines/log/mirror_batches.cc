@@ -36,7 +36,7 @@ std::optional<MirrorRefusal> check_batch(const records::RawBatch& raw, Offset ne
   if (const std::string_view problem = header_problem(batch); !problem.empty())
     return refuse(ErrorCode::invalid_record, problem);
   if (batch.last_offset() - target.log_end >= mirror_offsets_max)
-    return refuse(ErrorCode::invalid_record, "takes the append beyond 2^40 offsets");
+    return refuse(ErrorCode::invalid_record, "extends the append beyond 2^40 offsets");
   if (static_cast<std::int64_t>(batch.size()) > target.segment_bytes) {
     return refuse(ErrorCode::record_list_too_large,
                   fmt::format("has {} bytes. Raise the topic's segment.bytes to at least that", batch.size()));
@@ -54,7 +54,8 @@ std::optional<MirrorRefusal> check_mirror_batches(ByteView batches, MirrorTarget
     next = batch->view().last_offset() + 1;
   }
   if (scanner.end() == records::ScanEnd::clean) return std::nullopt;
-  return MirrorRefusal{ErrorCode::corrupt_message, fmt::format("The bytes for offset {} are no whole batch.", next)};
+  return MirrorRefusal{ErrorCode::corrupt_message,
+                       fmt::format("The data for offset {} is not a complete batch.", next)};
 }
 
 }  // namespace highwater::log

@@ -31,7 +31,7 @@ std::string_view text_of(records::RecordError error) {
     case records::RecordError::undecodable:
       return "its records cannot be decompressed";
     case records::RecordError::records_remain:
-      return "it holds more than it says";
+      return "it has more records than its header declares";
     case records::RecordError::too_large:
       return "its records are too large";
     case records::RecordError::unknown_codec:
@@ -175,7 +175,7 @@ Result<Sifted> RecordSieve::sift_current(BatchView batch, const Judged& judged) 
   RecordReader reader(batch, {}, &shelf_);
   for (const bool stays : stays_) {
     const auto record = reader.next();
-    if (!record || !record->has_value()) return failure("it reads differently the second time");
+    if (!record || !record->has_value()) return failure("it changed between two reads");
     if (stays) thinned.keep(**record);
   }
   return Sifted{Sifted::Kind::changed, thinned.finish()};

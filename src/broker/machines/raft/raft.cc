@@ -37,8 +37,8 @@ Result<Raft> Raft::create(RaftStart start) {
   const bool is_exchanged = raft.voters().size() == 1 || (!can_rejoin && std::ranges::any_of(first, is_former));
   if (!is_exchanged) return raft;
   return failure(
-      fmt::format("node {} is a voter with another directory.id than {}: the metadata directory was exchanged; "
-                  "restore its meta.properties{} or format all directories anew",
+      fmt::format("node {} is a voter with a directory.id other than {}: the metadata directory was replaced; restore "
+                  "its meta.properties{} or format all directories again",
                   self.id, self.directory.to_text(),
                   has_majority_without ? ", set controller.quorum.auto.join.enable=true to join as a new voter," : ""));
 }

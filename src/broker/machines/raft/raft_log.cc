@@ -106,22 +106,22 @@ Result<Raft::Verdict> Raft::on_fetch_answer(const FetchAnswer& answer, Instant n
   if (!is_current || leads() || role() == Role::resigned) return Verdict{Step::look_for_leader, {}};
   if (answer.diverging.has_value()) {
     if (answer.diverging->offset < 0 || answer.diverging->epoch < 0)
-      return failure("the leader says where the logs part, but names no place");
+      return failure("the leader reported a diverging epoch without a valid offset");
     if (answer.diverging->offset < committed() && !HW_PLANTED("committed_records_cut"))
       return failure(
-          fmt::format("the leader's log parts from this one at offset {}, below the high watermark {}: what was "
-                      "committed is gone there",
+          fmt::format("the leader's log diverges from this one at offset {}, below the high watermark {}: the leader "
+                      "has lost committed records",
                       answer.diverging->offset, committed()));
   }
   if (answer.snapshot.has_value()) {
     if (answer.snapshot->offset < 0 || answer.snapshot->epoch < 0)
-      return failure("the leader offers a snapshot without a name");
+      return failure("the leader offered a snapshot without a valid id");
     // What is committed may reach further than this log, and then the leader's snapshot may end in between.
     const Offset kept = std::min(committed(), end_.offset);
     if (answer.snapshot->offset < kept)
       return failure(
-          fmt::format("the leader offers a snapshot that ends at offset {}, and what this log has up to {} is "
-                      "committed: that is gone there",
+          fmt::format("the leader offered a snapshot that ends at offset {}, but this log is committed up to {}: the "
+                      "leader has lost committed records",
                       answer.snapshot->offset, kept));
   }
   if (speaks_for_leader && !std::holds_alternative<Leader>(role_)) {

@@ -23,9 +23,9 @@ std::string_view text_of(BatchFault fault) {
     case BatchFault::no_header:
       return "shorter than a batch header";
     case BatchFault::runs_backwards:
-      return "offsets run backwards";
+      return "offsets decrease";
     case BatchFault::overlaps:
-      return "its offsets are taken";
+      return "its offsets overlap earlier ones";
     case BatchFault::too_far:
       return "its offset is too far from the segment's base";
     case BatchFault::too_high:
@@ -65,7 +65,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
   const SegmentEvidence segment = evidence.segment.value_or(SegmentEvidence{});
   const Offset synced = synced_offset(evidence);
   const auto invalid = [&](std::string_view although) {
-    return fmt::format("{} is damaged at byte {} ({}), where offset {} should be{}; nothing was cut", path,
+    return fmt::format("{} is damaged at byte {} ({}), where offset {} should be{}; nothing was truncated", path,
                        verdict.position, text_of(segment.fault), verdict.offset, although);
   };
   switch (verdict.cause) {
@@ -81,7 +81,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
       return fmt::format("{} was emptied, with all its records", verdict.directory);
     case Cause::directory_unlisted:
       return fmt::format(
-          "it has no folder, and {}/highwater-replicas, which would show whether it is new, is missing, damaged or "
+          "it has no directory, and {}/highwater-replicas, which would show whether it is new, is missing, damaged or "
           "outdated",
           verdict.directory);
     case Cause::end_unknown:
@@ -102,8 +102,8 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
                          verdict.directory.empty() ? path.substr(0, path.rfind('/')) : verdict.directory);
     case Cause::copied_without_journal:
       return fmt::format(
-          "{} was copied after a crash from a log directory that is gone, whose journal may have had newer records "
-          "(if it still exists, run `highwater journal replay` on it and replace this folder with a new copy)",
+          "{} was copied after a crash from a log directory that is gone, whose journal may have had newer records (if "
+          "it still exists, run `highwater journal replay` on it and replace this directory with a new copy)",
           path);
     case Cause::topic_id_unknown:
       return "its topic id is unknown";
@@ -115,7 +115,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::invalid_below_synced:
       return invalid(fmt::format(", although everything below {} was flushed", synced));
     case Cause::invalid_before_next_segment:
-      return invalid(", although it was flushed before the next segment was begun");
+      return invalid(", although it was flushed before the next segment was started");
     case Cause::invalid_but_whole:
       return invalid(", although the batch was written completely");
     case Cause::unreadable:
@@ -127,8 +127,9 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
       if (evidence.plan.was_closed_cleanly)
         return fmt::format("{} is damaged: its offsets skip {}, where the log was closed", path,
                            evidence.plan.recovery_point);
-      return fmt::format("{} is damaged at byte {}: its offsets skip {}, where the log was flushed; nothing was cut",
-                         path, verdict.position, synced);
+      return fmt::format(
+          "{} is damaged at byte {}: its offsets skip {}, where the log was flushed; nothing was truncated", path,
+          verdict.position, synced);
     case Cause::unconfirmed_offset:
       return fmt::format(
           "the last batch of {}, at byte {}, begins above offset {}, and no checkpoint shows whether compaction or "
@@ -138,7 +139,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
       return fmt::format("{} ends at offset {}, although the next segment begins at {}{}", path, verdict.offset,
                          segment.next_base.value_or(0),
                          verdict.kind == Verdict::Kind::refused
-                             ? "; nothing was cut"
+                             ? "; nothing was truncated"
                              : fmt::format(": the log ends at offset {}", segment.end));
     case Cause::shortened:
       return fmt::format("{} is shorter than when it was closed: the log ends there", path);

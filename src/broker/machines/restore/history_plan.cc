@@ -46,7 +46,7 @@ Result<void> check_identities(std::span<const Copy> copies) {
     if (with_cluster == nullptr && !copy.cluster_id.empty()) with_cluster = &copy;
     if (with_topic == nullptr && !copy.topic_id.is_zero()) with_topic = &copy;
     if (!copy.cluster_id.empty() && copy.cluster_id != with_cluster->cluster_id)
-      return failure(fmt::format("{} is of the cluster {}, but {} of the cluster {}", with_cluster->name,
+      return failure(fmt::format("{} belongs to cluster {}, but {} belongs to cluster {}", with_cluster->name,
                                  with_cluster->cluster_id, copy.name, copy.cluster_id));
     if (!copy.topic_id.is_zero() && copy.topic_id != with_topic->topic_id)
       return failure(fmt::format("{} has the topic id {}, but {} has {}", with_topic->name,

@@ -49,7 +49,7 @@ Result<Json> body_of(const RegistryResponse& response, const std::string& target
   Json body = Json::parse(response.body).value_or(Json());
   if (response.status == 200 && body.kind() == expected) return body;
   if (response.status == 404 && body["error_code"].as_int().value_or(0) / 100 == 404) return Json();
-  if (response.status == 200) return failure(fmt::format("GET {}: the response is not a registry's", target));
+  if (response.status == 200) return failure(fmt::format("GET {}: the response is not from a Schema Registry", target));
   return failure(fmt::format("GET {}: HTTP status {}", target, response.status));
 }
 

@@ -65,7 +65,7 @@ DeadLetterRoute route_dead_letters(const metadata::MetadataImage& image, const D
   const metadata::ConfigValues& of_group = image.configs(ResourceType::group, group);
   const std::string name(text_of(of_group, topic_name_key));
   if (name.empty()) return {.explanation = fmt::format("{} was cleared.", topic_name_key)};
-  if (rules.is_switched_off) return {.explanation = fmt::format("{} switches them off.", manager_key)};
+  if (rules.is_switched_off) return {.explanation = fmt::format("{} disables them.", manager_key)};
   if (const std::string problem = api::topic_name_problem(name); !problem.empty())
     return waiting(DeadLetterObstacle::invalid_name, printable(problem) + '.');
   if (name.starts_with("__"))

@@ -53,7 +53,7 @@ SharePartition::SharePartition(Offset start, std::span<const share_state::Batch>
 
 AckResult SharePartition::check(Holder holder, const AckBatch& batch) const {
   if (ranges_.empty()) return {ErrorCode::invalid_record_state, "No record of this partition is in flight."};
-  if (batch.last >= end_) return {ErrorCode::invalid_request, "The offsets reach beyond the acquired records."};
+  if (batch.last >= end_) return {ErrorCode::invalid_request, "The offsets extend beyond the acquired records."};
   for (auto at = range_at(batch.first); at != ranges_.end() && at->first <= batch.last; ++at) {
     if (at->second.state != State::acquired)
       return {ErrorCode::invalid_record_state, "A record is not acquired: it was acknowledged, or its lock expired."};

@@ -47,16 +47,16 @@ void read_as_typed(const Properties& typed, ConfigFile& file) {
     if (found == typed.end() || found->second == value) continue;
     if (!names_directories(name)) {
       std::string sentence = fmt::format(
-          "Configuration '{}' is read as '{}', as Apache Kafka reads a file without a byte-order mark; to say '{}', "
-          "write {}={}",
+          "Configuration '{}' is read as '{}', as Apache Kafka reads a file without a byte-order mark; for the value "
+          "'{}', write {}={}",
           name, shown(name, value), shown(name, found->second), name, shown(name, escaped(found->second)));
       file.doubts.push_back({name, std::move(sentence)});
       continue;
     }
     std::string chosen = chosen_directories(value, found->second);
     std::string sentence = fmt::format(
-        "Configuration '{}' is read as '{}', but Apache Kafka reads '{}' in this file: write {}={}, and both read the "
-        "same",
+        "Configuration '{}' is read as '{}', but Apache Kafka reads '{}' in this file: write {}={}, so that both read "
+        "the same value",
         name, chosen, value, name, escaped(chosen));
     file.otherwise.push_back({name, std::move(sentence)});
     value = std::move(chosen);
@@ -68,9 +68,8 @@ void tell_code_page(ConfigFile& file) {
   for (const auto& [name, value] : file.values) {
     if (std::ranges::all_of(value, [](char c) { return static_cast<unsigned char>(c) < 0x80; })) continue;
     std::string sentence = fmt::format(
-        "Configuration '{}' is read as '{}': the file is not UTF-8, and its bytes are taken for Latin-1, as Apache "
-        "Kafka "
-        "takes them. If something else was typed, save the file as UTF-8",
+        "Configuration '{}' is read as '{}': the file is not UTF-8, and is read as Latin-1, as in Apache Kafka. If "
+        "this value is wrong, save the file as UTF-8",
         name, shown(name, value));
     file.doubts.push_back({name, std::move(sentence)});
   }

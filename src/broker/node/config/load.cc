@@ -33,7 +33,7 @@ void warn_about_authorizer_key(const std::string& name, const configs::ConfigMap
   if (!configs::has_authorizer(values)) {
     warnings.push_back(fmt::format("Configuration '{}' has no effect without authorizer.class.name.", name));
   } else if (name == configs::allow_everyone_key && !configs::parse_boolean(value)) {
-    warnings.push_back(fmt::format("Configuration '{}' is set to '{}', which counts as false.", name, value));
+    warnings.push_back(fmt::format("Configuration '{}' is set to '{}', which is treated as false.", name, value));
   } else if (name == configs::super_users_key && (value.contains(",User:") || value.contains(", User:"))) {
     warnings.push_back("Configuration 'super.users' separates principals with ';': a comma is part of a name.");
   }
@@ -41,7 +41,7 @@ void warn_about_authorizer_key(const std::string& name, const configs::ConfigMap
 
 std::string unknown_sentence(const std::string& name) {
   if (name.starts_with("zookeeper."))
-    return fmt::format("Configuration '{}' has no effect: there is no ZooKeeper since Kafka 4.0.", name);
+    return fmt::format("Configuration '{}' has no effect: ZooKeeper was removed in Kafka 4.0.", name);
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
   if (nearest.empty()) return fmt::format("Configuration '{}' is not known and has no effect.", name);
   return fmt::format("Configuration '{}' is not known and has no effect; did you mean '{}'?", name, nearest);
@@ -67,7 +67,7 @@ Result<void> apply_overrides(configs::ConfigMap& values, const std::vector<std::
 Result<void> check_text(const configs::ConfigMap& values) {
   for (const auto& [name, value] : values)
     if (!is_utf8(name) || !is_utf8(value))
-      return failure(fmt::format("configuration {} is not UTF-8: write --override and environment variables in it",
+      return failure(fmt::format("configuration {} is not UTF-8: use UTF-8 for --override and environment variables",
                                  is_utf8(name) ? name : "of an --override"));
   return {};
 }
@@ -149,7 +149,7 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
       manager != values.end() && !manager->second.empty() &&
       !manager->second.starts_with("org.apache.kafka.server.share.dlq."))
     warnings.push_back(fmt::format(
-        "Configuration '{}' has no effect: Java classes do not load, and the broker writes dead letters itself.",
+        "Configuration '{}' has no effect: Java classes are not loaded, and the broker writes dead letters itself.",
         manager->first));
   for (const auto& [name, value] : values) {
     if (auth::is_provider_key(name)) {
@@ -188,8 +188,8 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
           fmt::format("Configuration '{}' is set to '{}': Java classes are not loaded, so nothing is reported to them.",
                       name, value));
     if (key->support != configs::Support::not_yet || configs::is_default(*key, value)) continue;
-    warnings.push_back(fmt::format("Configuration '{}' is set to '{}', but this version does not act on it yet.", name,
-                                   key->sensitive() ? "[hidden]" : value));
+    warnings.push_back(fmt::format("Configuration '{}' is set to '{}', but this version does not implement it yet.",
+                                   name, key->sensitive() ? "[hidden]" : value));
   }
   return warnings;
 }

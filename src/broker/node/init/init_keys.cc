@@ -65,8 +65,8 @@ KeyVerdict judge(const std::string& name, const std::string& value, const config
       return {name, shown, KeyFate::acts, ""};
     case configs::Support::not_yet:
       if (configs::is_default(*key, value))
-        return {name, shown, KeyFate::waits, "the default, and this version does not act on it yet"};
-      return {name, shown, KeyFate::waits, "accepted, but this version does not act on it yet"};
+        return {name, shown, KeyFate::waits, "default value; not implemented in this version"};
+      return {name, shown, KeyFate::waits, "accepted, but not implemented in this version"};
     case configs::Support::without_effect:
       return {name, shown, KeyFate::ignored, "for a part of Apache Kafka that Highwater does not need"};
   }

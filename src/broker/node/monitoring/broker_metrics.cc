@@ -21,11 +21,11 @@ void write_traffic(const Snapshot& node, Report& out) {
   using server::TopicTraffic;
   const std::string prefix = "kafka_server_brokertopicmetrics_";
   const std::pair<Family&, std::uint64_t TopicTraffic::*> meters[] = {
-      {out.meter(prefix + "messagesin", "Records from producers."), &TopicTraffic::records_in},
-      {out.meter(prefix + "bytesin", "Batch bytes from producers."), &TopicTraffic::bytes_in},
-      {out.meter(prefix + "bytesout", "Batch bytes to consumers."), &TopicTraffic::bytes_out},
-      {out.meter(prefix + "totalproducerequests", "Writes to partitions."), &TopicTraffic::produces},
-      {out.meter(prefix + "totalfetchrequests", "Reads of partitions."), &TopicTraffic::fetches},
+      {out.meter(prefix + "messagesin", "Records received from producers."), &TopicTraffic::records_in},
+      {out.meter(prefix + "bytesin", "Batch bytes received from producers."), &TopicTraffic::bytes_in},
+      {out.meter(prefix + "bytesout", "Batch bytes sent to consumers."), &TopicTraffic::bytes_out},
+      {out.meter(prefix + "totalproducerequests", "Produce requests, counted per partition."), &TopicTraffic::produces},
+      {out.meter(prefix + "totalfetchrequests", "Fetch requests, counted per partition."), &TopicTraffic::fetches},
       {out.meter(prefix + "failedproducerequests", "Failed writes."), &TopicTraffic::failed_produces},
       {out.meter(prefix + "failedfetchrequests", "Failed reads."), &TopicTraffic::failed_fetches}};
   const auto write = [&](const Labels& labels, const TopicTraffic& traffic) {
@@ -34,15 +34,16 @@ void write_traffic(const Snapshot& node, Report& out) {
   write({}, node.all_topics);
   for (const auto& [id, traffic] : node.topics)
     if (const metadata::TopicImage* topic = node.image->find_topic(id)) write({{"topic", topic->name}}, traffic);
-  out.meter(prefix + "replicationbytesin", "Batch bytes from leaders.").add(node.replication_bytes_in);
-  out.meter(prefix + "replicationbytesout", "Batch bytes to followers.").add(node.replication_bytes_out);
+  out.meter(prefix + "replicationbytesin", "Batch bytes replicated from leaders.").add(node.replication_bytes_in);
+  out.meter(prefix + "replicationbytesout", "Batch bytes replicated to followers.").add(node.replication_bytes_out);
 }
 
 // kafka_exporter's view of a partition.
 struct PlacementFamilies {
   Report& out;
-  Family& leader = out.gauge("kafka_topic_partition_leader", "The leader, or -1.");
-  Family& preferred = out.gauge("kafka_topic_partition_leader_is_preferred", "1 if the first replica leads.");
+  Family& leader = out.gauge("kafka_topic_partition_leader", "Broker id of the partition's leader, or -1.");
+  Family& preferred =
+      out.gauge("kafka_topic_partition_leader_is_preferred", "1 if the preferred replica is the leader.");
   Family& replicas = out.gauge("kafka_topic_partition_replicas", "Replicas.");
   Family& in_sync = out.gauge("kafka_topic_partition_in_sync_replica", "In-sync replicas.");
   Family& under_replicated =
@@ -76,10 +77,10 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
   Family& in_sync = out.gauge("kafka_cluster_partition_insyncreplicascount", "In-sync replicas.");
   PartitionFlag under_replicated{
       out.gauge("kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replication factor.")};
-  PartitionFlag at_min{out.gauge("kafka_cluster_partition_atminisr", "1 if the ISR has its minimum size.")};
+  PartitionFlag at_min{out.gauge("kafka_cluster_partition_atminisr", "1 if the ISR size equals min.insync.replicas.")};
   PartitionFlag under_min{out.gauge("kafka_cluster_partition_underminisr", "1 if the ISR is too small for acks=all.")};
-  Family& unstable = out.gauge("kafka_cluster_partition_laststableoffsetlag",
-                               "Offsets that open transactions withhold from read_committed consumers.");
+  Family& unstable =
+      out.gauge("kafka_cluster_partition_laststableoffsetlag", "The high watermark minus the last stable offset.");
   std::size_t leaders = 0, reassigning = 0, late = 0;
   for (const ReplicaSample& replica : node.replicas) {
     const metadata::PartitionImage* partition = node.image->find_partition(replica.id);
@@ -103,17 +104,23 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
   }
   const std::string prefix = "kafka_server_replicamanager_";
   out.gauge(prefix + "leadercount", "Partitions that this broker leads.").add(leaders);
-  out.gauge(prefix + "reassigningpartitions", "Led partitions that are being reassigned.").add(reassigning);
-  out.gauge(prefix + "underreplicatedpartitions", "Led partitions with a replica out of sync.")
+  out.gauge(prefix + "reassigningpartitions", "Partitions that this broker leads and that are being reassigned.")
+      .add(reassigning);
+  out.gauge(prefix + "underreplicatedpartitions", "Under-replicated partitions that this broker leads.")
       .add(under_replicated.count);
-  out.gauge(prefix + "atminisrpartitioncount", "Led partitions whose ISR has its minimum size.").add(at_min.count);
-  out.gauge(prefix + "underminisrpartitioncount", "Led partitions that reject acks=all.").add(under_min.count);
-  out.gauge(
-         prefix + "partitionswithlatetransactionscount",
-         "Led partitions whose oldest open transaction has been idle for transaction.max.timeout.ms plus five minutes.")
+  out.gauge(prefix + "atminisrpartitioncount",
+            "Partitions that this broker leads whose ISR size equals min.insync.replicas.")
+      .add(at_min.count);
+  out.gauge(prefix + "underminisrpartitioncount",
+            "Partitions that this broker leads whose ISR is too small for acks=all.")
+      .add(under_min.count);
+  out.gauge(prefix + "partitionswithlatetransactionscount",
+            "Partitions that this broker leads whose oldest open transaction has been idle for "
+            "transaction.max.timeout.ms plus five minutes.")
       .add(late);
-  out.meter(prefix + "isrshrinks", "Times that the ISR of a led partition shrank.").add(node.changes.isr_shrinks);
-  out.meter(prefix + "isrexpands", "Times that the ISR of a led partition grew.").add(node.changes.isr_expands);
+  out.meter(prefix + "isrshrinks", "ISR shrinks of partitions that this broker leads.").add(node.changes.isr_shrinks);
+  out.meter(prefix + "isrexpands", "ISR expansions of partitions that this broker leads.")
+      .add(node.changes.isr_expands);
 }
 
 void write_logs(const Snapshot& node, Report& out) {
@@ -136,7 +143,7 @@ void write_logs(const Snapshot& node, Report& out) {
       .add(node.replicas.size() + node.offline_replicas + node.unchecked_replicas);
   out.gauge("kafka_server_replicamanager_produceridcount", "Producer ids, summed over the replicas.").add(producer_ids);
   out.gauge("highwater_logs_unchecked",
-            "Logs that the broker has not opened since its start. They lack metrics of their own.")
+            "Logs that the broker has not opened since startup. They have no per-log metrics yet.")
       .add(node.unchecked_replicas);
   out.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas whose log has failed.")
       .add(node.offline_replicas);
@@ -150,35 +157,38 @@ void write_logs(const Snapshot& node, Report& out) {
     out.gauge("highwater_log_dir_unwritable", "1 while the log directory is full or its syncs hang.")
         .add(labels, is_unwritable ? 1 : 0);
   }
-  out.counter("highwater_disk_handovers_total", "Replicas that left an in-sync set because their disk was unwritable.")
+  out.counter("highwater_disk_handovers_total", "Replicas that left an ISR because their disk was unwritable.")
       .add(node.disk_handovers);
   out.counter("highwater_disk_group_syncs_total", "Segments synced in groups because their disk had a backlog.")
       .add(node.group_syncs);
   out.counter("highwater_journal_syncs_total", "Blocks written to the journals, each with one sync.")
       .add(node.journal.blocks);
-  out.counter("highwater_journal_entries_total", "Writes of partitions that the journals made durable.")
+  out.counter("highwater_journal_entries_total", "Partition writes that the journals made durable.")
       .add(node.journal.entries);
   out.counter("highwater_journal_bytes_total", "Bytes written to the journals.").add(node.journal.bytes);
-  out.counter("highwater_journal_overflows_total", "Writes that found no room in a journal and synced their segment.")
+  out.counter("highwater_journal_overflows_total",
+              "Writes that synced their segment directly because the journal was full.")
       .add(node.journal.overflows);
-  out.counter("highwater_log_set_asides_total", "Times that committed records which the leader lacks were set aside.")
+  out.counter("highwater_log_set_asides_total",
+              "Times that a follower saved committed records to a file because its leader lacked them.")
       .add(node.set_asides);
-  out.counter("highwater_log_set_aside_failures_total", "Failed attempts to set committed records aside.")
+  out.counter("highwater_log_set_aside_failures_total",
+              "Failed attempts to save committed records to a file before truncation.")
       .add(node.set_aside_failures);
   out.histogram("highwater_log_fsync_duration_seconds", "Time to sync a segment of a partition.")
       .add(node.sync_latency);
-  out.add_quantiles("kafka_log_logflushstats_logflushrateandtimems", "Time of syncs.", {}, node.sync_latency);
+  out.add_quantiles("kafka_log_logflushstats_logflushrateandtimems", "Duration of log syncs.", {}, node.sync_latency);
 }
 
 void write_cleaner(const CleanerSample& cleaner, Report& out) {
   const std::string prefix = "kafka_log_logcleanermanager_";
-  out.gauge(prefix + "max_dirty_percent", "The uncompacted share of the dirtiest log.")
+  out.gauge(prefix + "max_dirty_percent", "Highest percentage of uncompacted bytes in any log.")
       .add(static_cast<int>(100 * cleaner.dirty_ratio_max));
   out.gauge(prefix + "time_since_last_run_ms", "Time since the cleaner last looked for a log to compact.")
       .add(cleaner.since_search_max.ms());
   Family& uncleanable = out.gauge(prefix + "uncleanable_partitions_count", "Logs that cannot be compacted.");
   for (const auto& [path, count] : cleaner.uncleanable) uncleanable.add(directory_labels(path, out), count);
-  out.gauge("kafka_log_logcleaner_max_clean_time_secs", "The longest of the cores' last compactions.")
+  out.gauge("kafka_log_logcleaner_max_clean_time_secs", "Duration of the last compaction; the maximum over all cores.")
       .add(static_cast<double>(cleaner.pass_max.ms()) / 1000);
   out.counter("highwater_log_compactions_total", "Completed compactions.").add(cleaner.passes);
 }
@@ -213,11 +223,11 @@ void write_broker_metrics(const Snapshot& node, NodeId self, Report& out) {
   if (const metadata::BrokerImage* broker = node.image->find_broker(self);
       broker != nullptr && !broker->listeners.empty()) {
     const io::Address address{broker->listeners.front().host, broker->listeners.front().port};
-    out.gauge("kafka_broker_info", "This broker.")
+    out.gauge("kafka_broker_info", "Information about this broker.")
         .add({{"id", std::to_string(self)}, {"address", io::address_text(address)}}, 1);
   }
   out.gauge("kafka_server_replicafetchermanager_maxlag",
-            "Most records that a follower is behind its leader's high watermark.")
+            "Maximum lag of a follower behind its leader's high watermark, in records.")
       .add({{out.name("clientId", "clientid"), "Replica"}}, node.follower_lag_max);
   out.gauge("kafka_server_fetchsessioncache_numincrementalfetchsessions", "Cached fetch sessions.")
       .add(node.fetch_sessions);

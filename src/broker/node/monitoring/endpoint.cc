@@ -47,7 +47,7 @@ bool has_token(const http::Request& request, const std::string& token) {
 
 void write_certificates(const NodeSecurity& security, Report& out) {
   auto& expiry =
-      out.gauge("highwater_certificate_expiry_timestamp_seconds", "When the first certificate of a listener expires.");
+      out.gauge("highwater_certificate_expiry_timestamp_seconds", "Earliest expiry time of a listener's certificates.");
   for (const auto& listener : security.tls_listeners()) {
     const auto certificates = listener->certificates();
     const auto first = std::ranges::min_element(certificates, {}, &io::tls::CertificateInfo::not_after);
@@ -61,10 +61,10 @@ void write_disk_transfers(metrics::TextWriter& out) {
       {"read_bytes", "Bytes read from disks since the start."},
       {"write_bytes", "Bytes written to disks since the start."},
       {"cancelled_write_bytes", "Bytes that were deleted before they reached a disk."},
-      {"rchar", "Bytes of read system calls, also from the page cache; without io_uring."},
-      {"wchar", "Bytes of write system calls; without io_uring."},
-      {"syscr", "Read system calls; without io_uring."},
-      {"syscw", "Write system calls; without io_uring."}};
+      {"rchar", "Bytes of read system calls, including page cache hits; excludes io_uring."},
+      {"wchar", "Bytes of write system calls; excludes io_uring."},
+      {"syscr", "Read system calls; excludes io_uring."},
+      {"syscw", "Write system calls; excludes io_uring."}};
   std::ifstream transfers("/proc/self/io");
   std::string key;
   for (std::int64_t count = 0; transfers >> key >> count;) {
@@ -88,10 +88,10 @@ void write_reserve(const ReserveSample& reserve, metrics::TextWriter& out) {
   const metrics::Labels labels{{"path", reserve.path}};
   out.gauge("highwater_log_dir_usable_bytes", "Free space above the disk reserve; 0 while producers are refused.")
       .add(labels, reserve.usable_bytes);
-  out.gauge("highwater_log_dir_reserve_file_bytes", "Space that the reserve file holds.")
-      .add(labels, reserve.file_bytes);
+  out.gauge("highwater_log_dir_reserve_file_bytes", "Size of the disk reserve file.").add(labels, reserve.file_bytes);
   if (reserve.time_until_full.has_value())
-    out.gauge("highwater_log_dir_time_until_full_seconds", "Expected time until producers are refused.")
+    out.gauge("highwater_log_dir_time_until_full_seconds",
+              "Estimated time until the disk is full and writes are rejected.")
         .add(labels, static_cast<double>(reserve.time_until_full->ms()) / 1000);
 }
 

@@ -20,7 +20,8 @@ void write_group_protocols(const Snapshot& node, Report& out) {
   metrics::Family& all = out.gauge(prefix + "group_count", "Groups that this broker coordinates.");
   for (const char* type : {"classic", "consumer", "share", "streams"})
     all.add(metrics::Labels{{"protocol", type}}, count_groups(node, type));
-  out.gauge(prefix + "offset_count", "Committed offsets of those groups.").add(node.committed_offsets);
+  out.gauge(prefix + "offset_count", "Committed offsets of the groups that this broker coordinates.")
+      .add(node.committed_offsets);
   metrics::Family& classic = out.gauge(prefix + "classic_group_count", "Classic groups by state.");
   for (const char* state : {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"})
     classic.add(metrics::Labels{{"state", state}}, count_groups(node, "classic", state));
@@ -34,9 +35,12 @@ void write_group_protocols(const Snapshot& node, Report& out) {
   for (const char* state : {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"})
     streams.add(metrics::Labels{{"state", state}}, count_groups(node, "streams", state));
   const std::string rebalances = out.name("_group_rebalance_count_total", "_group_rebalance_count");
-  out.counter(prefix + "share" + rebalances, "New epochs of share groups.").add(node.share_rebalances);
-  out.counter(prefix + "streams" + rebalances, "New epochs of streams groups.").add(node.streams_rebalances);
-  out.counter(prefix + "consumer" + rebalances, "New epochs of consumer groups.").add(node.consumer_rebalances);
+  out.counter(prefix + "share" + rebalances, "Rebalances (group epoch increments) of share groups.")
+      .add(node.share_rebalances);
+  out.counter(prefix + "streams" + rebalances, "Rebalances (group epoch increments) of streams groups.")
+      .add(node.streams_rebalances);
+  out.counter(prefix + "consumer" + rebalances, "Rebalances (group epoch increments) of consumer groups.")
+      .add(node.consumer_rebalances);
   out.counter(prefix + "group_completed_rebalance_count" + out.name("_total", ""),
               "Completed rebalances of classic groups.")
       .add(node.classic_rebalances);
@@ -64,10 +68,10 @@ struct LagWriter {
   Report& out;
   metrics::Family& offset = out.gauge("kafka_consumergroup_current_offset", "The committed offset.");
   metrics::Family& offset_sum =
-      out.gauge("kafka_consumergroup_current_offset_sum", "The committed offsets over a topic's partitions.");
+      out.gauge("kafka_consumergroup_current_offset_sum", "Sum of the committed offsets of a topic's partitions.");
   metrics::Family& lag = out.gauge("kafka_consumergroup_lag", "The high watermark minus the committed offset.");
   metrics::Family& lag_sum =
-      out.gauge("kafka_consumergroup_lag_sum", "The lag over a topic's partitions, if all of them are known.");
+      out.gauge("kafka_consumergroup_lag_sum", "Sum of the lags of a topic's partitions, if all of them are known.");
   metrics::Family& age = out.gauge("highwater_consumergroup_lag_seconds",
                                    "Estimated time since the oldest uncommitted record was written.");
   std::size_t unknown = 0;
@@ -115,7 +119,7 @@ void write_group_metrics(const Snapshot& node, OffsetHistories& histories, Insta
   }
   out.gauge("highwater_consumergroup_unknown_lags", "Committed offsets for which no leader returned a high watermark.")
       .add(lags.unknown);
-  out.gauge("highwater_consumergroups_omitted", "Groups that exceed the size limit of a scrape.")
+  out.gauge("highwater_consumergroups_omitted", "Groups omitted because a scrape reached its size limit.")
       .add(node.omitted_groups);
   const metadata::TopicImage* offsets = node.image->find_topic(api::group_offsets_topic);
   out.gauge("highwater_group_partitions", "Partitions of __consumer_offsets in the cluster.")

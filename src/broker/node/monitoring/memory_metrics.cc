@@ -16,19 +16,20 @@ void write_allocator(Report& out) {
   };
   write("stats.allocated", "highwater_allocator_allocated_bytes", "Memory that the process has allocated.");
   write("stats.resident", "highwater_allocator_resident_bytes",
-        "The allocator's pages, with those that it keeps for reuse; an upper bound.");
+        "Upper bound of the allocator's resident memory, including pages kept for reuse.");
 }
 
 }  // namespace
 
 void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out) {
-  out.gauge("highwater_memory_limit_bytes", "Memory of the cgroup or the machine, from which the budget follows.")
+  out.gauge("highwater_memory_limit_bytes",
+            "Memory of the cgroup or the machine, from which the memory budget is derived.")
       .add(limit);
   for (const auto& [part, use] : node.memory) {
     const metrics::Labels labels{{"part", part}};
-    out.gauge("highwater_memory_used_bytes", "Memory that a part holds or has reserved.").add(labels, use.bytes);
+    out.gauge("highwater_memory_used_bytes", "Memory that a component uses or has reserved.").add(labels, use.bytes);
     if (use.limit != 0)
-      out.gauge("highwater_memory_budget_bytes", "A part's share of the memory budget.").add(labels, use.limit);
+      out.gauge("highwater_memory_budget_bytes", "A component's share of the memory budget.").add(labels, use.limit);
     if (part == "listings" || part == "scans")
       out.counter("highwater_memory_waits_total", "Listings and scans that waited for memory.").add(labels, use.waits);
   }

@@ -12,13 +12,15 @@ void write_request_times(std::string_view request, const server::RequestTimes& t
   out.meter(prefix + "requests", "Completed requests.").add(labels, times.total.count());
   out.add_quantiles(prefix + "totaltimems", "Time from reading a request until its response is ready to be sent.",
                     labels, times.total);
-  out.add_quantiles(prefix + "requestqueuetimems", "Time until the handler starts; sampled.", labels, times.queue);
-  out.add_quantiles(prefix + "localtimems", "Time until the handler first waits; sampled.", labels, times.local);
+  out.add_quantiles(prefix + "requestqueuetimems", "Time that a request waits in the queue; sampled.", labels,
+                    times.queue);
+  out.add_quantiles(prefix + "localtimems", "Local processing time of a request, until it first waits; sampled.",
+                    labels, times.local);
   out.add_quantiles(prefix + "remotetimems", "Time waiting for disks, replicas or new records; sampled.", labels,
                     times.remote);
   out.add_quantiles(prefix + "responsequeuetimems", "Time waiting for earlier responses; sampled.", labels,
                     times.response_queue);
-  out.add_quantiles(prefix + "responsesendtimems", "Time until the socket has taken the response; sampled.", labels,
+  out.add_quantiles(prefix + "responsesendtimems", "Time to write the response to the socket; sampled.", labels,
                     times.send);
 }
 

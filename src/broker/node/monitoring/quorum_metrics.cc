@@ -11,16 +11,20 @@ void write_liveness_metrics(const engine::LivenessMetrics& liveness, Report& out
   for (const engine::LivenessMetrics::Peer& peer : liveness.peers) {
     const std::string node = std::to_string(peer.node);
     const metrics::Labels labels = {{"peer", node}, {"role", peer.is_controller ? "controller" : "broker"}};
-    out.gauge("highwater_peer_silent", "1 while this node finds the peer silent.").add(labels, peer.is_silent ? 1 : 0);
-    out.gauge("highwater_peer_silence_limit_seconds", "Time without a response after which the peer is silent.")
+    out.gauge("highwater_peer_silent", "1 while this node considers the peer unresponsive.")
+        .add(labels, peer.is_silent ? 1 : 0);
+    out.gauge("highwater_peer_silence_limit_seconds",
+              "Time without a response after which the peer is considered unresponsive.")
         .add(labels, static_cast<double>(peer.limit.us()) / 1e6);
     out.gauge("highwater_peer_round_trip_seconds", "Smoothed round trip time of probes.")
         .add(labels, static_cast<double>(peer.round_trip.us()) / 1e6);
   }
   out.gauge("highwater_leader_lease_expired", "1 while this broker may have been replaced as leader.")
       .add(liveness.holds_lease ? 0 : 1);
-  out.counter("highwater_peer_silences_total", "Times that this node found a peer silent.").add(liveness.silences);
-  out.counter("highwater_silent_brokers_fenced_total", "Brokers that this controller fenced for their silence.")
+  out.counter("highwater_peer_silences_total", "Times that this node found a peer unresponsive.")
+      .add(liveness.silences);
+  out.counter("highwater_silent_brokers_fenced_total",
+              "Brokers that this controller fenced because they were unresponsive.")
       .add(liveness.fenced_brokers);
 }
 
@@ -75,14 +79,14 @@ void write_controller_metrics(const Snapshot& node, WallTime now, Report& out) {
   out.gauge(prefix + "globaltopiccount", "Topics of the cluster.").add(image.topic_count());
   out.gauge(prefix + "globalpartitioncount", "Partitions of the cluster.").add(partitions);
   out.gauge(prefix + "offlinepartitionscount", "Partitions without a leader.").add(offline);
-  out.gauge(prefix + "preferredreplicaimbalancecount", "Partitions that their first replica does not lead.")
+  out.gauge(prefix + "preferredreplicaimbalancecount", "Partitions whose leader is not the preferred replica.")
       .add(imbalanced);
   out.gauge(prefix + "lastappliedrecordoffset", "Offset of the last applied metadata record.").add(image.offset());
   out.gauge(prefix + "lastappliedrecordtimestamp", "Timestamp of the last applied metadata record.")
       .add(image.timestamp_ms());
   out.gauge(prefix + "lastappliedrecordlagms", "Age of the last applied metadata record.")
       .add(std::max<std::int64_t>(now.ms - image.timestamp_ms(), 0));
-  out.meter("kafka_controller_controllerstats_uncleanleaderelections", "Elections of a replica that was not in sync.")
+  out.meter("kafka_controller_controllerstats_uncleanleaderelections", "Unclean leader elections.")
       .add(node.changes.unclean_elections);
   for (const auto& [id, broker] : image.brokers()) {
     const auto found = node.changes.fencings.find(id);
@@ -91,8 +95,9 @@ void write_controller_metrics(const Snapshot& node, WallTime now, Report& out) {
         .add({{"broker", name}}, found != node.changes.fencings.end() ? found->second : 0);
   }
   const std::string events = "kafka_controller_controllereventmanager_eventqueue";
-  out.add_quantiles(events + "timems", "Time that controller events wait.", {}, node.quorum.event_queue_time);
-  out.add_quantiles(events + "processingtimems", "Time that controller events run.", {},
+  out.add_quantiles(events + "timems", "Time that controller events wait in the queue.", {},
+                    node.quorum.event_queue_time);
+  out.add_quantiles(events + "processingtimems", "Processing time of controller events.", {},
                     node.quorum.event_processing_time);
 }
 

@@ -36,8 +36,9 @@ void write_dead_letter_counters(const engine::ShareCounters& counters, Report& o
 void write_pending_dead_letters(const Snapshot& node, Report& out) {
   constexpr std::array obstacles = {
       "none", "invalid_name", "topic_missing", "topic_not_enabled", "source_unreadable", "produce_failed"};
-  metrics::Family& pending = out.gauge("highwater_share_dead_letters_pending",
-                                       "Records that wait for their dead letter, with the last attempt's obstacle.");
+  metrics::Family& pending =
+      out.gauge("highwater_share_dead_letters_pending",
+                "Records waiting to be written to the dead-letter topic, by the cause of the last failure.");
   for (const SharePartitionEntry& entry : node.share_partitions) {
     const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id);
     if (topic == nullptr || entry.sample.records_archiving == 0) continue;

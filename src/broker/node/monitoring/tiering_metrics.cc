@@ -34,20 +34,25 @@ void write_kafka_metrics(const metadata::MetadataImage& image, const TieringSamp
        {out.meter(prefix + "copyerrors", "Failed uploads."), &Stats::copy_errors},
        {out.meter(prefix + "deleterequests", "Attempts to delete a remote segment."), &Stats::delete_requests},
        {out.meter(prefix + "deleteerrors", "Failed deletions of remote segments."), &Stats::delete_errors},
-       {out.gauge(prefix + "copylagbytes", "Bytes of closed segments that are not uploaded, once the first is due."),
+       {out.gauge(prefix + "copylagbytes",
+                  "Bytes of closed segments that await upload, once the first of them is due."),
         &Stats::copy_lag_bytes},
-       {out.gauge(prefix + "copylagsegments", "Closed segments that are not uploaded, once the first is due."),
+       {out.gauge(prefix + "copylagsegments", "Closed segments that await upload, once the first of them is due."),
         &Stats::copy_lag_segments},
        {out.gauge(prefix + "deletelagbytes", "Bytes of remote segments that await deletion."),
         &Stats::delete_lag_bytes},
        {out.gauge(prefix + "deletelagsegments", "Remote segments that await deletion."), &Stats::delete_lag_segments},
-       {out.gauge(prefix + "logsizebytes", "Bytes of the remote segments of led partitions."), &Stats::remote_bytes},
-       {out.gauge(prefix + "logmetadatacount", "Remote segments of led partitions."), &Stats::remote_segments}});
+       {out.gauge(prefix + "logsizebytes", "Bytes of the remote segments of partitions that this broker leads."),
+        &Stats::remote_bytes},
+       {out.gauge(prefix + "logmetadatacount", "Remote segments of partitions that this broker leads."),
+        &Stats::remote_segments}});
   const std::string rebuild = "kafka_server_brokertopicmetrics_buildremotelogauxstate";
-  out.meter(rebuild + "requests", "Attempts of followers to start from remote storage.").add(tiering.rebuilds);
-  out.meter(rebuild + "errors", "Failed attempts of followers to start from remote storage.")
+  out.meter(rebuild + "requests", "Attempts by followers to rebuild their log state from remote storage.")
+      .add(tiering.rebuilds);
+  out.meter(rebuild + "errors", "Failed attempts by followers to rebuild their log state from remote storage.")
       .add(tiering.rebuild_errors);
-  out.meter("kafka_server_delayedremotelistoffsetsmetrics_expires", "Lookups by time in remote storage that timed out.")
+  out.meter("kafka_server_delayedremotelistoffsetsmetrics_expires",
+            "Offset lookups by timestamp in remote storage that timed out.")
       .add(tiering.reads.expired_lookups);
 }
 
@@ -55,25 +60,28 @@ void write_findings(const TieringSample& tiering, Report& out) {
   const std::string prefix = "highwater_remote_";
   out.gauge(prefix + "missing_segments", "Remote segments of this broker's replicas that lack an object.")
       .add(tiering.missing_segments);
-  out.gauge(prefix + "foreign_segments", "Complete segments of led partitions that the metadata never had.")
+  out.gauge(prefix + "foreign_segments",
+            "Complete remote segments that are not recorded in the metadata, for partitions that this broker leads.")
       .add(tiering.foreign_segments);
-  out.gauge(prefix + "replicas_without_objects", "Replicas of whose remote segments this broker sees none.")
+  out.gauge(prefix + "replicas_without_objects", "Replicas for which this broker finds none of the remote segments.")
       .add(tiering.replicas_without_objects);
-  out.gauge(prefix + "replicas_keeping_segments", "Replicas whose local retention waits for copies that it cannot see.")
+  out.gauge(prefix + "replicas_keeping_segments",
+            "Replicas whose local retention is blocked because their remote copies cannot be found.")
       .add(tiering.replicas_keeping_segments);
-  out.gauge(prefix + "marker_missing", "1 if this broker's store lacks the cluster's marker.")
+  out.gauge(prefix + "marker_missing", "1 if this broker's remote store lacks the cluster's marker object.")
       .add(tiering.counters.missing_markers);
-  out.gauge(prefix + "foreign_claims", "Claims on the store that the metadata never had.")
+  out.gauge(prefix + "foreign_claims", "Ownership claims in the remote store that are not recorded in the metadata.")
       .add(tiering.counters.foreign_claims);
-  out.gauge(prefix + "kept_folders", "Folders of reassigned replicas that may have the last copy of records.")
+  out.gauge(prefix + "kept_folders", "Directories of reassigned replicas that may have the last copy of records.")
       .add(tiering.counters.kept_folders);
   out.gauge(prefix + "failing_saves", "Partitions whose settings or group offsets could not be saved for a restore.")
       .add(tiering.counters.failing_saves);
   out.counter(prefix + "replaced_segments_total", "Incomplete remote segments whose records were still local.")
       .add(tiering.counters.replaced_segments);
-  out.counter(prefix + "second_writers_total", "Times that deletions were stopped by unrecorded segments or claims.")
+  out.counter(prefix + "second_writers_total",
+              "Times that deletions were stopped by unrecorded segments or ownership claims.")
       .add(tiering.counters.second_writers);
-  out.counter(prefix + "audits_total", "Comparisons of a replica's metadata with the store.")
+  out.counter(prefix + "audits_total", "Comparisons of a replica's segment metadata with the remote store.")
       .add(tiering.counters.audits);
 }
 
@@ -144,21 +152,23 @@ void write_tiering_metrics(const Snapshot& node, Report& out) {
   write_findings(tiering, out);
   const std::string prefix = "highwater_remote_";
   out.gauge(prefix + "failing_seconds",
-            "Longest time for which the uploads or deletions of a led partition have failed.")
+            "Longest time for which uploads or deletions have been failing, among partitions that this broker leads.")
       .add(seconds_of(static_cast<std::uint64_t>(tiering.longest_failure.ms())));
-  out.gauge(prefix + "partitions_with_gaps", "Led partitions with offsets that neither tier holds.")
+  out.gauge(prefix + "partitions_with_gaps",
+            "Partitions that this broker leads with offsets in neither local nor remote storage.")
       .add(tiering.partitions_with_gaps);
   out.gauge(prefix + "replicas_loading", "Tiered replicas whose segment metadata is not loaded.")
       .add(tiering.loading_replicas);
   out.counter(prefix + "damaged_reads_total", "Reads that found an object damaged.").add(tiering.reads.damaged);
-  out.gauge(prefix + "reads_waiting", "Reads that wait for their turn, for memory or for the quota.")
+  out.gauge(prefix + "reads_waiting", "Remote reads that are queued, or waiting for memory or the quota.")
       .add(tiering.reads.waiting_loads);
-  out.gauge(prefix + "read_memory_bytes", "Memory reserved for checked batches.").add(tiering.reads.memory_bytes);
-  out.gauge(prefix + "cache_bytes", "Cached chunks, indexes and manifests.").add(tiering.cached_bytes);
+  out.gauge(prefix + "read_memory_bytes", "Memory reserved for verified batches read from remote storage.")
+      .add(tiering.reads.memory_bytes);
+  out.gauge(prefix + "cache_bytes", "Bytes of cached chunks, indexes and manifests.").add(tiering.cached_bytes);
   out.counter(prefix + "downloaded_bytes_total", "Bytes received from the store.").add(tiering.downloaded_bytes);
-  out.counter(prefix + "fetch_throttle_seconds_total", "Time for which the quota held a core's reads back.")
+  out.counter(prefix + "fetch_throttle_seconds_total", "Time for which the quota throttled a core's remote reads.")
       .add(seconds_of(tiering.reads.throttle_ms));
-  out.counter(prefix + "copy_throttle_seconds_total", "Time for which the quota held uploads back.")
+  out.counter(prefix + "copy_throttle_seconds_total", "Time for which the quota throttled uploads.")
       .add(seconds_of(tiering.counters.copy_throttle_ms));
   out.counter(prefix + "metadata_errors_total", "Failed reads and writes of __remote_log_metadata.")
       .add(tiering.counters.metadata_errors);

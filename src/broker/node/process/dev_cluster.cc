@@ -261,7 +261,7 @@ class DevCluster {
       fmt::print(
           "\nWarning: highwater grow has failed, so the cluster may stop when node 1 does. The next start tries "
           "again.\n");
-    fmt::print("\nA node that you kill comes back after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
+    fmt::print("\nA killed node is restarted after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
     if (security_ != nullptr) fmt::print("{}", security_->instructions(servers));
     publish_addresses();
     services_.start(servers, metrics_urls);

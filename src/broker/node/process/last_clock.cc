@@ -28,8 +28,8 @@ StartClock check_clock(const configs::BrokerSettings& settings, const Logger& lo
   if (doubted_ms > 0)
     log.warn(
         "The wall clock is {} hours ahead of this node's last run. If it is wrong, correct it. If the node was stopped "
-        "that long, nothing needs doing: that time makes records, committed offsets, producer ids and transactional "
-        "ids expire only after {} minutes",
+        "that long, no action is needed: the expiry of records, committed offsets, producer ids and transactional ids "
+        "ignores the difference for {} minutes",
         doubted_ms / 3'600'000, ExpiryClock::trial.ms() / 60'000);
   return {record, doubted_ms};
 }

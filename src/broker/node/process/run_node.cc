@@ -336,7 +336,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   const auto memory_bytes = static_cast<std::int64_t>(io::usable_memory_bytes());
   fit_memory_budgets(config.settings, {.cpus = limits.cpus, .memory_bytes = memory_bytes}, (*cores)->size());
   if (limits.memory_bytes)
-    logger.info("The default memory budgets follow the cgroup's limit of {} MiB", *limits.memory_bytes >> 20);
+    logger.info("The default memory budgets are derived from the cgroup's limit of {} MiB", *limits.memory_bytes >> 20);
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr,

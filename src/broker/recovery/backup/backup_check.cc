@@ -134,7 +134,7 @@ class BackupCheck {
   void find_absent(const RootEvidence& root) {
     const auto note = [this](const CheckedName& name, const std::optional<Uuid>& topic_id) {
       if (!logs_.contains(name) && is_assigned(name, topic_id) && absent_.insert(name).second)
-        add_loss(name, "its folder is missing");
+        add_loss(name, "its directory is missing");
     };
     for (const auto& [name, topic_id] : root.replicas.topic_ids)
       if (!topic_id.is_zero()) note(name, topic_id);

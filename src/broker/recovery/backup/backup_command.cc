@@ -83,7 +83,7 @@ Result<std::uint32_t> check_source(io::Host& host, const NodeDirectories& source
 Result<bool> check_backup_target(io::Host& host, const std::string& target, const NodeDirectories& source) {
   for (const std::string& directory : source.paths)
     if (target == directory || target.starts_with(directory + "/"))
-      return failure(fmt::format("{} lies in the log directory {}. Choose a place outside it", target, directory));
+      return failure(fmt::format("{} is inside the log directory {}. Choose a path outside it", target, directory));
   HW_ASSIGN(const auto entries, host.list(target));
   if (entries.has_value() && std::ranges::any_of(*entries, is_content, &io::DirectoryEntry::name))
     return failure(fmt::format("{} is not empty. Each backup needs a new or empty directory", target));
@@ -99,7 +99,7 @@ Result<void> write_backup(io::Host& host, const NodeDirectories& source, const s
   }
   HW_ASSIGN(manifest.files, NodeBackup(source, target, copier).run());
   const std::string text = manifest_text(manifest);
-  if (!parse_manifest(text).has_value()) return failure("the name of a partition's folder has a line break");
+  if (!parse_manifest(text).has_value()) return failure("the name of a partition directory contains a line break");
   const std::string path = engine::join_path(target, manifest_name);
   HW_TRY(host.write_file(path + ".tmp", text));
   HW_TRY(host.sync_file_system(target));

@@ -109,11 +109,11 @@ class BackupRefill final : public LogRefill {
     std::vector<restore::Copy> copies{log.copy};
     for (const Source& source : sources_) copies.push_back(source.found.copy);
     auto planned = restore::plan_history(copies);
-    if (!planned) return failure(fmt::format("{}: {}; nothing of it was changed", log.name, planned.error().text));
+    if (!planned) return failure(fmt::format("{}: {}; the log was not changed", log.name, planned.error().text));
     if (std::ranges::find(planned->diverged, 0U, &restore::Piece::copy) != planned->diverged.end())
       return failure(
-          fmt::format("{}: a backup has the records of a later leader than this replica's. Remove the "
-                      "folder, start the broker once, and repeat the command",
+          fmt::format("{}: a backup has records of a later leader epoch than this replica. Remove the partition "
+                      "directory, start the broker once, and repeat the command",
                       log.name));
     for (const restore::Piece& piece : planned->pieces)
       if (piece.copy != 0) history_end_ = std::max(history_end_, piece.end);
@@ -185,7 +185,7 @@ class BackupRefill final : public LogRefill {
       whole_ = other;
     }
     for (const std::string& path : damaged_segments_)
-      remarks_.push_back(path + " is damaged; what no other backup has of it is lost");
+      remarks_.push_back(path + " is damaged; its records are lost unless another backup has them");
     choose_files(sources_[*whole_]);
     const restore::Copy& found = sources_[*whole_].found.copy;
     patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});
@@ -223,7 +223,7 @@ class BackupRefill final : public LogRefill {
         if (piece.begin == at) at = piece.end;
       }
       if (!behind_gap.empty())
-        remark_unused(behind_gap.front().begin, behind_gap.back().end, "no backup has the offsets before them");
+        remark_unused(behind_gap.front().begin, behind_gap.back().end, "no backup has the preceding offsets");
       if (patch.pieces.empty()) continue;
       // A later compaction may have removed the tombstones and abort markers of the backup's records.
       const char* obstacle = log.is_compacted && past != no_offset ? "the log was compacted" : nullptr;

@@ -28,8 +28,9 @@ ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store
   if (!loaded) return refuse_with(loaded.error().text, ExitStatus::bad_configuration);
   const std::string first = engine::join_path(arguments.directory, backup::directory_name(0));
   if (::access(first.c_str(), R_OK | X_OK) != 0 && errno == EACCES)
-    return refuse_with(fmt::format("{} belongs to the user who took the backup. Hand it over with: sudo chown -R {} {}",
-                                   first, ::geteuid(), arguments.directory));
+    return refuse_with(
+        fmt::format("{} belongs to the user who took the backup. Change its owner with: sudo chown -R {} {}", first,
+                    ::geteuid(), arguments.directory));
   return run_offline([&](io::Host& host) {
     return exit_status_of(
         backup::restore_backup(host, arguments, loaded->settings, open_store, backup::check_restoring_user));

@@ -263,7 +263,7 @@ CopyResult<LogCut> LogBackup::scan(std::string topic, std::int32_t index, WallTi
       }
     }
     if (reader.position() < (is_last ? (is_first ? kept_.second : 0) : copy.facts().size))
-      return changed(fmt::format("{} holds no whole batch at byte {}", segment_source(base), reader.position()));
+      return changed(fmt::format("{} has no complete batch at byte {}", segment_source(base), reader.position()));
     if (is_last) break;
     // Only the first and the last are known to be files that the node appended to.
     const bool is_known = is_first && kept_.second > 0;

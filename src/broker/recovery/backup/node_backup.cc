@@ -158,7 +158,8 @@ CopyResult<NodeBackup::Ends> NodeBackup::choose_ends(WallTime moment) const {
   for (const auto& [key, cut] : cuts) {
     const auto end = cut.decide(transactions);
     if (!end.has_value())
-      return changed(fmt::format("the transactions of {} follow each other too fast", folder_name(key.log)));
+      return changed(fmt::format("the transactions of {} follow each other too closely for a consistent cut-off",
+                                 folder_name(key.log)));
     ends[key] = *end;
   }
   return ends;
@@ -174,7 +175,8 @@ CopyResult<NodeBackup::Ends> NodeBackup::attempt() {
   for (auto& [key, log] : logs_)
     if (log.has_grown()) HW_TRY(log.extend(copier_));
   HW_TRY(copy_new_logs());
-  if (std::abs(clock_base_ms(copier_.host) - clock_base) > clock_step_ms_max) return changed("the clock was set");
+  if (std::abs(clock_base_ms(copier_.host) - clock_base) > clock_step_ms_max)
+    return changed("the system clock was changed");
   HW_TRY(refresh_metadata());
   return choose_ends(moment);
 }

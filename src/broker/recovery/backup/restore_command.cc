@@ -174,7 +174,7 @@ void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& se
     return;
   }
   if (plan.metadata == RestorePlan::Metadata::fetch_before_voting) {
-    fmt::print("The node gives no vote until it has the metadata log of the active controller.\n");
+    fmt::print("The node does not vote until it has the metadata log of the active controller.\n");
   } else if (settings.is_controller) {
     fmt::print("It is the only controller: brokers with later metadata will stop instead of following it.\n");
   }
@@ -221,7 +221,7 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   const bool takes_later_records = settings.is_broker && may_use_remote_storage(manifest, settings);
   const auto warn = [&] {
     const Result<void> named = takes_later_records ? warn_of_partial_transactions(stored) : Result<void>();
-    if (!named.has_value()) fmt::print("They cannot be named: {}.\n", named.error().text);
+    if (!named.has_value()) fmt::print("The affected transactions cannot be listed: {}.\n", named.error().text);
   };
   if (arguments.is_dry_run) {
     warn();
@@ -229,10 +229,10 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   }
   Restore restore(stored, arguments, std::move(target.paths));
   if (!arguments.owns_remote_storage && may_use_remote_storage(manifest, settings))
-    HW_TRY(restore.require(failure(
-        "The restored node would delete objects in remote storage, by retention and with topics. If the original "
-        "cluster still needs them, configure a copy of the store. To confirm that the configured store is this "
-        "node's to change, add --own-remote-storage")));
+    HW_TRY(restore.require(
+        failure("The restored node would delete objects in remote storage, by retention and when topics are deleted. "
+                "If the original cluster still needs them, configure a copy of the store. To confirm that the "
+                "configured store may be modified by this node, add --own-remote-storage")));
   HW_TRY(restore.begin(check_user));
   HW_TRY(restore.copy());
   HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.copies(), manifest, settings, arguments));
@@ -250,8 +250,8 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   if (!plan.are_logs_suspect) warn();
   if (!plan.are_logs_suspect && takes_later_records)
     fmt::print(
-        "Tiered partitions continue behind the records that were uploaded after the backup. Once the cluster "
-        "runs, and if the original is gone for good, run: highwater tiered restore -c {} --take-over --all\n",
+        "Tiered partitions continue after the records that were uploaded after the backup. Once the cluster runs, and "
+        "if the original is permanently gone, run: highwater tiered restore -c {} --take-over --all\n",
         arguments.config);
   return {};
 }

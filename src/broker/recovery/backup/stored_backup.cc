@@ -107,7 +107,8 @@ Result<StoredBackup> StoredBackup::open_manifest(io::Host& host, std::string pat
   const std::string manifest_path = engine::join_path(path, manifest_name);
   HW_ASSIGN(const auto text, host.read_file(manifest_path));
   if (!text.has_value())
-    return failure(fmt::format("{} is no backup, or one that was interrupted: {} is missing", path, manifest_path));
+    return failure(
+        fmt::format("{} is not a backup, or the backup was interrupted: {} is missing", path, manifest_path));
   auto manifest = parse_manifest(*text);
   if (!manifest.has_value())
     return failure(fmt::format("{} cannot be used: {}. Use another backup", manifest_path, manifest.error().text));
@@ -142,7 +143,7 @@ Result<void> StoredBackup::read(const StoredFile& file, io::BlockingFile* copy, 
     const std::size_t length = std::min<std::uint64_t>(buffer_.size(), file.size - position);
     HW_ASSIGN(const ByteView bytes, source->read(position, MutableBytes(buffer_).first(length)));
     if (copy != nullptr) HW_TRY(copy->write(position, bytes));
-    if (bytes.size() < length) return damaged(file, "was cut short");
+    if (bytes.size() < length) return damaged(file, "is truncated");
     if (file.crc.has_value()) crc = crypto::crc32c(bytes, crc);
     position += length;
     progress.add(length);

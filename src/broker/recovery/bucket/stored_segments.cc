@@ -67,7 +67,7 @@ io::Task<io::ObjectResult<Manifest>> read_manifest(io::ObjectStore& store, std::
 io::Task<Result<Slice>> read_stored_index(RemoteStorage& storage, RemoteSegmentKey key, RemoteIndex index) {
   auto bytes = co_await storage.read_index(std::move(key), index);
   if (bytes) co_return std::move(*bytes);
-  co_return failure(bytes.error().text + (is_lost(bytes.error()) ? "; put it back, or move its segment away" : ""));
+  co_return failure(bytes.error().text + (is_lost(bytes.error()) ? "; restore it, or move its segment away" : ""));
 }
 
 std::unexpected<Failure> damaged_indexes(const RemoteStorage& storage, const RemoteSegmentKey& key,

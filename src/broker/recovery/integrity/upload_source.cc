@@ -72,7 +72,9 @@ class UploadPreparation {
   std::string path_of(Offset base, std::string_view kind) const {
     return join_path(directory_, offset_file_name(base, kind));
   }
-  std::unexpected<Failure> changed() const { return failure(fmt::format("{} has changed meanwhile", directory_)); }
+  std::unexpected<Failure> changed() const {
+    return failure(fmt::format("{} has changed in the meantime", directory_));
+  }
   std::unexpected<Failure> unreadable(Offset base, io::IoError error) const {
     if (find_unchanged(base) == nullptr) return changed();
     if (error != io::IoError::too_many_files) partitions_.report_suspect(id_, base);

@@ -92,7 +92,7 @@ class AcceptLoss {
         if (journal.has_value() && !journal->empty())
           fmt::print(
               "{} has a journal, which a dry run does not replay. It may hold records that count as lost below; "
-              "`highwater journal replay` puts them back\n",
+              "`highwater journal replay` restores them\n",
               root);
         continue;
       }
@@ -131,8 +131,10 @@ class AcceptLoss {
       if (log.is_marked || log.was_refused || is_named(log.name) || (log.is_damaged && refill_ != nullptr))
         return false;
       if (log.is_damaged)
-        fmt::print("{}: it is damaged, but not suspect. Name it to give the damaged records up, or add --backup\n",
-                   log.name);
+        fmt::print(
+            "{}: it is damaged, but not suspect. Specify the partition to discard the damaged records, or add "
+            "--backup\n",
+            log.name);
       return true;
     });
   }
@@ -149,10 +151,10 @@ class AcceptLoss {
     }
     for (const std::string& name : arguments_.partitions)
       if (std::ranges::find(logs_, name, &Log::name) == logs_.end())
-        co_return failure(fmt::format(
-            "There is no partition folder {} in {}. Name it as TOPIC-PARTITION; if it is missing, start the broker "
-            "once, which creates it",
-            name, fmt::join(roots_, ", ")));
+        co_return failure(
+            fmt::format("There is no partition directory {} in {}. Specify it as TOPIC-PARTITION; if it is missing, "
+                        "start the broker once, which creates it",
+                        name, fmt::join(roots_, ", ")));
     co_return Result<void>{};
   }
 
@@ -337,7 +339,7 @@ class AcceptLoss {
     for (const auto& txn : loss.undecided)
       fmt::print(
           "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
-          "decides it\n",
+          "commits or aborts it\n",
           name, txn.producer, txn.first);
     if (loss.has_confirmed_end) fmt::print("{}: its last batch follows a gap, and keeps its offsets\n", name);
   }
@@ -373,8 +375,8 @@ class AcceptLoss {
       Result<void> done = co_await print_plan(log, loss, former_end, refilled);
       if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
         fmt::print(
-            "{}: nothing shows how far it reached, so later offsets may be given out again. A group that has committed "
-            "one would skip new records: reset it with kafka-consumer-groups before producers write\n",
+            "{}: its previous end offset is unknown, so later offsets may be assigned again. A group that has "
+            "committed one would skip new records: reset it with kafka-consumer-groups before producers write\n",
             log.name);
       if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
@@ -444,7 +446,7 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
   if (!is_metadata && arguments.other_copy.has_value())
     return refuse_with(fmt::format("--from applies only to {}", metadata_partition_name));
   if (is_metadata && !arguments.backups.empty())
-    return refuse_with(fmt::format("For {}, name its folder in the backup with --from", metadata_partition_name));
+    return refuse_with(fmt::format("For {}, specify its directory in the backup with --from", metadata_partition_name));
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(

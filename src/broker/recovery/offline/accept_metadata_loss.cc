@@ -20,20 +20,20 @@ using Finding = engine::MetadataLoss::Finding;
 
 void print_sound_part(const engine::SoundMetadata& prefix) {
   if (prefix.damage.has_value()) fmt::print("{}\n", *prefix.damage);
-  if (prefix.end.offset == 0) return fmt::print("{} has no sound records\n", prefix.directory);
+  if (prefix.end.offset == 0) return fmt::print("{} has no intact records\n", prefix.directory);
   const std::time_t seconds = prefix.image->timestamp_ms() / 1'000;
-  fmt::print("{} is sound up to offset {} in epoch {}, written at {:%F %T} UTC\n", prefix.directory,
+  fmt::print("{} is intact up to offset {} in epoch {}, written at {:%F %T} UTC\n", prefix.directory,
              prefix.end.offset - 1, prefix.end.epoch, fmt::gmtime(seconds));
 }
 
 void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
   if (former_end <= prefix.end.offset) return fmt::print("This node knows of no later offsets\n");
   fmt::print("Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
-  if (!prefix.later_records.empty()) fmt::print("Those that can still be read hold:\n");
+  if (!prefix.later_records.empty()) fmt::print("The lost records that are still readable contain:\n");
   for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);
   if (prefix.later_topics.empty()) return;
   const bool is_cut = prefix.later_topics.size() == engine::SoundMetadata::later_topics_max;
-  fmt::print("They created {}these topics, whose folders the brokers will rename to -stray: {}\n",
+  fmt::print("They created {}these topics, whose directories the brokers will rename to -stray: {}\n",
              is_cut ? "at least " : "", fmt::join(prefix.later_topics, ", "));
 }
 
@@ -43,7 +43,8 @@ io::Task<Result<void>> accept_metadata_loss(io::Reactor& reactor, const configs:
                                             const AcceptLossArguments& arguments) {
   const std::string& root = settings.metadata_log_dir;
   if (!settings.is_controller && !arguments.is_dry_run)
-    co_return failure("This node is no controller, and fetches the metadata log by itself. Run this on a controller");
+    co_return failure(
+        "This node is not a controller, and fetches the metadata log by itself. Run this on a controller");
   std::vector<std::string> paths(1, root);
   const auto directories = co_await engine::read_log_directories(reactor.files(), std::move(paths));
   const auto identity = engine::check_identity(directories, settings.node_id);
@@ -69,8 +70,8 @@ io::Task<Result<void>> accept_metadata_loss(io::Reactor& reactor, const configs:
   }
   if (*finding == Finding::repairable)
     co_return failure(
-        "Another controller may have a sound log; nothing was changed. Start all controllers, and accept the loss only "
-        "if none is elected");
+        "Another controller may have an intact log; nothing was changed. Start all controllers, and accept the loss "
+        "only if none is elected");
   const auto accepted = co_await loss.accept();
   if (!accepted.has_value()) co_return std::unexpected(accepted.error());
   fmt::print("{}: the loss is accepted; the log continues at offset {}, and its former files are in {}\n",

@@ -77,15 +77,16 @@ io::Task<Result<void>> replay_all(io::Reactor& reactor, JournalReplayArguments a
     if (!report->losses.empty()) damaged.push_back(root);
     const auto noted = co_await note_replay(reactor.files(), root, report->losses);
     if (!noted.has_value())
-      fmt::print("{}: the replay cannot be noted in the partitions' folders ({}); repeat it before you move them\n",
-                 root, io::io_error_text(noted.error()));
+      fmt::print(
+          "{}: the replay cannot be recorded in the partition directories ({}); repeat it before you move them\n", root,
+          io::io_error_text(noted.error()));
   }
   if (!damaged.empty())
-    problems.push_back(fmt::format(
-        "Acknowledged records may be lost, so the journal stays in {}. Start Highwater, which repairs these logs from "
-        "their other replicas, and stop it cleanly. To give up the records instead, run: highwater accept-loss -c {} "
-        "--all",
-        fmt::join(damaged, ", "), arguments.config.empty() ? "CONFIG" : arguments.config));
+    problems.push_back(
+        fmt::format("Acknowledged records may be lost, so the journal stays in {}. Start Highwater, which repairs "
+                    "these logs from their other replicas, and stop it cleanly. To discard the records instead, run: "
+                    "highwater accept-loss -c {} --all",
+                    fmt::join(damaged, ", "), arguments.config.empty() ? "CONFIG" : arguments.config));
   std::fflush(stdout);
   if (!problems.empty()) co_return failure(fmt::format("{}", fmt::join(problems, "\n")));
   co_return Result<void>{};

@@ -31,8 +31,9 @@ LogPlanner::LogPlanner(io::Reactor& reactor, const configs::ConfigMap& broker, S
 
 void LogPlanner::give_up_store(const std::string& cause) {
   storage_.reset();
-  fmt::print("The plan lacks the bucket, which cannot be read: {}. Tiered partitions take no records until it can\n",
-             printable(cause));
+  fmt::print(
+      "The plan omits the bucket, which cannot be read: {}. Tiered partitions reject writes until it can be read\n",
+      printable(cause));
 }
 
 io::Task<Result<restore::Copy>> LogPlanner::read_bucket(tiering::NamedPartition name) {
@@ -58,7 +59,7 @@ io::Task<Result<void>> LogPlanner::print(std::string folder, restore::Copy log, 
   if (!decided) co_return failure(fmt::format("{}: {}", folder, printable(decided.error().text)));
   std::vector<std::string> lines = restore::describe(decided->plan, decided->copies);
   if (decided->action == restore::Resumption::Action::adopt)
-    lines.back() += ", or behind markers that end its producers' transactions";
+    lines.back() += ", or after the markers that end its producers' transactions";
   for (const std::string& line : lines) fmt::print("{}: {}\n", folder, line);
   co_return Result<void>();
 }

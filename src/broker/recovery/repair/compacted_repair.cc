@@ -33,7 +33,7 @@ io::Task<RepairResult> CompactedRepair::run(DamagedRange last, std::vector<PeerR
     if (result.outcome != RepairResult::Outcome::no_good_copy) co_return result;
     problems += (problems.empty() ? "" : "; ") + result.problem;
   }
-  co_return RepairResult{.problem = "the whole compacted part is needed from one replica; " + problems};
+  co_return RepairResult{.problem = "the whole compacted part of the log must be copied from one replica; " + problems};
 }
 
 // All closed segments: a follower may also have copied them after its leader had compacted them.

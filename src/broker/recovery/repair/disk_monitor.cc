@@ -88,8 +88,9 @@ void DiskMonitor::log_change(Directory& directory) {
                                 ? "it is full. Free some space"
                                 : fmt::format("no sync has completed for {} ms. Check the disk", stall_max_.ms());
   deps_.logger.warn(
-      "The log directory {} cannot be written: {}. Until then its replicas give way to brokers that can write", path,
-      cause);
+      "The log directory {} cannot be written: {}. Until it recovers, its replicas give up leadership and ISR "
+      "membership to brokers that can write",
+      path, cause);
 }
 
 io::Task<void> DiskMonitor::check(Directory& directory) {
@@ -175,7 +176,7 @@ io::Task<void> DiskMonitor::give_up_replicas(Directory& directory) {
       if (serving.has_value()) (*serving)->partition->step_down(one.leader_epoch);
     }
     handovers_ += leaving.size();
-    deps_.logger.warn("Took {} replicas in {} out of their in-sync sets, because the directory cannot be written",
+    deps_.logger.warn("Removed {} replicas in {} from their ISRs, because the directory cannot be written",
                       leaving.size(), place.path);
     has_more = leaving.size() == Handover::partitions_max;
   }

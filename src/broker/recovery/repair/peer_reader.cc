@@ -98,7 +98,7 @@ io::Task<Result<PeerReader::Fetched>> PeerReader::fetch(Query query, NodeId as_r
   const auto channel = co_await broker_channel(peers_, image_, listener_, query.peer);
   if (!channel.has_value()) co_return failure("it cannot be reached");
   const auto version = (*channel)->version_of(api::ApiKey::fetch, topic_id_version, FetchRequest::highest_version);
-  if (!version.has_value()) co_return failure("its Fetch is too old");
+  if (!version.has_value()) co_return failure("its Fetch version is too old");
   if (as_replica != no_node && api::fetch_has_replica_state(*version)) {
     request.replica_state = {.replica_id = as_replica, .replica_epoch = broker_epoch_};
   } else {

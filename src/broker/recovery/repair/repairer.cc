@@ -227,7 +227,8 @@ class Repairer::Impl final : public DamageListener {
                  result.has_used_remote ? "remote storage" : "other replicas",
                  copies_log ? "; they had compacted it differently, so the compacted part of the log was copied" : "");
     if (result.leaves_gap)
-      logger_.warn("No replica has all offsets of {}; the rest counts as removed by compaction", target.path());
+      logger_.warn("No replica has all offsets of {}; the missing offsets are treated as removed by compaction",
+                   target.path());
   }
 
   void confirm(HostedPartition& hosted, const SegmentTarget& target, const std::vector<DamagedRange>& damage,

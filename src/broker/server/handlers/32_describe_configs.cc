@@ -87,9 +87,10 @@ class Describing {
   }
 
   static Result too_many() {
-    return refused(ErrorCode::invalid_request, fmt::format("The answer would hold more than {} configurations: ask for "
-                                                           "fewer resources at a time",
-                                                           entries_max));
+    return refused(
+        ErrorCode::invalid_request,
+        fmt::format("The response would contain more than {} configurations: request fewer resources at a time",
+                    entries_max));
   }
 
   static Result malformed(const Asked& resource) {

@@ -80,7 +80,7 @@ io::Task<void> fill_all(DescribeProducersResponse& response, const Questions& qu
       fill_answer(partition, answer);
     } else {
       partition.error_code = api::wire_code(ErrorCode::unknown_server_error);
-      partition.error_message = wire::Text(std::string("The request names partitions again and again."));
+      partition.error_message = wire::Text(std::string("The request repeats partitions too many times."));
     }
   }
 }

@@ -17,7 +17,7 @@ engine::ShareError check_share_member(const std::optional<wire::Text>& group, co
   if (!group) return {ErrorCode::invalid_request, "The request has no group id."};
   if (!context.allows(Operation::read, Resource::group, group->view())) return {ErrorCode::group_authorization_failed};
   if (!member || member->empty() || member->size() > share::member_id_max)
-    return {ErrorCode::invalid_request, "A member id has 1 to 36 characters."};
+    return {ErrorCode::invalid_request, "A member id must have 1 to 36 characters."};
   return {};
 }
 
@@ -46,7 +46,7 @@ void ShareAcknowledging::start(const engine::ShareCaller& caller, RequestContext
     result.code = check_share_partition(partition, context);
     if (result.code != ErrorCode::unknown_topic_id && !share::is_well_formed(batches, highest_)) {
       result = {ErrorCode::invalid_request,
-                "Acknowledgement batches must ascend and have one known type, or one for each offset."};
+                "Acknowledgement batches must be in ascending order and have one known type, or one for each offset."};
     }
     if (result.code != ErrorCode::none || batches.empty()) continue;
     sent_.push_back(partition);

@@ -141,8 +141,9 @@ bool Connection::is_stalled(Instant now) const {
 void Connection::check_deadlines(Instant now) {
   if (closed_) return;
   if (!follow_directory(peer_, now)) {
-    room_.refusals.note(peer_.address, shown(peer_.principal.name) + " has left the directory or is disabled, closed",
-                        now);
+    room_.refusals.note(
+        peer_.address,
+        shown(peer_.principal.name) + " is no longer in the LDAP directory or is disabled; connection closed", now);
     return close();
   }
   const ConnectionLimits& limits = room_.limits;
@@ -152,9 +153,10 @@ void Connection::check_deadlines(Instant now) {
   const bool login_late = awaits_login() && now - peer_.since > peer_.listener->sasl->login_timeout;
   if (!frame_late && !write_late && !idle && !login_late) return;
   ++room_.counters.timed_out;
-  if (frame_late) room_.refusals.note(peer_.address, "a request did not arrive in time, closed", now);
-  if (write_late) room_.refusals.note(peer_.address, "answers are not taken, closed", now);
-  if (login_late) room_.refusals.note(peer_.address, "no SASL login within highwater.login.timeout.ms, closed", now);
+  if (frame_late) room_.refusals.note(peer_.address, "a request did not arrive in time; connection closed", now);
+  if (write_late) room_.refusals.note(peer_.address, "the client does not read its responses; connection closed", now);
+  if (login_late)
+    room_.refusals.note(peer_.address, "no SASL login within highwater.login.timeout.ms; connection closed", now);
   close();
 }
 

@@ -91,8 +91,8 @@ bool Connection::must_stay_muted() {
 
 io::Task<void> Connection::unmute_later() {
   muted_ = true;
-  room_.throttling_log.debug("The requests of {}:{} wait {} ms because of a quota", peer_.address, peer_.port,
-                             (peer_.muted_until - room_.reactor.now()).ms());
+  room_.throttling_log.debug("The requests of {}:{} are throttled for {} ms because of a quota", peer_.address,
+                             peer_.port, (peer_.muted_until - room_.reactor.now()).ms());
   co_await room_.reactor.sleep_until(peer_.muted_until);
   muted_ = false;
   if (!closed_) go_on();

@@ -147,7 +147,7 @@ TEST_CASE("a request that drips is given up with one line, however steadily it d
   CHECK(client.ended);
   CHECK(is_served(client));
   REQUIRE(stage.log().size() == 1);
-  CHECK(stage.log()[0].find("a request did not arrive in time, closed") != std::string::npos);
+  CHECK(stage.log()[0].find("a request did not arrive in time; connection closed") != std::string::npos);
   CHECK(stage.program->server->counters().timed_out == 1);
 }
 
@@ -178,7 +178,7 @@ TEST_CASE("answers that are not taken end the connection with one line") {
   stage.run(Duration::from_seconds(4));
   CHECK(stage.open() == 0);
   REQUIRE(stage.log().size() == 1);
-  CHECK(stage.log()[0].find("answers are not taken, closed") != std::string::npos);
+  CHECK(stage.log()[0].find("the client does not read its responses; connection closed") != std::string::npos);
 }
 
 TEST_CASE("a client that takes its answer in small pieces is not given up") {

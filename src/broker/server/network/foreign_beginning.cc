@@ -20,7 +20,7 @@ constexpr std::uint32_t tls_handshake = 0x1603;  // a record of the type handsha
 
 std::string_view foreign_beginning(std::int32_t size) {
   const auto bytes = static_cast<std::uint32_t>(size);
-  if (bytes >> 16 == tls_handshake) return ": a TLS handshake, and this listener speaks PLAINTEXT";
+  if (bytes >> 16 == tls_handshake) return ": a TLS handshake, but this listener uses PLAINTEXT";
   for (const std::uint32_t method : http_methods)
     if (bytes == method) return ": an HTTP request";
   return "";

@@ -17,7 +17,7 @@ void RefusalLog::note(std::string_view host, std::string_view text, Instant now)
   }
   peer->last = now;
   if (peer->held_back > 0) {
-    logger_.warn("{}: {} ({} more of this peer not shown)", host, text, std::exchange(peer->held_back, 0));
+    logger_.warn("{}: {} ({} more from this peer not shown)", host, text, std::exchange(peer->held_back, 0));
   } else {
     logger_.warn("{}: {}", host, text);
   }

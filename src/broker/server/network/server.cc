@@ -25,10 +25,10 @@ Duration watch_interval(const ConnectionLimits& limits) {
 // What to do about a listener that cannot listen.
 std::string_view way_out(io::IoError error) {
   if (error == io::IoError::address_in_use)
-    return "stop whoever has that address, or change listeners (--port for `highwater dev`)";
+    return "stop the process that uses that address, or change listeners (--port for `highwater dev`)";
   if (error == io::IoError::unreachable)
-    return "no interface of this machine has that address, or its name is not known here; change listeners (what "
-           "clients are told stands in advertised.listeners)";
+    return "no interface of this machine has that address, or its name cannot be resolved; change listeners (the "
+           "address for clients belongs in advertised.listeners)";
   return "change listeners";
 }
 
@@ -197,7 +197,7 @@ Server::Seat Server::give_up_seat(const Connection& connection) {
 
 void Server::hand_over(Connection& connection, const ListenerSpec& listener, engine::CoreIndex to) {
   ++room_.counters.moved_away;
-  log_.debug("Connection of {}:{} goes on on core {}", connection.peer().address, connection.peer().port, to);
+  log_.debug("Connection of {}:{} moves to core {}", connection.peer().address, connection.peer().port, to);
   const auto place = static_cast<std::size_t>(&listener - options_.listeners.data());
   BelongingsKeeper* keeper = room_.doors.belongings;
   std::unique_ptr<Belongings> belongings = keeper != nullptr ? keeper->pack(connection.peer()) : nullptr;
@@ -276,7 +276,7 @@ void Server::shed_begun_requests() {
   std::ranges::sort(begun, {}, &Connection::frame_begun);
   for (Connection* connection : begun) {
     if (room_.memory.bytes_relaxed()) return;
-    connection->shed("requests take too much memory and this one is not complete");
+    connection->shed("requests use too much memory, and this connection's request is incomplete");
   }
 }
 
@@ -290,7 +290,7 @@ void Server::shed_stuck_answers() {
     if (room_.memory.answers_relaxed()) return;
     // Closing a reader of files would free next to nothing.
     if (connection->response_memory() < written_first_bytes) return;
-    connection->shed("answers take too much memory and this one is not taken");
+    connection->shed("responses use too much memory, and this client does not read its response");
   }
 }
 
@@ -299,7 +299,7 @@ void Server::shed_stuck_listings() {
   for (const Seat& seat : seats_) {
     if (!room_.listings.has_waiters()) return;
     if (seat.connection->listing_memory() != 0 && seat.connection->is_stalled(reactor_.now()))
-      seat.connection->shed("other clients wait for the memory of a response that is not read");
+      seat.connection->shed("other clients are waiting for the memory of a response that this client does not read");
   }
 }
 

@@ -48,7 +48,7 @@ class Losses(NodeTest):
     def test_a_lost_folder_is_named_before_and_after_the_next_start(self):
         shutil.rmtree(f"{self.node.data}/orders-0")
         for done, status in zip(self.back_up(), (2, 1)):
-            self.assert_named(done, status, "its folder is missing")
+            self.assert_named(done, status, "its directory is missing")
         self.node.start().wait_for("orders-0 is suspect")
         until(PATIENCE, "the marker", lambda: os.path.exists(f"{self.node.data}/orders-0/highwater-suspect"))
         for done, status in zip(self.back_up(), (2, 1)):

@@ -76,7 +76,7 @@ class BackupRefill(NodeTest):
     def test_the_gaps_of_a_compacted_log_are_no_loss(self):
         for output in self.refill("table", self.backup):
             self.assertIn("offsets 0 to 25 are put back", output)
-            self.assertNotRegex(output, "lost|damaged|given out again")
+            self.assertNotRegex(output, "lost|damaged|assigned again")
         self.assert_healthy_with("table", KEPT)
 
     def test_the_same_holds_if_its_policy_has_changed(self):
@@ -121,7 +121,7 @@ class BackupRefill(NodeTest):
         first, second, *_ = self.segments("table")
         first.unlink()
         dry_run, output = self.refill("table", self.backup)
-        self.assertIn(f"{first} is damaged; what no other backup has of it is lost", dry_run)
+        self.assertIn(f"{first} is damaged; its records are lost unless another backup has them", dry_run)
         self.assertIn(f"offsets 0 to {int(second.stem) - 1} are lost", output)
         self.assert_healthy_with("table", [offset for offset in KEPT if offset >= int(second.stem)])
 

@@ -33,7 +33,7 @@ class BadInput(NodeTest):
                                  ("advertised.listeners", "PLAINTEXT://0.0.0.0:9092", "0.0.0.0"),
                                  ("max.connections.per.ip.overrides", "127.0.0.1:x", 'For input string: "x"'),
                                  ("max.connections.per.ip.overrides", "nohost.invalid:5", "nohost.invalid: "),
-                                 ("create.topic.policy.class.name", "a.B", "loads no policies"),
+                                 ("create.topic.policy.class.name", "a.B", "cannot load policy classes"),
                                  ("remote.log.storage.system.enable", "true", "highwater.remote.storage.url"),
                                  ("highwater.remote.storage.url", "ftp://bucket", "s3://BUCKET"),
                                  ("highwater.remote.storage.url", "file:///no/such/store", "No such file")):

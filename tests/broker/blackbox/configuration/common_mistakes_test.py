@@ -150,7 +150,7 @@ class CommonMistakes(NodeTest):
         context = ssl.create_default_context()
         with socket.create_connection(("127.0.0.1", node.port)) as plain, self.assertRaises(OSError):
             context.wrap_socket(plain, server_hostname="localhost")
-        node.wait_for("a TLS handshake, and this listener speaks PLAINTEXT")
+        node.wait_for("a TLS handshake, but this listener uses PLAINTEXT")
         config = os.path.join(self.folder, "client.properties")
         with open(config, "w", encoding="utf-8") as file:
             file.write("security.protocol=SSL\n")

@@ -96,7 +96,7 @@ class Dynamic(SaslTest):
         node = self.start(changes=self.settings | self.declared)
         self.assertEqual(self.serial(), 3)
         Path(self.store).write_text("password=x\npath=/none/third-secret\n", encoding="utf-8")
-        node.wait_for("write out the value of")
+        node.wait_for("to a literal value")
         node.stop()
         os.remove(self.store)
         self.start(changes=self.settings | self.declared).wait_for("uses the key store of the configuration file")
@@ -111,7 +111,7 @@ class Dynamic(SaslTest):
         self.assert_refused(changes | declare("secrets", "File", allowed_paths=self.folder) | {password: f"${{secrets:{outside}:password}}"},
                             "allowed.paths does not allow")
         for key in ("keystore.location", "keystore.type", "truststore.location"):
-            self.assert_refused(changes | {PREFIX + key: changes[password]}, "write out the value of")
+            self.assert_refused(changes | {PREFIX + key: changes[password]}, "to a literal value")
         self.assert_refused({f"{PREFIX}truststore.certificates": f"-----BEGIN CERTIFICATE----- {changes[password]}"}, "whole value")
         self.assert_refused({"log.retention.ms": changes[password]}, "log.retention.ms")
         self.assertEqual(self.serial(), 1)

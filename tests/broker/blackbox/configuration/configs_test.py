@@ -82,10 +82,10 @@ class Configs(NodeTest):
         until(PATIENCE, "the topic's values", lambda: listed() == dict.fromkeys(own, 1))
 
     def test_settings_that_wait_are_told_once_per_change_and_again_at_the_start(self):
-        waits = "settings that are kept and change nothing yet"
+        waits = "settings that are stored but have no effect yet"
         self.alter(BROKER, "", ("producer.id.expiration.ms", SET, "100000"), ("message.max.bytes", SET, "500000"))
         self.alter(BROKER, "", ("message.max.bytes", SET, "600000"))
-        line = f"The default of all brokers is configured with {waits}: producer.id.expiration.ms"
+        line = f"The cluster-wide broker default is configured with {waits}: producer.id.expiration.ms"
         until(PATIENCE, "one line", lambda: len(self.lines_with(line)) == 1)
         self.assertEqual(len(self.lines_with(waits)), 1)
         self.alter(BROKER, "1", ("listener.name.plaintext.ssl.keystore.password", SET, "sesame"))
@@ -103,7 +103,7 @@ class Configs(NodeTest):
         self.alter(BROKER, "", ("producer.id.expiration.ms", SET, "100000"))
         self.alter(BROKER_LOGGER, "1", ("root", SET, "INFO"))
         self.alter(BROKER, "", ("producer.id.expiration.ms", SET, "200000"))
-        waits = "settings that are kept"
+        waits = "settings that are stored"
         until(PATIENCE, "the line of the second change", lambda: len(self.lines_with(waits)) >= 1)
         self.assertEqual(len(self.lines_with(waits)), 1)
 

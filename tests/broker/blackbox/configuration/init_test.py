@@ -40,7 +40,7 @@ class Init(NodeTest):
     def test_an_authorizer_is_refused(self):
         done = run("init", "--from", self.config(authorizer_class_name="a.B"))
         self.assertEqual(done.returncode, 78, done.stdout)
-        self.assertIn("everybody", done.stdout + done.stderr)
+        self.assertIn("full access", done.stdout + done.stderr)
 
     def test_the_keys_of_aivens_plug_in_are_judged_one_by_one(self):
         plug_in = "io.aiven.kafka.tieredstorage."

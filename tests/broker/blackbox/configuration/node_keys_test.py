@@ -60,7 +60,7 @@ class Directories(KeysTest):
         self.alter(client, BROKER, "1", ("cordoned.log.dirs", SET, two))
         self.assertEqual(self.places_of_new(client, "second"), {one})
         self.assertEqual(produce_when_led(client, "first", 0, [b"y"]), (NONE, 1))
-        self.assertNotIn("change nothing yet", self.node.output)
+        self.assertNotIn("have no effect yet", self.node.output)
 
     def test_a_broker_with_only_cordoned_directories_gets_no_replica(self):
         client = self.start_with_two(cordoned_log_dirs="*")
@@ -102,7 +102,7 @@ class Directories(KeysTest):
         until(PATIENCE, "the log being moved", lambda: self.places_of("moved") == {target})
         for offset in range(28):
             self.assertEqual(fetch_when_led(client, "moved", 0, offset)[:2], (NONE, 28))
-        self.assertNotIn("change nothing yet", self.node.output)
+        self.assertNotIn("have no effect yet", self.node.output)
 
 
 class Brokers(KeysTest):
@@ -113,7 +113,7 @@ class Brokers(KeysTest):
                 self.assertEqual(client.create_topic("topic", 1), NONE)
             cluster.nodes[CONTROLLER].kill()
             self.assertEqual(broker.stop(), 0)
-            self.assertNotIn("No controller answers", broker.output)
+            self.assertNotIn("No controller responds", broker.output)
 
     def test_a_stopping_broker_redirects_clients_for_a_heartbeat_interval(self):
         cluster = Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, {"default.replication.factor": "2"})

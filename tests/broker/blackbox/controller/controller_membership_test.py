@@ -93,7 +93,7 @@ class ControllerMembership(NodeTest):
         former, fresh = node.directory_id(), random_id()[:-1] + "A"  # the last digit has only two bits
         identity = Path(node.data, "meta.properties")
         identity.write_text(identity.read_text(encoding="utf-8").replace(former, fresh), encoding="utf-8")
-        self.refused(run("server", node.config), 1, "was exchanged", "controller.quorum.auto.join.enable")
+        self.refused(run("server", node.config), 1, "was replaced", "controller.quorum.auto.join.enable")
         node.add_settings({"controller.quorum.auto.join.enable": "true", "controller.quorum.fetch.timeout.ms": 500})
         cluster.start()
         until(PATIENCE, "the new voter", lambda: fresh in cluster.describe().get("CurrentVoters", ""))

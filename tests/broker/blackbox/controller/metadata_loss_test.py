@@ -66,7 +66,7 @@ class OnlyVoter(NodeTest):
         preview = accept(self.node, "--dry-run").stdout
         self.assertEqual(self.tree(), before)
         report = accept(self.node).stdout
-        for words in (f"{batch.path} is damaged at byte {batch.position}", f"is sound up to offset {batch.offset - 1} ",
+        for words in (f"{batch.path} is damaged at byte {batch.position}", f"is intact up to offset {batch.offset - 1} ",
                       f"Offsets {batch.offset} to {end} are lost", "1 ProducerIdsRecord", "-stray: forgotten\n"):
             self.assertIn(words, preview)
             self.assertIn(words, report)
@@ -97,7 +97,7 @@ class OnlyVoter(NodeTest):
         shutil.rmtree(self.node.metadata)
         before = self.tree()
         self.refused(accept(self.node), 1, "No metadata is left", "--from")
-        self.refused(accept(self.node, "--from", backup + "-typo"), 1, "backup-typo holds no sound part")
+        self.refused(accept(self.node, "--from", backup + "-typo"), 1, "backup-typo has no intact part")
         self.refused(accept(self.node, "--from", f"{self.data}/kept-0"), 1, "kept-0/00000000000000000000.log cannot be applied")
         self.refused(accept(self.node, "kept-0"), 1, "alone")
         self.refused(run("accept-loss", "-c", self.node.config, "kept-0", "--from", backup), 1, f"only to {METADATA}")
@@ -130,7 +130,7 @@ class Quorum(NodeTest):
         for node in cluster.voters():
             node.kill()
 
-        self.refused(accept(nodes[3]), 1, "no controller")
+        self.refused(accept(nodes[3]), 1, "not a controller")
         self.assertIn("no loss was found", accept(nodes[3], "--dry-run").stdout)
         self.assertIn("-stray: third, forgotten\n", accept(nodes[1], "--dry-run").stdout)
         self.assertIn("-stray: forgotten\n", accept(nodes[CONTROLLER]).stdout)

@@ -116,7 +116,7 @@ class NewerController(NodeTest):
     def test_a_level_of_a_feature_that_this_release_lacks(self) -> None:
         name = b"metadata.version"
         level = b"\x01\x0c\x00" + uvarint(len(name) + 1) + name + struct.pack(">h", 34) + b"\0"
-        self.assertIn("metadata.version is at level 34, this release knows 7 to 33", self.last_words(level))
+        self.assertIn("metadata.version is at level 34, but this release supports 7 to 33", self.last_words(level))
 
 
 if __name__ == "__main__":

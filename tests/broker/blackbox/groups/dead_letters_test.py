@@ -84,7 +84,7 @@ class DeadLetters(NodeTest):
     def test_dead_letters_wait_for_their_topic_and_outlast_a_kill_and_the_deletion_of_their_record(self):
         self.assertEqual(self.prepare().acknowledge((1, 3, [REJECT, ACCEPT, REJECT])), 0)
         self.await_pending(2, "topic_missing")
-        self.node.wait_for("2 records wait for their dead letters. The topic dlq.jobs does not exist")
+        self.node.wait_for("2 records are waiting to be written to the dead-letter topic. The topic dlq.jobs does not exist")
         self.assertEqual(self.stored(), [ARCHIVING, ACKNOWLEDGED, ARCHIVING])
         self.assertEqual(delete_records(self.connection, "jobs", 0, 2), (0, 2))
         self.node.kill()

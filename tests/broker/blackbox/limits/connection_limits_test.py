@@ -220,7 +220,7 @@ class ConnectionLimits(NodeTest):
         begun = struct.pack(">i", 1 << 20) + bytes(64 << 10)
         for number in range(400):
             self.client(f"127.0.0.{2 + number % 8}").sendall(begun)
-        self.node.wait_for("requests take too much memory")
+        self.node.wait_for("requests use too much memory")
         old.settimeout(PATIENCE)
         self.assertTrue(ask(old))
         grown = rss_mib(self.node.process.pid) - before

@@ -79,7 +79,7 @@ class MovingConnections(NodeTest):
 
     def wait_for_move(self, node, port):
         until(PATIENCE, f"the connection from port {port} moving",
-              lambda: f"Connection of 127.0.0.1:{port} goes on on core" in node.output)
+              lambda: f"Connection of 127.0.0.1:{port} moves to core" in node.output)
 
     def expect_all(self, node, topic, count):
         with node.connect() as reader:

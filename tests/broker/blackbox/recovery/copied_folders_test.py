@@ -201,7 +201,7 @@ class CopiedFolders(NodeTest):
         shutil.copytree(os.path.join(self.data, "t-0"), os.path.join(self.new, f"t-0.{'a' * 32}-future"))
         os.rename(self.data, self.data + ".away")
         node = self.server(both)
-        node.wait_for(f"t-0 is offline: its log is not in the log directories that are there, but perhaps in {self.data}")
+        node.wait_for(f"t-0 is offline: its log is not in the available log directories, but may be in {self.data}")
         node.stop()
         self.assertNotIn("suspect", node.output)
         os.rename(self.data + ".away", self.data)

@@ -109,7 +109,7 @@ class MismatchedBrokers(NodeTest):
         self.cluster = self.format(config)
         self.at = f"127.0.0.1:{self.begin('server', config).port_of('CONTROLLER')}"
         broker = self.begin("server", self.broker(1))
-        broker.wait_for("cannot be reached at 127.0.0.1:0, where it says it is")
+        broker.wait_for("cannot be reached at 127.0.0.1:0, its advertised address")
         self.assertEqual(broker.stop(), 0, broker.output)
         self.assertEqual([broker.output.count(words) for words in ("cannot be reached", "The active controller is node")], [1, 1])
 

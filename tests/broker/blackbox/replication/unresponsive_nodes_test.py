@@ -136,7 +136,7 @@ class EarlyReplacement(QuorumTest):
         for paused in (5 - leader, leader):
             self.signal(paused, signal.SIGSTOP)
             client.socket.sendall(client.produce_frame("orders", 0, record_batch([b"once"])))
-            until(PATIENCE, "a verdict", lambda paused=paused: re.search(f"Broker {paused} is silent|Fenced broker {paused}:", members[1].process.output))
+            until(PATIENCE, "a verdict", lambda paused=paused: re.search(f"Broker {paused} is unresponsive|Fenced broker {paused}:", members[1].process.output))
             self.signal(paused, signal.SIGCONT)
             self.assertEqual(client.produced()[0], 0)
 

@@ -188,11 +188,11 @@ class Authorization(NodeTest):
         self.start(SETTINGS)
         self.assertEqual(errors(self.client.call(1, 12, fetch_request("orders"))), {29})
         self.node.stop()
-        self.assertNotIn("not act", self.node.output)
+        self.assertNotIn("not take effect", self.node.output)
         self.start({})
         self.node.stop()
         (line,) = [line for line in self.node.lines if "ACL" in line]
-        self.assertRegex(line, "WARN .*4 ACLs are stored and do not act")
+        self.assertRegex(line, "WARN .*4 ACLs are stored and do not take effect")
 
     def test_only_super_users_are_served_until_the_acls_are_loaded(self):
         port = free_port()

@@ -237,7 +237,7 @@ class Configuration(SaslTest):
         node = self.start()
         broker = ("configs", password_settings("PLAIN", "ann"), "--broker", "1")
         self.tool(*broker, "--alter", "--add-config-file", self.write("change", f"{PLAIN_JAAS}={jaas('PLAIN', user_zoe='zoe-secret')}"))
-        node.wait_for(f"change nothing yet: {PLAIN_JAAS}")
+        node.wait_for(f"have no effect yet: {PLAIN_JAAS}")
         self.assertIn(PLAIN_JAAS, self.tool(*broker, "--describe", "--all"))
 
     def test_a_tool_explains_a_bad_setting(self):

@@ -103,7 +103,7 @@ class Traffic(TlsTest):
             produce_when_led(connection, "t", partition, [b"first"])
             for offset in range(1, 300):
                 self.assertEqual(connection.produce("t", partition, [b"x"], acks=1), (0, offset))
-        node.wait_for("goes on on core")
+        node.wait_for("moves to core")
 
     def test_quorum_replication_and_markers_use_mutual_tls(self):
         own = self.ca.pem_settings(self.keystore)
@@ -252,7 +252,7 @@ class Reload(TlsTest):
             self.assertEqual(self.alter(*step), (0, None))
             until(PATIENCE, "a reload", lambda count=count: self.node.output.count("Listener SSL reloaded") == count)
         self.assertEqual(self.serial(), 77)
-        self.assertNotIn("change nothing", self.node.output)
+        self.assertNotIn("have no effect yet", self.node.output)
         self.node.stop()
         self.start()
         self.assertEqual(self.serial(), 77)

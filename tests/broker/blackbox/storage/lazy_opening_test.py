@@ -50,7 +50,7 @@ class LazyOpening(NodeTest):
             self.assertEqual(self.client.produce("t", index, [b"new"]), (0, 1))
         self.wait_until_checked(node, PARTITIONS)
         self.assertEqual(self.problems(node), set())
-        self.assertNotIn("making", node.output)  # no index or epochs anew
+        self.assertNotIn("rebuilding", node.output)  # no index or epochs anew
         untouched = os.path.join(self.data, "t-1")
         files = {entry.name: entry.inode() for entry in os.scandir(untouched)}
         self.assertEqual(node.stop(signal.SIGTERM), 0)

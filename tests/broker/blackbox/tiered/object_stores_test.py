@@ -134,7 +134,7 @@ class Stores(NodeTest):
         with self.node.process.connect() as client:
             delete_records(client, "t", 0, 1)
         until(PATIENCE, "the cause", lambda: "store_failing" in run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
-        self.node.process.wait_for("deletes no object until it has written its claim")
+        self.node.process.wait_for("deletes no remote objects until it has written its ownership claim")
         self.is_full = False
         self.node.process.wait_for("Deleted s3://")
 

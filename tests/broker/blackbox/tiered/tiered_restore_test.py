@@ -495,7 +495,7 @@ class Restore(StoreTest):
         self.wait_saved(30)
         with self.node.connect() as client:
             self.assertEqual(delete_records(client, TOPIC, 0, 12), (0, 12))
-        self.node.wait_for("a restored cluster has taken this topic's objects over")
+        self.node.wait_for("a restored cluster has taken over this topic's objects")
         self.assertLessEqual(kept.items(), self.contents().items())
         self.node.kill()
         self.node = drill
@@ -592,7 +592,7 @@ class Brokers(StoreTest):
         obstacle.touch()
         with closing(Speaker(self.node.port)) as speaker:
             commit(speaker, "readers", {TOPIC: {0: 8}})
-        self.node.wait_for("A restore from the remote store would find outdated offsets of groups")
+        self.node.wait_for("Cannot save the group offsets to the remote store")
         until(PATIENCE, "the finding", lambda: "__consumer_offsets" in (status := run("status", "-b", self.node.bootstrap, "-o", "json").stdout)
               and "tiered_storage" in status)
         obstacle.unlink()

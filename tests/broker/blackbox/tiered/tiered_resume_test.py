@@ -256,7 +256,7 @@ class OneNode(OneNodeTest):
         self.assertEqual(self.log.offset(LATEST), 14)
         with Connection(self.node.port) as client:
             self.assertNotEqual(client.produce(TOPIC, 0, [b"refused"])[0], 0)
-        process.wait_for("takes no records")
+        process.wait_for("rejects writes")
         self.assertIn("--take-over brings them back", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
         take_over(self.node)
         self.assertEqual(append(self.log), 30)

@@ -180,7 +180,7 @@ class Transactions(NodeTest):
         seen = read(self.speaker, "one")
         self.assertEqual(seen["values"], [b"former"])
         self.assertLess(seen["stable"], seen["end"])
-        self.node.wait_for("came over an old connection")
+        self.node.wait_for("arrived on an old connection")
         newer.call(MARKERS, 1, marker)
         self.assertEqual(read(self.speaker, "one")["values"], [b"former", b"later"])
 

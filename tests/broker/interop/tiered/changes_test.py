@@ -314,7 +314,7 @@ class OneNode(Changes):
         shutil.rmtree(self.node.data)
         os.rename(f"{self.folder}/older", self.node.data)
         self.node.start()
-        self.node.process.wait_for("is the claim of a second writer")
+        self.node.process.wait_for("is the ownership claim of a second writer")
         self.assertEqual(self.log.values(), self.written[:20])
         (row,) = rows_of(tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over"))
         self.assertEqual([row["segments"], row["last_offset"]], [2, 29])

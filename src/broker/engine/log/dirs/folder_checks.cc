@@ -23,7 +23,7 @@ constexpr std::size_t size_calls_at_once = 256;  // enough for several file thre
 
 std::string unknown_topic_text(const std::string& path, std::string_view problem) {
   return fmt::format(
-      "{}: {}; only this file says whose the log is, and nothing was changed. Write two lines there, `version: 0` "
+      "{}: {}; only this file identifies the log's topic, and nothing was changed. Write two lines there, `version: 0` "
       "and `topic_id: <id>` with the id that kafka-topics --describe shows, and start again",
       path, problem);
 }
@@ -43,9 +43,9 @@ io::Task<io::IoStatus> note_topic_id(io::FileSystem& files, FoundLog& log, io::I
   }
   const bool is_too_long = !text.has_value() && text.error() == io::IoError::other;
   if (!text.has_value() && !is_too_long) co_return std::unexpected(text.error());
-  const Result<Uuid> id = is_too_long
-                              ? failure(fmt::format("it is longer than {} bytes, or no file", topic_file_bytes_max))
-                              : parse_partition_metadata(as_text(text->view()));
+  const Result<Uuid> id =
+      is_too_long ? failure(fmt::format("it is longer than {} bytes, or is not a file", topic_file_bytes_max))
+                  : parse_partition_metadata(as_text(text->view()));
   if (!id.has_value()) {
     log.damage = unknown_topic_text(path, id.error().text);
   } else if (log.listed_id.has_value() && *id != *log.listed_id && is_same_topic(*id, *log.listed_id)) {
@@ -123,8 +123,8 @@ io::Task<io::IoStatus> confirm_topic_id(io::FileSystem& files, FoundLog& log) {
     log.damage = unknown_topic_text(path, "it is missing");
     co_return io::IoStatus{};
   }
-  log.damage = fmt::format("{} has the id {} of another topic; put the right folder there and start again", path,
-                           log.topic_id->to_text());
+  log.damage = fmt::format("{} has the id {} of another topic; restore the correct partition directory and start again",
+                           path, log.topic_id->to_text());
   log.topic_id.reset();
   log.listed_id.reset();
   co_return io::IoStatus{};

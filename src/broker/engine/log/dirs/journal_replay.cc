@@ -283,12 +283,13 @@ io::Task<void> Replay::replay_logs(JournalScan& scan, std::size_t workers) {
       without_folder_ += journaled_replica_line(log.key());
       for (Folder& folder : folders_)
         if (!folder.topic_id.has_value() && folder.name.index == log.key().index)
-          folder.evidence.unassigned = "the journal has entries that may be its own, but its topic id is unknown";
+          folder.evidence.unassigned =
+              "the journal has entries that may belong to this log, but its topic id is unknown";
       continue;
     }
     Folder& folder = *found->second;
     if (folder.may_be_later_replica) {
-      folder.evidence.unassigned = fmt::format("the journal in {} has entries that may be its own", root_);
+      folder.evidence.unassigned = fmt::format("the journal in {} has entries that may belong to this log", root_);
       ++conflicts_;
       continue;
     }
@@ -473,7 +474,7 @@ io::Task<Result<void>> remove_journal(io::FileSystem& files, std::string root, S
   }
   if (!done.has_value())
     co_return failure(
-        fmt::format("{} cannot be removed: {}; it must be a directory that the broker owns, and no mount point",
+        fmt::format("{} cannot be removed: {}; it must be a directory that the broker owns, and not a mount point",
                     directory, io::io_error_text(done.error())));
   co_return Result<void>{};
 }

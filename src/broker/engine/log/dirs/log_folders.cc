@@ -121,7 +121,8 @@ io::Task<bool> LogFolders::set_stray_aside(std::string folder) {
 
 io::Task<bool> LogFolders::forget_older(LogDirs::LogName name) {
   auto forgotten = co_await log_dirs_.forget(name);
-  if (!forgotten.has_value()) logger_.error("Making {}-{} failed: {}", name.topic, name.index, forgotten.error().text);
+  if (!forgotten.has_value())
+    logger_.error("Creating {}-{} failed: {}", name.topic, name.index, forgotten.error().text);
   co_return forgotten.has_value();
 }
 
@@ -171,11 +172,11 @@ io::Task<std::optional<std::string>> LogFolders::retire(std::string path, std::s
   auto moved = co_await reactor_.files().rename(path, renamed);
   if (moved.has_value()) moved = co_await reactor_.files().sync_directory(parent);
   if (moved.has_value()) {
-    logger_.info("{} is now {}", path, renamed);
+    logger_.info("Renamed {} to {}", path, renamed);
     co_return renamed;
   }
   if (moved.error() == io::IoError::not_found) {
-    logger_.warn("{} is gone already", path);
+    logger_.warn("{} was already removed", path);
   } else {
     health_.note_failure("Renaming", path, moved.error());
   }
@@ -196,12 +197,12 @@ void LogFolders::retire_strays(const HostedPaths& paths, io::WaitGroup& pending)
     }
     if (is_here && !log.is_copy && !log.topic_id.has_value()) {
       logger_.warn(
-          "{0} has no {1}, so it becomes a stray, and a new folder takes its place. If it has the only copy of this "
-          "partition, stop the broker, copy the new folder's {1} into the stray one, and put that in the new one's "
-          "place",
+          "{0} has no {1}, so it is marked as stray and replaced by a new directory. If it has the only copy of this "
+          "partition, stop the broker, copy the new directory's {1} into the stray directory, and replace the new "
+          "directory with it",
           log.path, partition_metadata_name);
     } else {
-      logger_.warn("{} belongs to no partition of this broker", log.path);
+      logger_.warn("{} does not belong to any partition of this broker", log.path);
     }
     if (log.topic_id.has_value() && !is_here) log_dirs_.note_removed(log.topic, {*log.topic_id, log.index});
     tasks_.spawn(retire_stray(std::move(log), pending));

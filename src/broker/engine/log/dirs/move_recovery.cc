@@ -59,7 +59,7 @@ io::Task<Result<MoveRecovery::Adopted>> MoveRecovery::promote_copy(FoundLog& cop
   if (!renamed.has_value())
     co_return failure(fmt::format("renaming {} to {}: {}", copy.path, target, io::io_error_text(renamed.error())));
   if (!is_free) co_return Adopted::name_is_taken;
-  logger_.warn("The log of {}-{} is gone, and its copy is in the directory that it was to move to: {} is now {}",
+  logger_.warn("The log of {}-{} is missing; using its copy in the destination directory of its move: renamed {} to {}",
                copy.topic, copy.index, copy.path, target);
   copy.path = std::move(target);
   copy.is_copy = false;
@@ -84,8 +84,10 @@ io::Task<Result<void>> MoveRecovery::adopt_copy(FoundReplica& found, const std::
   }
   for (FoundLog& copy : others) {
     if (health_.has_failed(copy.directory)) continue;
-    logger_.warn("{} is the copy of a log whose move was cut short, and that log was not found: it is kept aside",
-                 copy.path);
+    logger_.warn(
+        "{} is the copy from an interrupted log move, and the original log was not found; keeping it as a stray "
+        "directory",
+        copy.path);
     auto renamed = co_await folders_.retire(copy.path, copy.topic, copy.index, Retired::stray);
     static_cast<void>(renamed);
   }
@@ -95,7 +97,7 @@ io::Task<Result<void>> MoveRecovery::adopt_copy(FoundReplica& found, const std::
 io::Task<void> MoveRecovery::retire_copies(FoundReplica& found, std::string log_path, Duration delay) {
   for (FoundLog& copy : std::exchange(found.copies, {})) {
     if (health_.has_failed(copy.directory)) continue;
-    logger_.warn("{} is the copy of a log whose move was cut short: the log stays in {}, its copy is removed later",
+    logger_.warn("{} is the copy from an interrupted log move; the log stays in {}, and the copy will be removed",
                  copy.path, log_path);
     auto renamed = co_await folders_.retire(copy.path, copy.topic, copy.index, Retired::deleted);
     if (renamed.has_value()) folders_.remove_later(std::move(*renamed), delay);
@@ -119,8 +121,8 @@ io::Task<Result<void>> MoveRecovery::resolve_duplicates(FoundReplica& found, Uui
     const bool is_assigned = health_.directory(duplicate.directory).id == assigned;
     if (*other > *mine || (*other == *mine && is_assigned)) std::swap(kept, duplicate);
     logger_.warn(
-        "Duplicate log directories of {}-{} are found in {} and {}, as a move that was cut short leaves them: the "
-        "first goes further and is used, the other is renamed and kept",
+        "Duplicate log directories of {}-{} are found in {} and {} after an interrupted move; using the first, which "
+        "is at least as long, and renaming the second",
         kept.topic, kept.index, kept.path, duplicate.path);
     auto renamed = co_await folders_.retire(duplicate.path, duplicate.topic, duplicate.index, Retired::stray);
     static_cast<void>(renamed);

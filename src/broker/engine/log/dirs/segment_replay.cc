@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint64_t run_bytes_max = std::uint64_t{1} << 20;
 
 std::unexpected<Failure> failed(const std::string& path, io::IoError error) {
-  const char* remedy = error == io::IoError::no_space ? "free some space" : "fix that";
+  const char* remedy = error == io::IoError::no_space ? "free some space" : "fix the cause";
   return failure(fmt::format("the journal cannot be replayed into {}: {}; {} and try again", path,
                              io::io_error_text(error), remedy));
 }
@@ -75,7 +75,8 @@ std::vector<Slice> plan_run(std::span<const LiveEntry> run, const Slice& found, 
     } else if (may_overwrite(there, batches)) {
       slices.push_back(batches);
     } else {
-      replayed.conflict = fmt::format("{} holds other batches at byte {} than the journal does", path, entry.position);
+      replayed.conflict =
+          fmt::format("{} has batches at byte {} that differ from those in the journal", path, entry.position);
       break;
     }
     replayed.bytes += entry.length;

@@ -44,8 +44,8 @@ void LogStore::tell_of_no_room(IoError error) {
     return;
   }
   const std::string again =
-      no_room_held_back_ == 0 ? "" : fmt::format(", and {} times since this was last said", no_room_held_back_);
-  logger_.error("Appending to {} failed{}: {}; taking back what was appended from offset {} on", directory_, again,
+      no_room_held_back_ == 0 ? "" : fmt::format(" (and {} more times since the last report)", no_room_held_back_);
+  logger_.error("Appending to {} failed{}: {}; rolling back the appends from offset {}", directory_, again,
                 io::io_error_text(error), written_end());
   no_room_told_at_ = now;
   no_room_held_back_ = 0;
@@ -65,7 +65,7 @@ io::Task<void> LogStore::roll_back() {
   active.sealed = false;
   auto cut = co_await truncation_.cut_active(end, active.written);
   if (!cut.has_value()) {
-    fence(fmt::format("cutting {} back failed: {}", active.log.path(), io::io_error_text(cut.error())));
+    fence(fmt::format("rolling back {} failed: {}", active.log.path(), io::io_error_text(cut.error())));
     co_return;
   }
   if (!leftovers.empty()) {

@@ -135,8 +135,8 @@ io::Task<Result<void, StoreError>> LogTruncation::truncate_to(Offset end_offset)
     if (no_room_warned_at_ == Instant{} || store_.reactor().now() - no_room_warned_at_ >= no_room_warning_interval) {
       no_room_warned_at_ = store_.reactor().now();
       store_.logger().warn(
-          "{} is not truncated yet: a backup has a hard link to it, and there is no room for a copy. Free some space, "
-          "or move that backup to another disk",
+          "{} is not truncated yet: a backup has a hard link to it, and there is no disk space for a copy. Free some "
+          "space, or move that backup to another disk",
           store_.segments().back()->log.path());
     }
     store_.set_ready();
@@ -220,7 +220,7 @@ io::Task<Result<void, StoreError>> LogTruncation::restart_at(RemoteHistory histo
   TieredLog tiered(store_);
   left = co_await tiered.remove_file();
   if (!left.has_value()) {
-    store_.fence(fmt::format("restarting {} failed: {}", store_.directory(), io::io_error_text(left.error())));
+    store_.fence(fmt::format("resetting {} failed: {}", store_.directory(), io::io_error_text(left.error())));
     co_return std::unexpected(StoreError::fenced);
   }
   store_.note_cut();
@@ -267,7 +267,7 @@ io::Task<Result<void, StoreError>> LogTruncation::restart_at(RemoteHistory histo
   if (begun.has_value() && (has_remote || store_.is_tiered())) begun = co_await tiered.save();
   if (begun.has_value()) begun = co_await store_.roller().begin_segment(*store_.segments().back());
   if (!begun.has_value()) {
-    store_.fence(fmt::format("restarting {} failed: {}", store_.directory(), io::io_error_text(begun.error())));
+    store_.fence(fmt::format("resetting {} failed: {}", store_.directory(), io::io_error_text(begun.error())));
     co_return std::unexpected(StoreError::fenced);
   }
   store_.set_ready();

@@ -154,8 +154,9 @@ class AutoBalanceDriver {
         term_->reports[id] = std::move(*report);
         unreported_.erase(id);
       } else if (unreported_.insert(id).second) {
-        deps_.log.warn("Broker {} counts as down for balancing, because DescribeLogDirs on its listener {} failed: {}",
-                       id, deps_.listener, report.error().text);
+        deps_.log.warn(
+            "Broker {} is treated as down for balancing, because DescribeLogDirs on its listener {} failed: {}", id,
+            deps_.listener, report.error().text);
       }
     }
   }

@@ -202,7 +202,7 @@ void ControllerEventQueue::write_quorum_change(QuorumChange change, std::unique_
     BatchBytes bytes = encode_version_raise(place, driver_.raft().raise_kraft_version(level));
     replayer_.loader().on_kraft_version(level);
     append(prepare_control_batch(pending_state(), std::move(bytes)), std::move(event));
-    log_.info("kraft.version rises to {}: the voters are in the log from offset {} on", level,
+    log_.info("kraft.version is upgraded to {}: the voter set is stored in the log from offset {} on", level,
               leader_.next_place().base_offset - 1);
   } else if (change.voters.has_value()) {
     log_.info("The voters are {} from offset {} on", raft::keys_text(*change.voters), place.base_offset);

@@ -195,7 +195,7 @@ class RecoveryDriver {
 
   void log_problem(NodeId id, const std::string& problem) {
     if (std::exchange(brokers_.at(id).logged_problem, problem) == problem) return;
-    deps_.log.warn("Cannot ask broker {} for its log ends on listener {}: {}", id, deps_.listener, problem);
+    deps_.log.warn("Cannot ask broker {} for its log end offsets on listener {}: {}", id, deps_.listener, problem);
   }
 
   // One line for all partitions with the same result.

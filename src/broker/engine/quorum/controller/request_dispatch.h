@@ -131,11 +131,11 @@ inline auto decide(controller::Controller& controller, const messages::UpdateFea
                    EventContext& context) {
   auto decision = controller.update_features(request, context.retired_controllers);
   if (!decision.kraft_version.has_value() || context.can_raise_kraft_version) return decision;
-  return decltype(decision){
-      {},
-      controller::refused<messages::UpdateFeaturesResponse>(
-          request, {api::ErrorCode::invalid_update_version,
-                    "kraft.version cannot rise before every voter has asked the active controller: start them all"})};
+  return decltype(decision){{},
+                            controller::refused<messages::UpdateFeaturesResponse>(
+                                request, {api::ErrorCode::invalid_update_version,
+                                          "kraft.version cannot be upgraded until every voter has contacted the active "
+                                          "controller: start all voters"})};
 }
 inline auto decide(controller::Controller& controller, const messages::CreateDelegationTokenRequest& request,
                    EventContext& context) {

@@ -129,7 +129,7 @@ void BrokerWatch::log_change(NodeId id, Watched& watched) {
     log_.warn("Broker {} has not responded for {} ms; reporting it to the controller", id, detector_.limit(id).ms());
   } else if (watched.logged_silent && watched.probe->is(liveness::PeerState::responsive)) {
     watched.logged_silent = false;
-    log_.info("Broker {} is no longer silent", id);
+    log_.info("Broker {} is responding again", id);
   }
 }
 

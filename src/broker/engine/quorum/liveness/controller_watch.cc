@@ -53,7 +53,7 @@ void ControllerWatch::tick() {
     if (replaces_brokers_ || driver_.raft().voters().size() != 1) link_.avoid({leader.node, leader.address});
   } else if (is_silent_ && detector_.state(leader.node) == liveness::PeerState::responsive) {
     is_silent_ = false;
-    log_.info("Controller {} is no longer silent", leader.node);
+    log_.info("Controller {} is responding again", leader.node);
     link_.avoid_none();
   }
 }

@@ -147,11 +147,11 @@ io::Task<void> SilenceFencer::demote(std::vector<NodeId> unreachable) {
   for (const NodeId broker : affected) {
     if (!std::ranges::binary_search(unreachable_, broker)) {
       deps_.log.warn(
-          "Broker {} runs, but all other brokers find its listener silent: in-sync replicas take its leaderships. "
-          "Check the network and the firewall in front of it",
+          "Broker {} is running, but no other broker gets a response from its listener: moving its leaderships to "
+          "in-sync replicas. Check its network and firewall",
           broker);
     } else if (!std::ranges::binary_search(unreachable, broker)) {
-      deps_.log.info("Broker {} is no longer taken for unreachable, and may lead again", broker);
+      deps_.log.info("Broker {} is no longer considered unreachable, and may lead again", broker);
     }
   }
   unreachable_ = std::move(unreachable);
@@ -168,16 +168,18 @@ io::Task<void> SilenceFencer::fence(liveness::SilenceAgreement::Verdict verdict)
   if (outcome != FenceOutcome::unknown) deps_.leases.end_replacing(broker);
   if (outcome == FenceOutcome::fenced) {
     ++deps_.fenced_count;
-    deps_.log.warn("Fenced broker {}: it has sent no report for {} ms, and is silent to these brokers too: {}", broker,
-                   verdict.limit.ms(), fmt::to_string(fmt::join(verdict.witnesses, ", ")));
+    deps_.log.warn(
+        "Fenced broker {}: it has sent no report for {} ms, and does not respond to these brokers either: {}", broker,
+        verdict.limit.ms(), fmt::to_string(fmt::join(verdict.witnesses, ", ")));
   } else if (outcome == FenceOutcome::demoted || outcome == FenceOutcome::kept) {
     deps_.log.warn(
-        "Broker {} is silent, but until its session ends it keeps the partitions that take acks=1 writes or need it "
-        "for min.insync.replicas{}",
-        broker, outcome == FenceOutcome::demoted ? "; it has left all other in-sync sets" : "");
+        "Broker {} is unresponsive, but until its session expires it keeps the partitions that receive acks=1 writes "
+        "or need it for min.insync.replicas{}",
+        broker, outcome == FenceOutcome::demoted ? "; it was removed from all other ISRs" : "");
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + floor_);
   } else if (outcome == FenceOutcome::declined) {
-    deps_.log.warn("Broker {} is silent, but keeps its session: fencing it would cause an unclean election", broker);
+    deps_.log.warn("Broker {} is unresponsive, but keeps its session: fencing it would cause an unclean election",
+                   broker);
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + floor_);
   }
   in_progress_.erase(broker);

@@ -177,9 +177,9 @@ io::Task<void> BrokerLifecycle::State::heartbeats() {
     const ErrorCode error = last_error;
     if (std::exchange(logged, error) == error) continue;
     if (error == ErrorCode::none) {
-      log.info("The controller takes heartbeats again");
+      log.info("The controller accepts heartbeats again");
     } else {
-      log.warn("A heartbeat was refused: {}; trying on", api::error_name(error));
+      log.warn("A heartbeat was rejected: {}; retrying", api::error_name(error));
     }
   }
 }
@@ -236,7 +236,7 @@ io::Task<void> BrokerLifecycle::State::register_broker() {
       co_return finish_registration(failure(fmt::format("broker {} could not register with the controller: {} ({})",
                                                         identity.id, api::error_name(why), api::error_text(why))));
     if (std::exchange(logged, why) != why)
-      log.warn("The controller does not register broker {} yet: {}; trying on for {} ms{}", identity.id,
+      log.warn("The controller has not registered broker {} yet: {}; retrying for {} ms{}", identity.id,
                api::error_name(why), (deadline - reactor.now()).ms(),
                why == ErrorCode::duplicate_broker_registration ? ". Check that no other node has this node.id" : "");
     co_await reactor.sleep_until(reactor.now() + retry.next_delay());
@@ -270,7 +270,7 @@ io::Task<Result<void>> BrokerLifecycle::unfence() {
   const Instant deadline = state.reactor.now() + state.times.registration_timeout;
   Retry retry(short_delays);
   while (state.fenced) {
-    if (state.given_up) co_return failure("the node was stopped before a controller let it serve");
+    if (state.given_up) co_return failure("the node was stopped before a controller unfenced it");
     co_await state.send_heartbeat();
     if (!state.fenced) break;
     if (state.last_error != ErrorCode::none && !is_transient(state.last_error)) {
@@ -319,7 +319,7 @@ io::Task<BrokerEpoch> BrokerLifecycle::stop() {
       co_await state.let_clients_move(deadline);
     if (state.released) break;
     if (state.is_silent()) {
-      state.log.warn("No controller answers; leaving without its consent");
+      state.log.warn("No controller responds; shutting down without a controlled shutdown");
       break;
     }
     co_await state.reactor.sleep_until(state.reactor.now() + retry.next_delay());

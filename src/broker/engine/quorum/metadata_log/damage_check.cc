@@ -16,14 +16,14 @@ constexpr std::size_t window_bytes_max = std::size_t{16} << 20;  // Kafka's batc
 constexpr int read_attempts = 5;
 
 const char* damage_of(const records::RawBatch& raw, const raft::LogEnd& end) {
-  if (!raw.has_header()) return "it is not of format 2";
+  if (!raw.has_header()) return "its magic byte is not 2";
   const records::BatchView batch = raw.view();
   if (!has_valid_checksum(raw)) return "wrong checksum";
   if (batch.base_offset() < 0 || batch.base_offset() > end.offset || batch.last_offset() < end.offset)
-    return "it has another offset";
+    return "its offset is wrong";
   // Every epoch begins with a control batch.
   const bool may_begin_epoch = end.offset == 0 || (batch.is_control() && batch.leader_epoch() > end.epoch);
-  return batch.leader_epoch() == end.epoch || may_begin_epoch ? nullptr : "it has another epoch";
+  return batch.leader_epoch() == end.epoch || may_begin_epoch ? nullptr : "its epoch is wrong";
 }
 
 io::Task<io::IoResult<Slice>> read_with_retries(io::File& file, std::uint64_t position, std::size_t length) {

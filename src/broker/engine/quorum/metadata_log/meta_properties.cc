@@ -49,10 +49,9 @@ io::Task<LogDirectory> read_one(io::FileSystem& files, std::string path) {
     directory.holds_metadata_log = log.has_value();
   } else {
     directory.state = DirectoryState::unreadable;
-    directory.problem = fmt::format(
-        "{} is damaged: {}; restore the file, or remove this directory's data and format "
-        "it anew",
-        file, parsed.error().text);
+    directory.problem =
+        fmt::format("{} is damaged: {}; restore the file, or remove this directory's data and format it again", file,
+                    parsed.error().text);
   }
   co_return directory;
 }
@@ -86,18 +85,18 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   const auto node = take(entries, node_key(properties));
   if (node.has_value()) {
     properties.node_id = whole_number<NodeId>(*node);
-    if (!properties.node_id.has_value() || *properties.node_id < 0) return failure("its node id is no number");
+    if (!properties.node_id.has_value() || *properties.node_id < 0) return failure("its node id is not a number");
   }
   const auto directory = take(entries, "directory.id");
   if (directory.has_value()) {
     properties.directory_id = Uuid::from_text(*directory);
-    if (!properties.directory_id.has_value()) return failure("its directory.id is no id");
+    if (!properties.directory_id.has_value()) return failure("its directory.id is invalid");
   }
   const bool complete = properties.version_is_current();
   if (complete && !properties.cluster_id.has_value()) return failure("cluster.id is missing");
   if (complete && !properties.node_id.has_value()) return failure("node.id is missing");
   if (!properties.cluster_id.has_value() && !properties.node_id.has_value() && !properties.directory_id.has_value()) {
-    return failure("it names neither cluster, node nor directory");
+    return failure("it has no cluster id, node id or directory id");
   }
   properties.others = std::move(entries);
   return properties;
@@ -184,7 +183,7 @@ Result<NodeIdentity> check_identity(const std::vector<LogDirectory>& directories
     }
     if (!properties.directory_id.has_value()) continue;
     if (is_reserved(*properties.directory_id)) {
-      return failure(fmt::format("{} has the reserved directory.id {}; remove that line, a new id will be made", file,
+      return failure(fmt::format("{} has the reserved directory.id {}; remove that line to generate a new id", file,
                                  properties.directory_id->to_text()));
     }
     const auto [owner, fresh] = owners.emplace(*properties.directory_id, file);
@@ -195,7 +194,7 @@ Result<NodeIdentity> check_identity(const std::vector<LogDirectory>& directories
                       file, properties.directory_id->to_text(), owner->second));
     }
   }
-  if (!cluster.has_value()) return failure("no meta.properties names a cluster.id; format the directories anew");
+  if (!cluster.has_value()) return failure("no meta.properties has a cluster.id; format the directories again");
   return NodeIdentity{*cluster, configured_node};
 }
 

@@ -53,7 +53,7 @@ TEST_CASE("a meta.properties that says too little or nonsense is refused with th
   CHECK(parse_meta_properties("version=2\n").error().text == "it has version 2, not 0 or 1");
   CHECK(parse_meta_properties("version=1\nnode.id=1\n").error().text == "cluster.id is missing");
   CHECK(parse_meta_properties("version=1\ncluster.id=x\n").error().text == "node.id is missing");
-  CHECK(parse_meta_properties("version=1\ncluster.id=x\nnode.id=one\n").error().text == "its node id is no number");
+  CHECK(parse_meta_properties("version=1\ncluster.id=x\nnode.id=one\n").error().text == "its node id is not a number");
   CHECK(!parse_meta_properties("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=short\n").has_value());
   CHECK(!parse_meta_properties(std::string(100, '\0')).has_value());
 }

@@ -62,9 +62,9 @@ io::Task<Result<void>> MetadataLog::check_topic_id() {
   const auto found = parse_partition_metadata(as_text(content->view()));
   if (found == metadata_topic_id) co_return Result<void>{};
   if (found.has_value())
-    co_return failure(fmt::format("{} names topic id '{}', the metadata log has {}; nothing was changed", file,
+    co_return failure(fmt::format("{} has topic id '{}', but the metadata log has {}; nothing was changed", file,
                                   found->to_text(), metadata_topic_id.to_text()));
-  log_.warn("{} cannot be used: {}; making it anew", file, found.error().text);
+  log_.warn("{} cannot be used: {}; rebuilding it", file, found.error().text);
   co_return Result<void>{};
 }
 
@@ -168,7 +168,7 @@ io::Task<Result<void>> MetadataLog::truncate_to(Offset offset) {
   auto lowered = co_await lower_recovery_point(remaining);
   if (!lowered.has_value()) co_return lowered;
   auto truncated = co_await store_->truncate_to(offset);
-  if (!truncated.has_value()) co_return failure("it could not be cut");
+  if (!truncated.has_value()) co_return failure("it could not be truncated");
   next_offset_ = store_->end();
   co_return Result<void>{};
 }
@@ -176,7 +176,7 @@ io::Task<Result<void>> MetadataLog::truncate_to(Offset offset) {
 io::Task<Result<void>> MetadataLog::restart_at(Offset offset) {
   const TimedWrite timed(*this);
   auto restarted = co_await store_->restart_at(offset);
-  if (!restarted.has_value()) co_return failure(fmt::format("{} cannot be restarted", directory_));
+  if (!restarted.has_value()) co_return failure(fmt::format("{} cannot be reset", directory_));
   replay_start_ = next_offset_ = offset;
   co_return Result<void>{};
 }
@@ -205,7 +205,7 @@ io::Task<void> MetadataLog::load_recovery_point() {
     if (const auto noted = offsets->find({committed_entry, 0}); noted != offsets->end())
       committed_ = std::min(noted->second, recovery_point_);
   } else {
-    log_.warn("{} is not understood; the log is recovered as if nothing were known of it", file);
+    log_.warn("{} cannot be parsed; the log is recovered without it", file);
   }
 }
 
@@ -225,7 +225,7 @@ io::Task<void> MetadataLog::write_recovery_point(Offset durable_end) {
   if (written.has_value()) {
     recovery_point_ = durable_end;
   } else {
-    log_.warn("{} cannot be written ({}); the next start recovers more than it would have to", file,
+    log_.warn("{} cannot be written ({}); recovery at the next start will take longer", file,
               io::io_error_text(written.error()));
   }
 }
@@ -303,7 +303,7 @@ void MetadataLog::on_rolled_back(Offset end) {
 }
 
 void MetadataLog::on_fenced(const std::string& reason) {
-  callbacks_.on_failed(fmt::format("the metadata log in {} is in doubt: {}", directory_, reason));
+  callbacks_.on_failed(fmt::format("the metadata log in {} is in an unknown state: {}", directory_, reason));
 }
 
 }  // namespace highwater::engine

@@ -99,7 +99,7 @@ io::Task<Result<void>> MetadataLoss::read_other_copies() {
     auto copy = co_await read_sound_prefix(reactor_, path);
     if (!copy.has_value()) co_return std::unexpected(copy.error());
     if (path == options_.other_copy && copy->end.offset == 0)
-      co_return failure(fmt::format("{} holds no sound part of a metadata log", path));
+      co_return failure(fmt::format("{} has no intact part of a metadata log", path));
     consider(std::move(*copy));
   }
   co_return Result<void>{};
@@ -129,9 +129,9 @@ io::Task<Result<void>> MetadataLoss::write_directory(std::string path, SnapshotI
 
 io::Task<Result<MetadataLoss::Accepted>> MetadataLoss::accept() {
   if (best_.image->metadata_version() == 0)
-    co_return failure(
-        fmt::format("No metadata is left in {}; nothing was changed. Name a backup or another node's copy with --from",
-                    directory_));
+    co_return failure(fmt::format(
+        "No metadata is left in {}; nothing was changed. Specify a backup or another node's copy with --from",
+        directory_));
   const Offset lost = former_.offset - best_.end.offset;
   if (lost > epoch_max || former_.epoch > epoch_max)
     co_return failure(fmt::format("{} cannot be continued beyond offset {} and epoch {}; nothing was changed",

@@ -60,7 +60,7 @@ Result<raft::ElectionState> parse_quorum_state(std::string_view text) {
   const auto directory = json.find("votedDirectoryId");
   if (directory != json.end() && directory->is_string()) {
     const auto id = Uuid::from_text(directory->get<std::string>());
-    if (!id.has_value()) return failure("votedDirectoryId is no id");
+    if (!id.has_value()) return failure("votedDirectoryId is invalid");
     key.directory = *id;
   }
   state.voted = key;

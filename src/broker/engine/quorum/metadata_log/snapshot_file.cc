@@ -75,8 +75,8 @@ Result<SnapshotContent> parse_snapshot(ByteView bytes) {
   std::optional<std::int16_t> kraft_version;
   records::BatchScanner scanner(bytes);
   while (const auto raw = scanner.next()) {
-    if (footer) return failure("something follows the snapshot's footer");
-    if (!raw->has_header()) return failure("a batch is not of format 2");
+    if (footer) return failure("there is data after the snapshot footer");
+    if (!raw->has_header()) return failure("a batch has a magic byte other than 2");
     auto batch = decode_metadata_batch(raw->view());
     if (!batch.has_value()) return std::unexpected(batch.error());
     for (const auto type : batch->controls) {

@@ -98,7 +98,7 @@ io::Task<void> SnapshotFiles::remove(std::vector<std::string> files) {
 }
 
 std::string SnapshotFiles::damage_message(const SnapshotId& id, const std::string& why) const {
-  return fmt::format("{} is damaged or foreign: {}", path(id), why);
+  return fmt::format("{} is damaged or invalid: {}", path(id), why);
 }
 
 std::string SnapshotFiles::part_path(const SnapshotId& id) const { return path(id) + std::string(partial_suffix); }
@@ -125,7 +125,7 @@ io::Task<Result<std::uint64_t>> SnapshotFiles::write(Content content) {
   if (written.has_value()) written = co_await reactor_.files().rename(part, whole);
   if (!written.has_value()) {
     co_await remove(std::vector<std::string>(1, part));
-    const std::string_view why = given_up_ ? "the node stops" : io::io_error_text(written.error());
+    const std::string_view why = given_up_ ? "the node is stopping" : io::io_error_text(written.error());
     co_return failure(fmt::format("{} cannot be written ({})", whole, why));
   }
   auto named = co_await reactor_.files().sync_directory(directory_);

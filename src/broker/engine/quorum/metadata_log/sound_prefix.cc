@@ -158,7 +158,7 @@ class PrefixReader {
       if (name.first == metadata_topic_name) note_reached({offset, 0});
     text = co_await text_of(partition_metadata_name);
     if (parse_partition_metadata(text).value_or(metadata_topic_id) != metadata_topic_id && !prefix_.damage.has_value())
-      prefix_.damage = path_of(partition_metadata_name) + " names another topic";
+      prefix_.damage = path_of(partition_metadata_name) + " belongs to another topic";
   }
 
   io::Reactor& reactor_;

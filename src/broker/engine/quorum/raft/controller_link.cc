@@ -131,8 +131,8 @@ void ControllerLink::note_unreachable(const io::Address& leader) {
   } else if (!logged_unreachable_ && reactor_.now() - unreachable_since_ >= unreachable_warning_delay) {
     logged_unreachable_ = true;
     log_.warn(
-        "The active controller cannot be reached at {}:{}, where it says it is; trying on. Check that it runs, that "
-        "this host resolves that name, and its listeners and advertised.listeners",
+        "The active controller cannot be reached at {}:{}, its advertised address; retrying. Check that it is running, "
+        "that this host can resolve the name, and its listeners and advertised.listeners",
         leader.host, leader.port);
   }
 }

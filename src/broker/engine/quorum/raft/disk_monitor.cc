@@ -65,8 +65,10 @@ void MetadataDiskMonitor::report(const std::optional<std::string>& fault) {
   } else if (!deps_.options.is_controller) {
     deps_.log.error("The metadata disk is unusable: {}. Metadata is kept in memory until it has recovered", *fault);
   } else {
-    deps_.log.error("The metadata disk is unusable: {}. This node {}stands for no election until it has recovered",
-                    *fault, deps_.driver.leads() ? "resigns as active controller and " : "");
+    deps_.log.error(
+        "The metadata disk is unusable: {}. This node {}will not be a candidate in elections until the disk has "
+        "recovered",
+        *fault, deps_.driver.leads() ? "resigns as active controller and " : "");
   }
   if (fault.has_value()) {
     deps_.driver.raft().on_disk_unusable(deps_.reactor.now());

@@ -82,7 +82,7 @@ Result<void> LogReplayer::apply_or_fail(ByteView batches) {
 Result<void> LogReplayer::apply(ByteView batches, std::vector<raft::VotersFound>& voters) {
   records::BatchScanner scanner(batches);
   while (const auto raw = scanner.next()) {
-    if (!raw->has_header()) return failure("a batch is not of format 2");
+    if (!raw->has_header()) return failure("a batch has a magic byte other than 2");
     auto batch = decode_metadata_batch(raw->view());
     if (!batch.has_value()) return std::unexpected(batch.error());
     // Snapshots end at batch boundaries, so a batch is covered either completely or not at all.
@@ -92,7 +92,7 @@ Result<void> LogReplayer::apply(ByteView batches, std::vector<raft::VotersFound>
     auto applied = loader_->on_batch(batch->records, batch->end);
     if (!applied.has_value()) return applied;
   }
-  if (scanner.end() != records::ScanEnd::clean) return failure("a batch is not whole");
+  if (scanner.end() != records::ScanEnd::clean) return failure("a batch is incomplete");
   return {};
 }
 

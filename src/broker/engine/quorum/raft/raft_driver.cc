@@ -246,7 +246,7 @@ io::Task<void> RaftDriver::send_vote(raft::VoteAsk ask) {
         const auto& topics = response->value.topics;
         answer.granted = answer.epoch >= 0 && topics[0].partitions[0].vote_granted;
         if (answer.error == ErrorCode::inconsistent_cluster_id)
-          log_.error("Voter {} belongs to another cluster than this node, whose cluster.id is {}", ask.voter.id,
+          log_.error("Voter {} belongs to another cluster; this node's cluster.id is {}", ask.voter.id,
                      options_.cluster_id);
       } else if (response.error() == link::LinkError::unsupported) {
         answer.error = ErrorCode::unsupported_version;

@@ -114,10 +114,10 @@ void RaftFollower::warn_if_unrepaired() {
   if (!lost.has_value() || reactor_.now() < unrepaired_warning_due_) return;
   unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_interval;
   log_.error(
-      "{} was damaged and lacks the offsets from {} {}, and no leader is there to copy them from. Start the other "
-      "controllers. If none has a sound log, stop all nodes and see what is left with: highwater accept-loss --dry-run "
-      "-c CONFIG __cluster_metadata-0. If all controllers were restored from backups, restore them again with "
-      "--whole-cluster instead",
+      "{} was damaged and lacks the offsets from {} {}, and there is no leader to copy them from. Start the other "
+      "controllers. If none has an intact log, stop all nodes and see what is left with: highwater accept-loss "
+      "--dry-run -c CONFIG __cluster_metadata-0. If all controllers were restored from backups, restore them again "
+      "with --whole-cluster instead",
       metadata_log_.directory(), metadata_log_.next_offset(),
       *lost == raft::unknown_log_end ? std::string("on") : fmt::format("to {}", lost->offset - 1));
 }
@@ -242,8 +242,8 @@ io::Task<bool> RaftFollower::fetch_once() {
   }
   if (is_from_leader(response->value, options_.node)) {
     const std::string why = fmt::format(
-        "node.id {} is in use by the active controller at {}:{}: give this node an id of its own, and empty and "
-        "format its directories",
+        "node.id {} is in use by the active controller at {}:{}: give this node a unique id, and empty and format its "
+        "directories",
         options_.node, channel->address().host, channel->address().port);
     if (!status_.catching_up()) log_error_once(why);
     status_.end_catch_up(failure(why));
@@ -280,14 +280,14 @@ io::Task<bool> RaftFollower::may_follow(std::shared_ptr<link::Channel> channel, 
 }
 
 void RaftFollower::log_error_once(const std::string& why) {
-  if (std::exchange(last_error_, why) != why) log_.error("The metadata log is not copied on: {}", why);
+  if (std::exchange(last_error_, why) != why) log_.error("Cannot replicate the metadata log: {}", why);
 }
 
 io::Task<Result<void>> RaftFollower::handle_response(const messages::FetchResponse& response) {
   const auto* part = metadata_part(response);
   if (part == nullptr) {
     const ErrorCode error = api::error_from_wire(response.error_code);
-    co_return failure(fmt::format("the answer names no partition ({})", api::error_name(error)));
+    co_return failure(fmt::format("the response has no partition ({})", api::error_name(error)));
   }
   raft::FetchAnswer answer;
   answer.error = api::error_from_wire(part->error_code);
@@ -327,7 +327,7 @@ io::Task<Result<void>> RaftFollower::handle_response(const messages::FetchRespon
       break;
   }
   // Only now is it certain that the response came from a leader.
-  if (std::exchange(logged_unreachable_, false)) log_.info("A controller answers again");
+  if (std::exchange(logged_unreachable_, false)) log_.info("A controller is responding again");
   driver_.take_disconnected_leader();
   link_.avoid_none();
   leader_high_watermark_ = part->high_watermark;
@@ -346,11 +346,11 @@ Result<void> RaftFollower::append(ByteView batches) {
   // The preceding records are being rolled back for lack of space. All of them will be fetched again.
   if (!metadata_log_.store().ready()) return {};
   const log::FollowerPlan plan = metadata_log_.store().admission().plan(batches, driver_.raft().epoch());
-  if (plan.reject.has_value()) return failure("what came is damaged, or does not continue this log");
+  if (plan.reject.has_value()) return failure("the fetched data is damaged, or does not continue this log");
   if (plan.bytes == 0) return {};
   if (plan.first_offset != metadata_log_.store().end())
-    return failure(fmt::format("the log ends at offset {}, and what came begins at {}", metadata_log_.store().end(),
-                               plan.first_offset));
+    return failure(fmt::format("the log ends at offset {}, but the fetched data begins at {}",
+                               metadata_log_.store().end(), plan.first_offset));
   records::BatchScanner scanner(batches.first(plan.bytes));
   while (const auto batch = scanner.next()) {
     // A voter change takes effect when it is appended, not when it is committed.
@@ -376,10 +376,10 @@ io::Task<Result<void>> RaftFollower::truncate(raft::LogEnd end) {
   const Offset applied = std::min(replayer_.position(), driver_.raft().committed());
   if (target < applied)
     co_return failure(
-        fmt::format("this log differs from offset {} on, and is applied up to {}: remove {} and start "
-                    "again, it is copied anew",
+        fmt::format("this log diverges from the leader's at offset {}, but was already applied up to {}: remove {} and "
+                    "restart the node to fetch it again",
                     target, applied, metadata_log_.directory()));
-  log_.info("The metadata log is cut to offset {}: the leader's differs from there on", target);
+  log_.info("Truncating the metadata log to offset {}, where it diverges from the leader's", target);
   auto truncated = co_await metadata_log_.truncate_to(target);
   if (truncated.has_value()) driver_.raft().on_log_end(metadata_log_.end());
   co_return truncated;
@@ -387,7 +387,7 @@ io::Task<Result<void>> RaftFollower::truncate(raft::LogEnd end) {
 
 io::Task<Result<void>> RaftFollower::fetch_snapshot(raft::LogEnd end) {
   const SnapshotId id{end.offset, end.epoch};
-  log_.info("Fetching snapshot {:020}-{:010}: the log of the leader begins behind offset {}", id.end_offset, id.epoch,
+  log_.info("Fetching snapshot {:020}-{:010}: the leader's log starts after offset {}", id.end_offset, id.epoch,
             metadata_log_.store().end());
   auto downloaded = co_await downloader_.download(id);
   if (!downloaded.has_value()) co_return downloaded;

@@ -70,7 +70,7 @@ void RaftLeader::activate(metadata::Publication first) {
 
 void RaftLeader::step_down() {
   if (!std::exchange(active_, false)) return;
-  log_.info("This node leads the metadata quorum no more; the log ends at offset {}, {} of it committed",
+  log_.info("This node no longer leads the metadata quorum; the log ends at offset {}, and the high watermark is {}",
             metadata_log_.store().end(), driver_.high_watermark());
   reset_to_committed();
   abandon(std::exchange(pending_, {}));

@@ -22,7 +22,7 @@ Failure unreadable(const std::string& file, io::IoError error) {
 }
 
 Failure damaged(const std::string& file, const Failure& why) {
-  return Failure{fmt::format("{} is damaged or foreign: {}; restore it from a copy of this directory", file, why.text)};
+  return Failure{fmt::format("{} is damaged or invalid: {}; restore it from a copy of this directory", file, why.text)};
 }
 
 // Either file may be a write behind the other, and `quorum-state` has no checksum.
@@ -139,11 +139,10 @@ io::Task<Result<void>> RaftRecovery::set_aside(Failure why) {
     why.text = std::move(*unreadable_file);
   }
   if (!has_peers())
-    co_return failure(
-        fmt::format("{}. This node is the only voter: restore {} from a copy, or give up the rest with: highwater "
-                    "accept-loss -c CONFIG __cluster_metadata-0. That also opens files that were copied while the "
-                    "node ran",
-                    why.text, metadata_log_.directory()));
+    co_return failure(fmt::format(
+        "{}. This node is the only voter: restore {} from a copy, or discard the damaged part with: highwater "
+        "accept-loss -c CONFIG __cluster_metadata-0. That also opens files that were copied while the node ran",
+        why.text, metadata_log_.directory()));
   if (options_.is_controller) {
     const raft::LogEnd lost = is_checkpoint_current() ? voter_.log_end : raft::unknown_log_end;
     voter_ = {merged(election_, voter_.election), lost, true, true};
@@ -181,7 +180,7 @@ io::Task<Result<RecoveredState>> RaftRecovery::recover_controller() {
   voter_.election = created->election();
   voter_.has_peers = !created->is_only_voter();
   if (voter_.is_log_lost)
-    log_.warn("This node stands for no election until it has copied the metadata log from the leader");
+    log_.warn("This node will not be a candidate in elections until it has copied the metadata log from the leader");
   if (created->is_only_voter()) {
     replayer_.seek(metadata_log_.next_offset());
   } else {
@@ -221,7 +220,7 @@ Result<void> RaftRecovery::check_election(const raft::Raft& created) {
     log_.warn("{}; restoring it from {}", election_damage_->text, metadata_log_.voter_checkpoint().path());
     return {};
   }
-  log_.warn("{}/quorum-state cannot be used; this node is the only voter, and makes it anew from the log",
+  log_.warn("{}/quorum-state cannot be used; this node is the only voter, and rebuilds the file from the log",
             metadata_log_.directory());
   return {};
 }
@@ -254,7 +253,7 @@ Result<void> RaftRecovery::check_bootstrap() const {
     return failure(damaged_snapshots_.back().why + "; restore it from a copy of this directory");
   if (!bootstrap_damage_.has_value() || bootstrap_.is_in_snapshot) return {};
   if (is_needed) return std::unexpected(*bootstrap_damage_);
-  log_.warn("{} cannot be used; a log with records does without it", metadata_log_.bootstrap_path());
+  log_.warn("{} cannot be used; it is not needed, because the log has records", metadata_log_.bootstrap_path());
   return {};
 }
 
@@ -298,7 +297,7 @@ io::Task<Result<void>> RaftRecovery::load_snapshots() {
 // Recovery succeeded without them, and they would make Apache Kafka fail on this directory.
 io::Task<void> RaftRecovery::forget_damaged_snapshots() {
   for (const DamagedSnapshot& one : damaged_snapshots_) {
-    log_.warn("{}; the log holds all of it, and the next snapshot takes its place", one.why);
+    log_.warn("{}; the log still has all its records, and the next snapshot will replace it", one.why);
     co_await metadata_log_.snapshots().forget(one.id);
   }
 }
@@ -313,7 +312,7 @@ io::Task<Result<void>> RaftRecovery::open_log() {
   const Offset first = metadata_log_.store().start();
   if (first > snapshot_end_) {
     std::string why = damaged_snapshots_.empty() ? "" : damaged_snapshots_.front().why + "; ";
-    co_return damage({fmt::format("{}{} begins at offset {}, and no snapshot covers what was before", why,
+    co_return damage({fmt::format("{}{} begins at offset {}, and no snapshot covers the earlier offsets", why,
                                   metadata_log_.directory(), first)});
   }
   co_await metadata_log_.snapshots().remove_leftovers(first);
@@ -435,9 +434,8 @@ Result<void> RaftRecovery::check_voters(const raft::Raft& created) const {
     if (!damaged_snapshots_.empty())
       return failure(damaged_snapshots_.front().why + "; restore it from a copy of this directory");
     return failure(
-        fmt::format("{} names no voters. A new node is formatted with --standalone, or with controller.quorum.voters "
-                    "set. A node that had topics needs this directory back from a copy: without it they belong to no "
-                    "cluster",
+        fmt::format("{} has no voters. Format a new node with --standalone, or with controller.quorum.voters set. If "
+                    "this node had topics, restore this directory from a copy: without it they belong to no cluster",
                     metadata_log_.directory()));
   }
   if (!created.is_voter() && !knows_others)
@@ -459,7 +457,7 @@ io::Task<Result<RecoveredState>> recover_raft(io::Reactor& reactor, const RaftOp
     auto loaded = co_await checkpoint.load(options.cluster_id, options.directory_id);
     const io::IoError error = loaded.has_value() ? io::IoError::not_found : loaded.error();
     if (error == io::IoError::other || error == io::IoError::media) {
-      log.warn("{} is damaged or belongs to another directory; making it anew", checkpoint.path());
+      log.warn("{} is damaged or belongs to another directory; rebuilding it", checkpoint.path());
     } else if (error != io::IoError::not_found) {
       co_return std::unexpected(unreadable(checkpoint.path(), error));
     }

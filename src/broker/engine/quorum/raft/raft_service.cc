@@ -229,8 +229,10 @@ io::Task<FetchResponse> RaftService::read(const FetchRequest& request, const std
   }
   const raft::ReplicaKey replica{replica_of(request), requested.replica_directory_id};
   if (replica.id == options_.node) {
-    log_.error("A node with node.id={}, which is this controller's, asks for the metadata log: give it another one",
-               replica.id);
+    log_.error(
+        "Another node is fetching the metadata log with node.id={}, which is this controller's id: give that node a "
+        "unique id",
+        replica.id);
     co_return respond(empty_partition(ErrorCode::unknown_server_error));
   }
   if (replica.id >= 0) leader_.on_fetch(replica, requested.fetch_offset);

@@ -34,7 +34,7 @@ io::Task<void> ReplicationLoop::run() {
       co_await driver_.role_changed().wait(reactor_.now() + role_check_interval);
     }
   }
-  status_.end_catch_up(failure(status_.failed() ? status_.failure_reason() : "the node stops"));
+  status_.end_catch_up(failure(status_.failed() ? status_.failure_reason() : "the node is stopping"));
 }
 
 void ReplicationLoop::on_rolled_back(Offset end) {

@@ -29,7 +29,8 @@ io::Task<Result<void>> SnapshotDownloader::copy_snapshot(SnapshotId id, io::File
   std::uint64_t position = 0;
   for (std::uint64_t size = 1; position < size;) {
     auto channel = co_await link_.fetch_channel();
-    if (channel == nullptr || !status_.running()) co_return failure("the leader went away while its snapshot was read");
+    if (channel == nullptr || !status_.running())
+      co_return failure("the leader was lost while its snapshot was being fetched");
     messages::FetchSnapshotRequest request;
     request.cluster_id = wire::Text(options_.cluster_id);
     request.replica_id = options_.node;
@@ -45,19 +46,19 @@ io::Task<Result<void>> SnapshotDownloader::copy_snapshot(SnapshotId id, io::File
     auto response =
         co_await link::call<messages::FetchSnapshotResponse>(std::move(channel), std::move(request), call_options);
     if (!response.has_value() || !status_.running())
-      co_return failure("the leader went away while its snapshot was read");
+      co_return failure("the leader was lost while its snapshot was being fetched");
     const auto& topics = response->value.topics;
     if (response->value.error_code != 0 || topics.size() != 1 || topics[0].partitions.size() != 1)
-      co_return failure("the leader does not give its snapshot");
+      co_return failure("the leader did not return its snapshot");
     const auto& piece = topics[0].partitions[0];
     if (piece.error_code != 0)
-      co_return failure(fmt::format("the leader does not give its snapshot ({})",
+      co_return failure(fmt::format("the leader did not return its snapshot ({})",
                                     api::error_name(api::error_from_wire(piece.error_code))));
     const ByteView bytes = piece.unaligned_records.view();
     const bool fits = piece.position == static_cast<std::int64_t>(position) && piece.size > 0 && !bytes.empty() &&
                       static_cast<std::uint64_t>(piece.size) <= snapshot_bytes_max &&
                       position + bytes.size() <= static_cast<std::uint64_t>(piece.size);
-    if (!fits) co_return failure("a piece of the leader's snapshot does not continue the one before");
+    if (!fits) co_return failure("a chunk of the leader's snapshot does not follow the previous chunk");
     size = static_cast<std::uint64_t>(piece.size);
     std::vector<Slice> slices(1, Slice::copy_of(bytes));
     auto written = co_await part.write(position, std::move(slices));

@@ -67,7 +67,7 @@ io::Task<void> SnapshotGenerator::write_snapshot(metadata::ImageHandle image) {
   } else {
     // The log still has all records, so this only slows down the next start.
     schedule_.postpone(reactor_.now());
-    log_.error("The metadata snapshot was not made: {}", written.error().text);
+    log_.error("The metadata snapshot was not created: {}", written.error().text);
   }
 }
 

@@ -86,7 +86,7 @@ io::Task<void> VoterAnnouncer::announce(VoteWish wish) {
         co_await link::call<messages::AddRaftVoterResponse>(std::move(channel), std::move(request), call_options);
     take(response);
   } else if (channel != nullptr && former.has_value()) {
-    log_.info("This controller votes with another directory yet: the leader is asked to let that one go");
+    log_.info("This controller is still a voter with a previous directory id; asking the leader to remove that voter");
     messages::RemoveRaftVoterRequest request;
     request.cluster_id = cluster;
     request.voter_id = former->id;
@@ -98,8 +98,8 @@ io::Task<void> VoterAnnouncer::announce(VoteWish wish) {
   if (error == ErrorCode::none) consecutive_errors_ = 0;
   // A few errors are normal while the leader is new or has not seen this node catch up.
   if (error.has_value() && error != ErrorCode::none && ++consecutive_errors_ == errors_before_warning)
-    log_.warn("The leader of the metadata quorum refuses this controller's vote: {}{}{}", api::error_name(*error),
-              why.empty() ? "" : ": ", why);
+    log_.warn("The leader of the metadata quorum rejected this controller's voter change: {}{}{}",
+              api::error_name(*error), why.empty() ? "" : ": ", why);
 }
 
 }  // namespace highwater::engine

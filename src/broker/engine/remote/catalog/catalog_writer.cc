@@ -155,7 +155,7 @@ io::Task<io::ObjectResult<CatalogWriter::Written>> CatalogWriter::write_as(std::
   std::string text = content.encode(saved_ms);
   if (text.size() > saved_bytes_max)
     co_return std::unexpected(
-        io::ObjectError{io::ObjectError::Kind::refused, deps_.store.name_of(key) + " would have 64 MiB or more"});
+        io::ObjectError{io::ObjectError::Kind::refused, deps_.store.name_of(key) + " would be 64 MiB or larger"});
   const Written written = written_now(content.checksum, text);
   const auto done = co_await write_whole_object(deps_.store, std::move(key), std::move(text));
   if (!done) co_return std::unexpected(done.error());
@@ -213,7 +213,8 @@ bool CatalogWriter::has_succeeded(const TopicPartition& id, const io::ObjectResu
   guard().note_save(id, done.has_value() ? Save::succeeded : Save::failed);
   if (done.has_value() || deps_.reactor.now() < next_warning_) return done.has_value();
   next_warning_ = deps_.reactor.now() + catalog_warning_interval;
-  deps_.logger.warn("A restore from the remote store would find outdated {}: {}", what, done.error().text);
+  deps_.logger.warn("Cannot save the {} to the remote store, so a restore would use outdated ones: {}", what,
+                    done.error().text);
   return false;
 }
 
@@ -290,7 +291,7 @@ io::Task<void> CatalogWriter::save_partition(TopicPartition id) {
     saved->next_producer_id = std::max<ProducerId>(deps_.image->producer_ids().next, 0);
     if (!written.has_value() && id.index == 0) {
       const auto kept = co_await keep_other_settings(deps_.store, prefix_, id, *saved);
-      has_failed_ = !kept && !has_succeeded(id, kept, "settings of topics");
+      has_failed_ = !kept && !has_succeeded(id, kept, "topic configurations");
       if (has_failed_) co_return;
     }
     const Content content{std::move(key), checksum, [&saved](std::int64_t saved_ms) {
@@ -300,7 +301,7 @@ io::Task<void> CatalogWriter::save_partition(TopicPartition id) {
     // A request that fails may take effect all the same.
     written = Written();
     const auto done = co_await write(id, content);
-    has_failed_ = !has_succeeded(id, without_value(done), "settings of topics");
+    has_failed_ = !has_succeeded(id, without_value(done), "topic configurations");
     if (has_failed_) co_return;
     written = *done;
   }
@@ -405,13 +406,13 @@ io::Task<void> CatalogWriter::save_groups(TopicPartition offsets) {
   if (is_current(written, checksum) || !guard().may_save()) co_return;
   if (!written.has_value()) {
     const auto kept = co_await keep_other_offsets(deps_.store, prefix_, offsets, deps_.image);
-    if (!kept && !has_succeeded(offsets, kept, "offsets of groups")) co_return;
+    if (!kept && !has_succeeded(offsets, kept, "group offsets")) co_return;
   }
   written.reset();
   const Content content{std::move(key), checksum,
                         [&entries](std::int64_t saved_ms) { return encode_saved_groups(entries, saved_ms); }};
   const auto done = co_await write(offsets, content);
-  if (has_succeeded(offsets, without_value(done), "offsets of groups")) written = *done;
+  if (has_succeeded(offsets, without_value(done), "group offsets")) written = *done;
 }
 
 }  // namespace highwater::engine

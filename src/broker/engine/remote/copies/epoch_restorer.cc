@@ -39,7 +39,7 @@ Result<const tiering::RemoteSegment*> find_predecessor(const tiering::SegmentInd
     const auto next = std::ranges::upper_bound((*at)->epochs, before, {}, &log::EpochEntry::start_offset);
     if (next == (*at)->epochs.begin() || std::prev(next)->epoch > known.epoch) continue;
     if (found != nullptr && std::prev(next)->epoch != found_epoch)
-      return failure(fmt::format("remote segments of two histories have offset {}", before));
+      return failure(fmt::format("remote segments of two diverging logs contain offset {}", before));
     found = *at;
     found_epoch = std::prev(next)->epoch;
   }

@@ -70,8 +70,8 @@ io::Task<void> SnapshotRestorer::run() {
       if (!is_sound.has_value()) failed_.insert(id);
       if (!is_sound.has_value() && !logged.contains(id))
         logger_.error(
-            "{}-{} has lost the producer snapshot at its local start. Its uploads, and read_committed consumers of its "
-            "remote records, wait until it is restored: {}",
+            "{}-{} has lost the producer snapshot at its local log start offset. Its uploads, and read_committed "
+            "consumers of its remote records, wait until it is restored: {}",
             topic, id.index, is_sound.error().text);
       co_await reactor_.sleep_until(reactor_.now());
       at = all.upper_bound(id);

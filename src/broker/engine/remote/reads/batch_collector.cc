@@ -11,7 +11,7 @@
 namespace highwater::engine {
 namespace {
 
-constexpr std::string_view no_batch_here = "no batch begins there";
+constexpr std::string_view no_batch_here = "no batch starts at that position";
 
 Slice first_bytes_of(const std::vector<Slice>& parts, std::size_t size) {
   Slice joined = Slice::allocate(size);

@@ -180,7 +180,7 @@ io::Task<Result<RemoteRange, RemoteFault>> RemoteLog::read_batches(const Source&
           damaged(source, SegmentObject::log,
                   fmt::format("at position {} of the segment, {}", damage->position, damage->cause)));
     if (!is_index_sound && std::exchange(last_bad_index_, segment.id) != segment.id) {
-      logger_.warn("The offset index in {} does not fit its segment; reading without it",
+      logger_.warn("The offset index in {} does not match its segment; reading without it",
                    storage_.object_name(source.key, SegmentObject::indexes));
       storage_.forget(source.key);
     }

@@ -353,7 +353,7 @@ io::Task<void> survive_bad_indexes(TestNode& node) {
     CHECK(consumed.offsets == offsets_between(from, 11));
     co_await pause(node, Duration::from_seconds(11));
   }
-  CHECK(tier.logged.contains("does not fit its segment"));
+  CHECK(tier.logged.contains("does not match its segment"));
   const Consumed consumed = co_await tier.consume(10, 1 << 20, committed);
   CHECK(consumed.offsets.empty());
   CHECK(consumed.error == ErrorCode::corrupt_message);

@@ -35,7 +35,7 @@ Result<std::shared_ptr<EVP_PKEY>> read_key(const KeyKind& kind, const std::strin
   std::shared_ptr<EVP_PKEY> key(kind.parse(input.get(), nullptr, no_password, nullptr), EVP_PKEY_free);
   ERR_clear_error();
   if (key == nullptr || EVP_PKEY_is_a(key.get(), "RSA") != 1)
-    return failure(fmt::format("{}{}: {} holds no {}", setting, kind.setting, path, kind.description));
+    return failure(fmt::format("{}{}: {} contains no {}", setting, kind.setting, path, kind.description));
   return key;
 }
 

@@ -100,7 +100,7 @@ Result<void> parse_chunks(const Json& chunks, Manifest& manifest) {
   HW_ASSIGN(manifest.file_bytes, size_field(chunks, "originalFileSize"));
   if (manifest.chunk_bytes == 0) return failure("originalChunkSize is 0");
   if (chunks["type"].text() != (manifest.is_compressed ? "variable" : "fixed"))
-    return failure("the type of chunkIndex does not fit its compression");
+    return failure("the type of chunkIndex does not match its compression");
   if (manifest.is_compressed) {
     HW_ASSIGN(manifest.chunk_ends, decode_chunk_ends(chunks["transformedChunks"], manifest.chunk_count()));
     return {};

@@ -35,8 +35,8 @@ io::Task<io::ObjectResult<>> require_own_folder(const SegmentObjects& objects, U
   if (!owner) co_return std::unexpected(owner.error());
   if (!owner->has_value()) co_return io::ObjectResult<>();
   co_return objects.error(io::ObjectError::Kind::refused, key,
-                          "a restored cluster has taken this topic's objects over, so this one deletes none. If that "
-                          "cluster is gone, remove this object");
+                          "a restored cluster has taken over this topic's objects, so this cluster does not delete "
+                          "them. If that cluster is gone, remove this object");
 }
 
 // The answer may have been damaged in transit.

@@ -289,8 +289,8 @@ TEST_CASE("key files that are absent, wrong or of two pairs name their setting")
     return KeyPairs::load({{"k", "k.", public_file, private_file}}, read_pem).error().text;
   };
   CHECK(error("absent", "a.private") == "k.public.key.file: absent: no such file");
-  CHECK(error("text", "a.private").starts_with("k.public.key.file: text holds no RSA public key"));
-  CHECK(error("a.public", "a.public").starts_with("k.private.key.file: a.public holds no"));
+  CHECK(error("text", "a.private").starts_with("k.public.key.file: text contains no RSA public key"));
+  CHECK(error("a.public", "a.public").starts_with("k.private.key.file: a.public contains no"));
   CHECK(error("a.public", "b.private").starts_with("k.private.key.file: b.private does not belong"));
 }
 

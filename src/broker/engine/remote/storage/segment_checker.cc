@@ -26,7 +26,7 @@ Result<void> SegmentChecker::add(ByteView bytes, const Visitor& visit) {
 }
 
 Result<void> SegmentChecker::finish() const {
-  if (!partial_.empty()) return damage("is cut short");
+  if (!partial_.empty()) return damage("is truncated");
   return {};
 }
 

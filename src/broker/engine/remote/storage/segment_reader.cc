@@ -57,7 +57,7 @@ io::ObjectResult<DataKey> unwrap_data_key(const Manifest::Encryption& encryption
         io::ObjectError::Cause::no_key});
   auto key = key_pairs->unwrap(encryption.key_pair, encryption.wrapped_key);
   if (!key) return std::unexpected(io::ObjectError{Kind::refused, key.error().text, io::ObjectError::Cause::no_key});
-  if (key->size() != DataKey::key_bytes) return damaged("its data key is not of 256 bits");
+  if (key->size() != DataKey::key_bytes) return damaged("its data key is not 256 bits long");
   return DataKey{std::move(*key), encryption.associated_data};
 }
 

@@ -20,7 +20,8 @@ io::Task<Result<void>> ImageBarrier::wait() const {
   caller.deadline = deadline;
   const auto response = co_await controller.ask<messages::AllocateProducerIdsResponse>(request, std::move(caller));
   const api::ErrorCode error = api::error_from_wire(response.error_code);
-  if (error != api::ErrorCode::none) co_return failure(fmt::format("the controller gives {}", api::error_name(error)));
+  if (error != api::ErrorCode::none)
+    co_return failure(fmt::format("the controller returned {}", api::error_name(error)));
   while (image->producer_ids().next <= response.producer_id_start) {
     if (reactor.now() >= deadline) co_return failure("this broker's metadata lags behind the controller's");
     co_await reactor.sleep_until(reactor.now() + poll_interval);

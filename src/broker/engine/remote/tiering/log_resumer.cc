@@ -35,7 +35,7 @@ io::Task<void> stalled(io::Reactor& reactor, const std::uint64_t& progress, Dura
 
 io::Task<void> time_out_look(io::Reactor& reactor, const std::uint64_t& progress, io::Promise<Result<Offset>>& found) {
   co_await stalled(reactor, progress, look_time_max);
-  if (found.pending()) found.complete(failure("the store has not answered in time"));
+  if (found.pending()) found.complete(failure("the request to the store timed out"));
 }
 
 void lead_without_appends(HostedPartition& hosted) {
@@ -108,7 +108,7 @@ io::Task<void> LogResumer::run(TopicPartition id) {
       lead_without_appends(*hosted);
       if (reactor.now() >= next_error) {
         next_error = reactor.now() + resume_warning_interval;
-        shared_.logger.error("{}-{} takes no records, because remote storage may have later ones: {}",
+        shared_.logger.error("{}-{} rejects writes, because remote storage may have later records: {}",
                              hosted->assignment.topic, id.index, done.error().text);
       }
     }
@@ -206,8 +206,9 @@ io::Task<void> LogResumer::look_ahead(TopicPartition id) {
   }
   if (!found.has_value() && shared_.reactor.now() >= next_warning_) {
     next_warning_ = shared_.reactor.now() + resume_warning_interval;
-    shared_.logger.warn("{}-{} takes records although its end could not be compared with remote storage: {}",
-                        name.topic, id.index, found.error().text);
+    shared_.logger.warn(
+        "{}-{} accepts writes although its log end offset could not be compared with remote storage: {}", name.topic,
+        id.index, found.error().text);
   }
   pass_end_check(*hosted, 0);
 }

@@ -124,7 +124,7 @@ io::Task<Result<void>> MetadataCompactor::copy_needed(Target target, tiering::Me
     }
     if (!has_written && compaction.has_same_marker()) co_return Result<void>();
   }
-  co_return failure("its records change while they are copied");
+  co_return failure("its records changed while they were being copied");
 }
 
 // Readers get a task interval to learn that the new start is no loss.

@@ -84,7 +84,7 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
   if (cursor == Cursor::tail && fetched.log_start <= state.superseded_end())
     readers_[index].log_start = std::max(readers_[index].log_start, fetched.log_start);
   if (fetched.error != api::ErrorCode::none) {
-    fail_read(index, fmt::format("broker {} gives {}", asked.node, api::error_name(fetched.error)));
+    fail_read(index, fmt::format("broker {} returned {}", asked.node, api::error_name(fetched.error)));
   } else if (is_out_of_range && start.offset > position.offset) {
     // The next load tells whether the records were superseded.
     if (cursor == Cursor::replay) {
@@ -101,7 +101,7 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
   } else if (cursor == Cursor::tail && fetched.log_start > readers_[index].log_start) {
     // Not counted as a loss: retention may have removed only the records of deleted segments.
     deps_.logger.warn(
-        "{}-{} was shortened to offset {}. It is read again, and the segments that it lacks are recorded again",
+        "{}-{} was truncated to offset {}. It is read again, and the segments that it lacks are recorded again",
         tiering::metadata_topic, index, fetched.log_start);
     read_again(index, fetched.log_start);
     readers_[index].reported_start = fetched.log_start;

@@ -168,7 +168,7 @@ void RemoteLogManager::Driver::take_settings() {
       {options_.broker_configs, image_->configs(metadata::ResourceType::broker, ""),
        image_->configs(metadata::ResourceType::broker, std::to_string(options_.node_id))}));
   if (!settings.has_value())
-    return deps_.logger.error("The limits of tiered storage stay as they were: {}", settings.error().text);
+    return deps_.logger.error("The tiered storage quotas are unchanged: {}", settings.error().text);
   const std::size_t cores = deps_.cores.count();
   const auto share_of = [cores](std::int32_t threads) {
     return std::max<std::size_t>(static_cast<std::size_t>(threads) / cores, 1);

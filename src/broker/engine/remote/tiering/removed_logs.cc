@@ -61,7 +61,8 @@ RemovedLogs::Verdict RemovedLogs::find_last_copy(const RemovedLog& log) {
   const OffsetResult local = co_await shared_.metadata.offsets().earliest_local(leader, log.topic, log.id.index);
   if (start.error == ErrorCode::none) start.error = local.error;
   if (start.error != ErrorCode::none || local.offset < 0)
-    co_return failure(fmt::format("broker {} does not tell its local start: {}", leader, api::error_name(start.error)));
+    co_return failure(
+        fmt::format("broker {} did not return its local log start offset: {}", leader, api::error_name(start.error)));
   const Offset from = std::max(log.local_start, start.offset);
   const Offset end = std::min(log.end, local.offset);
   if (from >= end) co_return "";

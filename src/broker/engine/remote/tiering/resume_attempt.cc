@@ -52,12 +52,11 @@ class ResumeAttempt {
     const auto decided = co_await decide(std::move(*bucket));
     if (!decided) co_return std::unexpected(decided.error());
     if (decided->action == Resumption::Action::wait)
-      co_return wait_for_operator(fmt::format(
-          "the bucket continues its log up to offset {} with segments that {} lacks. If this node runs on an older "
-          "copy "
-          "of its data and the original is gone, run `highwater tiered restore --take-over`. If a copy of this cluster "
-          "has written them, move them away",
-          decided->plan.end - 1, tiering::metadata_topic));
+      co_return wait_for_operator(
+          fmt::format("the bucket has segments of this log up to offset {} that are missing from {}. If this node runs "
+                      "on an older copy of its data and the original is gone, run `highwater tiered restore "
+                      "--take-over`. If a copy of this cluster has written them, move them away",
+                      decided->plan.end - 1, tiering::metadata_topic));
     Result<void> done;
     // A mirror copies what no segment has from its source again.
     if (decided->action == Resumption::Action::adopt && !(is_mirror_ && decided->adopted.empty()))
@@ -76,7 +75,7 @@ class ResumeAttempt {
     HostedPartition* const hosted = find_elected(shared_, name_.id);
     return hosted != nullptr && hosted->partition->leader_epoch() == epoch_ ? hosted : nullptr;
   }
-  static std::unexpected<Failure> changed() { return failure("its leadership has changed meanwhile"); }
+  static std::unexpected<Failure> changed() { return failure("its leader has changed"); }
   std::unexpected<Failure> wait_for_operator(std::string text) {
     needs_operator_ = true;
     return failure(std::move(text));
@@ -226,10 +225,9 @@ class ResumeAttempt {
       shared_.replicas.restart(name_.id, *history, std::move(reply));
     });
     const ErrorCode error = co_await std::move(restarted);
-    if (error != ErrorCode::none)
-      co_return failure(fmt::format("its log cannot be restarted: {}", api::error_name(error)));
+    if (error != ErrorCode::none) co_return failure(fmt::format("its log cannot be reset: {}", api::error_name(error)));
     const std::vector<std::string> lines = restore::describe(resumption.plan, resumption.copies);
-    shared_.logger.warn("{}-{} ended at offset {}, before its remote records, and continues behind them: {}",
+    shared_.logger.warn("{}-{} ended at offset {}, before its remote records, and now continues after them: {}",
                         name_.topic, name_.id.index, local_.end, fmt::join(lines, "; "));
     co_return done;
   }
@@ -267,10 +265,10 @@ class ResumeAttempt {
     ControllerCaller caller;
     caller.deadline = shared_.reactor.now() + epoch_request_time_max;
     (void)co_await shared_.barrier.controller.ask<messages::AlterPartitionResponse>(request, std::move(caller));
-    co_return failure(fmt::format(
-        "its remote records have leader epoch {}, and the controller has not raised the present one, {}, above it. "
-        "Apache Kafka's controller does that only by elections",
-        wanted - 1, epoch_));
+    co_return failure(
+        fmt::format("its remote records have leader epoch {}, and the controller has not raised the current epoch, {}, "
+                    "above it. Apache Kafka's controller does that only by elections",
+                    wanted - 1, epoch_));
   }
 
   // The restart removes the local records.

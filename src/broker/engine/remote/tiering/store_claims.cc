@@ -51,7 +51,8 @@ void StoreClaims::start() {
 
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
-  return fmt::format("{} is the claim of a second writer", deps_.store.name_of(location_.claim_key(foreign_.front())));
+  return fmt::format("{} is the ownership claim of a second writer",
+                     deps_.store.name_of(location_.claim_key(foreign_.front())));
 }
 
 bool StoreClaims::has_recorded_marker() {
@@ -91,7 +92,7 @@ io::Task<void> StoreClaims::run() {
       warn_at = done.has_value() ? std::nullopt : std::optional(warn_at.value_or(now + unreported_failure));
       if (warn_at.has_value() && now >= *warn_at) {
         warn_at = Instant::never();
-        deps_.logger.warn("This broker's claim on the remote store cannot be checked or renewed: {}",
+        deps_.logger.warn("This broker's ownership claim on the remote store cannot be checked or renewed: {}",
                           done.error().text);
       }
     }
@@ -176,7 +177,8 @@ io::Task<Result<void>> StoreClaims::create_marker() {
   if (done.has_value()) done = co_await write_claim();
   if (!recorded().marker().has_value() || has_recorded_marker()) co_return done;
   const auto removed = co_await deps_.store.remove_finished(location_.marker_key());
-  if (!removed.has_value()) deps_.logger.info("An unused marker stays in the remote store: {}", removed.error().text);
+  if (!removed.has_value())
+    deps_.logger.info("An unused marker object remains in the remote store: {}", removed.error().text);
   co_return Result<void>();
 }
 
@@ -250,7 +252,7 @@ io::Task<Result<void>> StoreClaims::write_claim() {
   const Uuid id = *announced_;
   if (!has_recorded_marker()) {
     announced_.reset();
-    co_return failure("another marker of the remote store was recorded first");
+    co_return failure("another marker object of the remote store was recorded first");
   }
   std::string text = fmt::format("broker {} at {}\n", deps_.broker, deps_.reactor.wall_now().ms);
   const auto written = co_await write_whole_object(deps_.store, location_.claim_key(id), std::move(text));
@@ -272,8 +274,8 @@ void StoreClaims::note_refused_claim(const std::string& cause) {
   if (has_claim() || ++refused_claims_ != refusals_per_fault) return;
   unclaimed_since_ = deps_.reactor.now();
   deps_.logger.error(
-      "This broker deletes no object until it has written its claim, for which a full store needs some bytes of room: "
-      "{}",
+      "This broker deletes no remote objects until it has written its ownership claim; if the store is full, free a "
+      "few bytes: {}",
       cause);
 }
 
@@ -288,15 +290,17 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
         "Check its settings, and that a share is mounted. If this is the right store, move the objects of the former "
         "one into it; if those are lost, create that object with any content",
         problem());
-  if (lacked_marker && state == MarkerState::present) deps_.logger.info("The remote store has its marker again");
-  if (had_second_writer && !has_second_writer()) deps_.logger.info("The remote store has no unrecorded claim any more");
+  if (lacked_marker && state == MarkerState::present)
+    deps_.logger.info("The marker object of the remote store is present again");
+  if (had_second_writer && !has_second_writer())
+    deps_.logger.info("The remote store no longer has an unrecorded ownership claim");
   if (had_second_writer || !has_second_writer()) return;
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(
-      "No remote or local segment of a tiered topic is deleted: {}, which {} never had. Either a copy of this cluster "
-      "uses the same store, or this one has lost records or was restored. Once no other cluster uses the objects, "
-      "remove all *{} of that folder, or run `highwater tiered restore --take-over`",
+      "No remote or local segment of a tiered topic is deleted: {}, which is not recorded in {}. Either a copy of this "
+      "cluster uses the same store, or this one has lost records or was restored. Once no other cluster uses the "
+      "objects, remove all *{} under that prefix, or run `highwater tiered restore --take-over`",
       problem(), tiering::metadata_topic, tiering::claim_suffix);
 }
 

@@ -200,9 +200,9 @@ void TieredPartition::update_leader(const Leading& leader) {
   if (gap.has_value() && retained_start(leader) >= gap->end) gap.reset();
   if (!std::exchange(stats_.has_gap, gap.has_value()) && gap.has_value())
     shared_.logger.error(
-        "Offsets {} to {} of {} are neither local nor in a remote segment that {} has, so they cannot be read. "
+        "Offsets {} to {} of {} are neither local nor in a remote segment recorded in {}, so they cannot be read. "
         "`highwater tiered restore` records them again if their objects exist. Only if those are lost too, "
-        "DeleteRecords up to offset {} gives the records up for good",
+        "DeleteRecords up to offset {} discards the records permanently",
         gap->begin, gap->end - 1, label_, tiering::metadata_topic, gap->end);
 }
 

@@ -115,13 +115,13 @@ io::Task<Result<void>> TieredPartition::list_other_folders(const std::vector<Uui
 
 void TieredPartition::note_foreign(const std::vector<RemoteSegmentKey>& foreign) {
   const bool is_new = std::exchange(findings_.foreign_segments, foreign.size()) == 0;
-  if (foreign.empty() && !is_new) shared_.logger.info("{} has no unrecorded remote segment any more", label_);
+  if (foreign.empty() && !is_new) shared_.logger.info("{} no longer has unrecorded remote segments", label_);
   if (foreign.empty() || !is_new) return;
   ++shared_.counters.second_writers;
   audit_soon();
   shared_.logger.error(
-      "No object of {} is deleted: the store has {} complete segment(s) that {} never had, such as {}. Either a second "
-      "writer, such as a copy of this cluster, uses the same prefix, or that topic has lost records",
+      "No object of {} is deleted: the store has {} complete segment(s) that are not recorded in {}, such as {}. "
+      "Either a second writer, such as a copy of this cluster, uses the same prefix, or that topic has lost records",
       label_, foreign.size(), tiering::metadata_topic,
       shared_.storage.object_name(foreign.front(), SegmentObject::log));
 }

@@ -86,7 +86,7 @@ bool TieredPartition::reads_content(const tiering::RemoteSegment& segment) const
 io::Task<Result<TieredPartition::Inspection>> TieredPartition::inspect() {
   const std::uint64_t hung_checks = shared_.hung_checks;
   const WorkSlots::Slot slot = co_await shared_.checks.take();
-  if (shared_.hung_checks != hung_checks) co_return failure("the store does not answer");
+  if (shared_.hung_checks != hung_checks) co_return failure("the store does not respond");
   Inspection inspection;
   std::uint64_t read_bytes = 0;
   for (Unconfirmed next;;) {
@@ -191,7 +191,7 @@ io::Task<Result<void>> TieredPartition::upload_again(std::vector<Uuid> ids, std:
   findings_.awaits_replacement = true;
   audit_soon();
   shared_.logger.warn(
-      "{} remote segment(s) of {} are incomplete, and their records are uploaded again as far as they are local: {}",
+      "{} remote segment(s) of {} are incomplete, and their records are uploaded again where a local copy exists: {}",
       count, label_, why);
   start_work();
   co_return fenced;

@@ -347,7 +347,7 @@ io::Task<void> LeaderLoop::receive(const Exchange& exchange) {
   if (!answer.has_value()) {
     session_.restart();
     const bool is_too_old = answer.error() == link::LinkError::unsupported;
-    co_return co_await fail(is_too_old ? "speaks no Fetch that names topics by id" : "does not answer");
+    co_return co_await fail(is_too_old ? "does not support Fetch with topic ids" : "does not respond");
   }
   const FetchResponse& response = answer->value;
   const ErrorCode error = api::error_from_wire(response.error_code);
@@ -357,7 +357,7 @@ io::Task<void> LeaderLoop::receive(const Exchange& exchange) {
     if (error == ErrorCode::fetch_session_id_not_found || error == ErrorCode::invalid_fetch_session_epoch) co_return;
     co_return co_await fail(api::error_name(error));
   }
-  if (failures_ > 1) logger_.info("Node {} answers again", leader_);
+  if (failures_ > 1) logger_.info("Node {} is responding again", leader_);
   failures_ = 0;
   const std::size_t bytes = exchange.bytes;
   session_.on_answer(response.session_id, bytes);
@@ -375,7 +375,7 @@ io::Task<void> LeaderLoop::receive(const Exchange& exchange) {
 
 // One line for as long as it lasts: a connection may end once without any harm.
 io::Task<void> LeaderLoop::fail(std::string_view what) {
-  if (failures_ == 1) logger_.warn("Node {} {}; trying again until it does", leader_, what);
+  if (failures_ == 1) logger_.warn("Node {} {}; retrying", leader_, what);
   co_await reactor_.sleep_until(reactor_.now() + pause_after(failures_++));
 }
 

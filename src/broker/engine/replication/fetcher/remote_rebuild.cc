@@ -66,7 +66,7 @@ io::Task<void> LeaderLoop::begin_rebuilds() {
     const bool has_remote = leaders.start < leaders.resume_at;
     ++shared_.counters.remote_rebuilds;
     if (leaders.start < 0 || leaders.resume_at < leaders.start || (has_remote && leaders.epoch < 0)) {
-      fail_rebuild(id, "the leader does not say where its local log starts");
+      fail_rebuild(id, "the leader did not return its local log start offset");
     } else if (why == Rebuild::behind && leaders.local_start <= partition->store().end()) {
       rest(id);
     } else {
@@ -189,7 +189,7 @@ io::Task<void> LeaderLoop::rebuild(TopicPartition id, LeadersRange leaders, Rebu
 io::Task<Result<void>> LeaderLoop::check_reliance(TopicPartition id, LeadersRange leaders,
                                                   const RemoteHistory& history) {
   const Partition* const partition = find(id);
-  if (partition == nullptr) co_return failure("it is no longer followed");
+  if (partition == nullptr) co_return failure("this broker is no longer a follower");
   RemoteCopies& copies = *shared_.host.hosted().remote_copies();
   const RemoteCopies::Reliance discarded{id, std::max(partition->store().local_start(), leaders.start),
                                          std::min(partition->store().end(), leaders.local_start),

@@ -84,7 +84,7 @@ io::Task<bool> InSyncChanges::ask_once(std::vector<IsrChange> questions) {
   auto response = co_await deps_.controller.ask<AlterPartitionResponse>(request, std::move(caller));
   if (response.error_code != 0) {
     if (!std::exchange(is_refused_, true))
-      deps_.log.warn("The controller takes no new in-sync sets at the moment ({}); they are sent again until it does",
+      deps_.log.warn("The controller is not accepting ISR changes ({}); retrying",
                      api::error_name(api::error_from_wire(response.error_code)));
     for (IsrChange& question : questions) {
       const TopicPartition partition = question.partition;

@@ -102,7 +102,7 @@ void Partition::append(AppendJob job) {
     return;
   }
   if (queue_.size() >= queue_max) {
-    refuse(job, ErrorCode::request_timed_out, "Too many appends wait for this partition.");
+    refuse(job, ErrorCode::request_timed_out, "Too many appends are pending for this partition.");
     return;
   }
   ++counters_.appends;
@@ -308,7 +308,8 @@ void Partition::refuse(const AppendJob& job, ErrorCode error, std::string messag
   if (error == ErrorCode::kafka_storage_error && lacks_space(*this, job))
     outcome.message = full_disk_text(identity_.self);
   if (error == ErrorCode::kafka_storage_error && end_check_ == EndCheck::blocked)
-    outcome.message = "Remote storage may have the next offsets of this partition. The broker's log has the remedy.";
+    outcome.message =
+        "Remote storage may already contain the next offsets of this partition. See the broker's log for the remedy.";
   if (job.options.mirror != nullptr && leads()) outcome.base_offset = store_.end();
   outcome.log_start_offset = store_.start();
   ++counters_.appends_refused;

@@ -124,7 +124,7 @@ io::Task<State> LogOpener::open(HostedPartition& hosted) {
                                                  options_.max_decompressed_batch_bytes);
   const std::size_t directory = hosted.partition->identity().directory;
   if (hosted.missing_in.has_value())
-    logger_.error("Partition {}-{} is offline: its log is not in the log directories that are there, but perhaps in {}",
+    logger_.error("Partition {}-{} is offline: its log is not in the available log directories, but may be in {}",
                   assignment.topic, assignment.partition.index, health_.directory(directory).path);
   if (health_.has_failed(directory)) co_return State::failed;
   if (!recovered.has_value()) {
@@ -168,10 +168,10 @@ io::Task<bool> LogOpener::discard_damaged(HostedPartition& hosted) {
   const LogDirs::LogEnd lower{log_name_of(hosted), end, LogDirs::LogEnd::Of::all_but_start};
   const auto lowered = co_await folders_.log_dirs().lower_ends(lower);
   if (!lowered.has_value()) {
-    logger_.error("{} is not cut, because its checkpoints cannot be written: {}", log.path, lowered.error().text);
+    logger_.error("{} is not truncated, because its checkpoints cannot be written: {}", log.path, lowered.error().text);
     co_return false;
   }
-  logger_.warn("Setting the segments of {} from offset {} on aside, to fetch them again from broker {}", log.path, end,
+  logger_.warn("Setting aside the segments of {} from offset {} on, to fetch them again from broker {}", log.path, end,
                hosted.assignment.leader);
   const DiscardedSegments segments{log.path, log.topic, log.index, end};
   const auto moved = co_await set_segments_aside(partition_deps_.reactor, segments);
@@ -307,7 +307,7 @@ io::Task<bool> LogOpener::raise_start(HostedPartition& hosted, Offset start) {
   positions.front().log_start = start;
   const auto raised = co_await folders_.log_dirs().raise_log_starts(std::move(positions));
   if (!raised.has_value()) {
-    logger_.error("The start of {} was not checkpointed: {}", log.path, raised.error().text);
+    logger_.error("The log start offset of {} was not checkpointed: {}", log.path, raised.error().text);
     co_return false;
   }
   log.protected_start = log.log_start = start;
@@ -317,8 +317,8 @@ io::Task<bool> LogOpener::raise_start(HostedPartition& hosted, Offset start) {
 io::Task<bool> LogOpener::write_topic_id(HostedPartition& hosted) {
   FoundLog& log = *hosted.found.log;
   const Uuid topic_id = hosted.assignment.partition.topic_id;
-  logger_.warn("Writing {} anew, because it is damaged or disagrees with {}",
-               join_path(log.path, partition_metadata_name), replica_list_name);
+  logger_.warn("Rewriting {}, because it is damaged or disagrees with {}", join_path(log.path, partition_metadata_name),
+               replica_list_name);
   const bool is_written = co_await folders_.write_folder(log.path, topic_id);
   if (!is_written) co_return false;
   co_await folders_.log_dirs().note_created(log_name_of(hosted), topic_id);
@@ -368,7 +368,8 @@ io::Task<void> LogOpener::finish(HostedPartition& hosted, OpenReport report) {
   if (std::max(log.log_start, log.protected_start.value_or(0)) > partition.store().start()) {
     const LogDirs::LogEnd lower{log_name_of(hosted), partition.store().start(), LogDirs::LogEnd::Of::start};
     const auto lowered = co_await folders_.log_dirs().lower_ends(lower);
-    if (!lowered.has_value()) logger_.warn("The start of {} was not checkpointed: {}", log.path, lowered.error().text);
+    if (!lowered.has_value())
+      logger_.warn("The log start offset of {} was not checkpointed: {}", log.path, lowered.error().text);
   }
   hosted.found.log.reset();
 }

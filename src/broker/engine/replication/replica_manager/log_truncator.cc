@@ -168,7 +168,7 @@ io::Task<bool> LogTruncator::mark_suspect(HostedPartition& hosted) {
   hosted.future.reset();  // a move would take the old segments along
   suspects_.on_marked(hosted, reason);
   logger_.warn(
-      "{}-{} is copied again from broker {}, which may have removed tombstones or transaction markers behind offset {} "
+      "{}-{} is copied again from broker {}, which may have removed tombstones or transaction markers after offset {} "
       "(delete.retention.ms). This replica does not lead until it is back in sync",
       identity.topic, identity.id.index, hosted.partition->followed_leader(), hosted.partition->store().end() - 1);
   co_return true;
@@ -212,7 +212,7 @@ io::Task<void> LogTruncator::run(TopicPartition id, Cut wanted, Reply<ErrorCode>
     const bool done = co_await cut(partition, std::move(wanted));
     if (done) error = ErrorCode::none;
   } else {
-    logger_.error("A log is not truncated, for its checkpoints cannot be written: {}", lowered.error().text);
+    logger_.error("A log is not truncated, because its checkpoints cannot be written: {}", lowered.error().text);
   }
   partition.end_truncation();
   // A replica that is moving or being removed gets its assignment when that has finished.

@@ -41,7 +41,8 @@ io::Task<void> MirrorTruncator::run(std::vector<AppendPart> parts, AppendOptions
     if (records.size() == sizeof(Offset)) {
       outcomes[i] = co_await cut(parts[i].partition, records::load_be<Offset>(records.data()), options);
     } else if (!records.empty()) {
-      outcomes[i] = {.error = ErrorCode::invalid_request, .message = "A truncation states an offset of 8 bytes."};
+      outcomes[i] = {.error = ErrorCode::invalid_request,
+                     .message = "A truncation request must contain an 8-byte offset."};
     }
   }
   for (std::size_t i = 0; i < parts.size(); ++i)
@@ -66,7 +67,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
   const LogStore& store = partition.store();
   const auto refuse = [&](std::string_view reason) {
     outcome.error = ErrorCode::invalid_request;
-    outcome.message = fmt::format("The log cannot be cut at offset {}: {}.", end, reason);
+    outcome.message = fmt::format("The log cannot be truncated to offset {}: {}.", end, reason);
     return false;
   };
   const auto wait = [&](std::string_view obstacle) {
@@ -74,7 +75,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
     return false;
   };
   if (!deps_.set_aside.is_enabled()) return refuse("highwater.set.aside.retention.ms is 0");
-  if (end < store.start()) return refuse("it starts later");
+  if (end < store.start()) return refuse("the log start offset is higher");
   if (end < store.local_start() || (store.is_tiered() && store.uploaded_end() > end))
     return refuse("later records are in remote storage");
   // The tail may have replaced earlier records, so only the whole log can go.
@@ -83,7 +84,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
     return false;
   }
   if (store.admission().epochs().epoch_at(store.end() - 1) >= partition.leader_epoch())
-    return wait("The controller has not begun a new leader epoch. It may be of an older version.");
+    return wait("The controller has not started a new leader epoch. It may run an older version.");
   if (store.is_tiered() && !store.uploaded_end() && end < store.segment_base_of(store.end()))
     return wait("It is not known yet which records are in remote storage.");
   if (deps_.cleaner.is_compacting(partition.identity().id)) return wait("The log is being compacted.");

@@ -124,7 +124,7 @@ io::Task<void> QueryProcessor::delete_all(std::vector<DeleteQuery> queries, Repl
   if (!moved.empty() && !HW_PLANTED("log_start_not_kept"))
     checkpointed = co_await log_dirs_.raise_log_starts(std::move(moved));
   if (!checkpointed.has_value())
-    logger_.error("The starts of logs cannot be written down: {}", checkpointed.error().text);
+    logger_.error("Cannot checkpoint the log start offsets: {}", checkpointed.error().text);
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (touched[i] == nullptr) continue;
     Partition& partition = *touched[i]->partition;

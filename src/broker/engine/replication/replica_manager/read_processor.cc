@@ -351,7 +351,7 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       hosted.users.begin();
       const CheckedDivergence divergence = co_await check_divergence(partition, part, *outcome.diverging);
       if (divergence.has_corrected_epochs)
-        logger_.warn("The leader epochs of {} disagreed with its batches and with broker {}; they were made anew",
+        logger_.warn("The leader epochs of {} disagreed with its batches and with broker {}; they were rebuilt",
                      partition.identity().path, options.replica);
       outcome = {};
       bounds = partition.prepare_read(part, options, outcome);

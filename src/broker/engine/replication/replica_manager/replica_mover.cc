@@ -290,7 +290,7 @@ io::Task<bool> ReplicaMover::promote_future(HostedPartition& hosted, std::string
   if (health_.has_failed(position.directory)) co_return false;
   auto listed = co_await reactor_.files().list(target);
   if (listed.has_value() || listed.error() != io::IoError::not_found) {
-    logger_.error("{} cannot move: {} is there", hosted.partition->identity().path, target);
+    logger_.error("{} cannot be moved: {} already exists", hosted.partition->identity().path, target);
     co_return false;
   }
   LogDirs::LogName name{position.directory, position.topic, position.index};

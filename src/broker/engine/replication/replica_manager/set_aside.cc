@@ -156,9 +156,9 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   }
   if (copy.reason == Reason::mirrored) {
     if (!written) copy.state = Copy::State::failed;
-    logger_.warn("A mirror replaces {}. {}", records,
+    logger_.warn("A mirror is replacing {}. {}", records,
                  written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
-                         : "It waits until they can be set aside: " + written.error().text);
+                         : "The mirror waits until they can be set aside: " + written.error().text);
     co_return;
   }
   const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
@@ -227,7 +227,7 @@ io::Task<Result<std::uint64_t>> SetAside::write_batches(HostedPartition& hosted,
     DiskBudget* const budget = store.disk().budget;
     const bool takes_reserve = budget != nullptr && !budget->has_room_for(needed);
     if (takes_reserve || needed > room_for(copy.reason, copy.is_optional, *space, written))
-      co_return failure(fmt::format("{} bytes or more exceed the space for that", written + needed));
+      co_return failure(fmt::format("not enough disk space for {} bytes or more", written + needed));
     if (budget != nullptr) budget->charge(read->bytes);
     const auto status = co_await file.write(written, std::move(read->slices));
     if (!status) co_return io_failure("writing to " + root, status.error());

@@ -30,15 +30,15 @@ void log_suspicion(const Logger& logger, const HostedPartition& hosted) {
   const Membership membership = membership_of(hosted);
   // As after a disk was replaced: the operator has nothing to do.
   if (hosted.is_online() && membership.leader == Membership::Leader::other)
-    return logger.warn("{} is suspect and will not lead: {}. It gets the records from its leader, broker {}",
+    return logger.warn("{} is suspect and will not lead: {}. It fetches the records from its leader, broker {}",
                        name_of(hosted), hosted.trust.reason(), hosted.assignment.leader);
   const std::string_view remedy = membership.peers == Membership::Peers::some
-                                      ? "It gets the records from another replica. If none has them, stop"
+                                      ? "It fetches the records from another replica. If none has them, stop"
                                       : "It has no other replica. Stop";
   std::string text = fmt::format(
-      "{0} is suspect and will not lead: {1}. {2} the broker and run as its user: highwater "
-      "accept-loss -c CONFIG {0} (for highwater dev, CONFIG is the data directory). With --backup DIR, "
-      "it first puts back what that backup has",
+      "{0} is suspect and will not lead: {1}. {2} the broker and run as its user: highwater accept-loss -c CONFIG {0} "
+      "(for highwater dev, CONFIG is the data directory). With --backup DIR, the command first restores the records in "
+      "that backup",
       name_of(hosted), hosted.trust.reason(), remedy);
   // The error before this line has named the remedy, which is another one.
   if (hosted.found.log.has_value() && hosted.found.log->damage.has_value())

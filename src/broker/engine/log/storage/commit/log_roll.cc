@@ -188,7 +188,7 @@ io::Task<bool> LogRoller::seal_closed() {
     ++store_.disk().no_space;
   } else if (sealed.error() != io::IoError::too_many_files && !store_.is_closed()) {
     store_.fence(
-        fmt::format("sealing a segment of {} failed: {}", store_.directory(), io::io_error_text(sealed.error())));
+        fmt::format("closing a segment of {} failed: {}", store_.directory(), io::io_error_text(sealed.error())));
   }
   co_return false;
 }

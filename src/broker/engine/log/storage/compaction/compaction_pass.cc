@@ -343,7 +343,7 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
                           window_start + work_->trouble->first, work_->trouble->second.text);
     if (work_->trouble->second.cause == Failure::Cause::invalid_value) return stop(End::over_limit, std::move(trouble));
   } else if (scanner.end() != records::ScanEnd::clean) {
-    trouble = fmt::format("{} holds no whole batch at byte {}", segment.log.path(), scanner.position());
+    trouble = fmt::format("{} has no complete batch at byte {}", segment.log.path(), scanner.position());
   }
   return trouble.empty() || stop(End::damaged, std::move(trouble));
 }
@@ -464,7 +464,7 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
   // The new segment would hide the loss.
   const bool ends_early = work_->next_offset < work_->segment_end && work_->segment_end > store_.start();
   if (segment.extent == Segment::Extent::changed || (segment.extent == Segment::Extent::unknown && ends_early))
-    co_return stop(End::damaged, fmt::format("{} lacks batches", segment.log.path()));
+    co_return stop(End::damaged, fmt::format("batches are missing from {}", segment.log.path()));
   co_return true;
 }
 

@@ -52,7 +52,7 @@ std::string offset_checkpoint_text(const OffsetsByName& offsets) {
 Result<OffsetsByName> parse_offset_checkpoint(std::string_view text) {
   if (text.empty()) return OffsetsByName{};  // Apache creates its checkpoints as empty files
   const auto version = whole_number<std::int32_t>(take_line(text));
-  if (version != 0) return failure("its first line is not the version 0");
+  if (version != 0) return failure("its first line is not version 0");
   const auto count = whole_number<std::int64_t>(take_line(text));
   if (!count.has_value() || *count < 0) return failure("its second line is not a number of entries");
   OffsetsByName offsets;
@@ -69,7 +69,7 @@ Result<OffsetsByName> parse_offset_checkpoint(std::string_view text) {
     offsets.insert_or_assign(offsets.end(), {std::string(line.substr(0, middle)), *index}, *offset);
     ++lines;
   }
-  if (lines != *count) return failure(fmt::format("it announces {} entries and holds {}", *count, lines));
+  if (lines != *count) return failure(fmt::format("its header declares {} entries, but it has {}", *count, lines));
   return offsets;
 }
 
@@ -100,11 +100,12 @@ Result<Uuid> parse_partition_metadata(std::string_view text) {
     const std::string_view value = trim(line.substr(colon + 1));
     if (key == "version") {
       // Newer ones keep these two keys, as Kafka reads them.
-      if (!whole_number<std::uint32_t>(value).has_value()) return failure(fmt::format("'{}' is no version", value));
+      if (!whole_number<std::uint32_t>(value).has_value())
+        return failure(fmt::format("'{}' is not a valid version", value));
       version_seen = true;
     } else if (key == "topic_id") {
       id = Uuid::from_text(value);
-      if (!id.has_value() || id->is_zero()) return failure(fmt::format("'{}' is no topic id", value));
+      if (!id.has_value() || id->is_zero()) return failure(fmt::format("'{}' is not a valid topic id", value));
     }
   }
   if (!version_seen || !id.has_value()) return failure("version or topic_id is missing");

@@ -254,12 +254,12 @@ io::Task<Loaded<OpenReport>> LogLoader::load() {
 io::Task<Loaded<Offset>> LogLoader::restart_above_end(Offset log_start, Offset end) {
   RemoteHistory history{log_start, std::max(log_start, store_.log_start().local_floor())};
   if (local_start_.has_value()) history.epochs = local_start_->epochs;
-  store_.logger().warn("The log {} ends at {}, below its start {}: it begins anew there", store_.directory(), end,
-                       history.end);
+  store_.logger().warn("The log {} ends at {}, below its start offset {}; resetting it to the start offset",
+                       store_.directory(), end, history.end);
   store_.set_ready();
   auto restarted = co_await store_.restart_at(std::move(history));
   if (!restarted.has_value())
-    co_return std::unexpected(OpenFailure{{fmt::format("{} cannot begin anew", store_.directory())}});
+    co_return std::unexpected(OpenFailure{{fmt::format("{} cannot be reset to its start offset", store_.directory())}});
   co_return store_.end();
 }
 
@@ -327,8 +327,8 @@ io::Task<void> LogLoader::fit_epochs(Offset start, Offset end) {
   const bool below = known.truncate_from_start(start);
   if (beyond || below) store_.note_epochs_changed();
   if (local_start_.has_value() && !store_.is_tiered() && local_start_->log_start < local_start_->local_start) {
-    store_.logger().info("{} starts at its local start {}, because remote storage was disabled", store_.directory(),
-                         start);
+    store_.logger().info("{} starts at its local log start offset {}, because remote storage was disabled",
+                         store_.directory(), start);
     TieredLog tiered(store_);
     (void)co_await tiered.save();
   }
@@ -412,7 +412,7 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
   const bool is_too_long = !text.has_value() && text.error() == IoError::other;
   if (!text.has_value() && !is_missing && !is_too_long) co_return std::unexpected(broken(path, text.error()));
   Result<log::EpochCache> epochs = failure("it is missing");
-  if (is_too_long) epochs = failure(fmt::format("it is longer than {} bytes, or no file", epoch_file_bytes_max));
+  if (is_too_long) epochs = failure(fmt::format("it is longer than {} bytes, or is not a file", epoch_file_bytes_max));
   if (text.has_value()) epochs = log::EpochCache::from_checkpoint_text(as_text(text->view()));
   if (epochs.has_value()) {
     store_.admission().mutable_epochs() = std::move(*epochs);
@@ -425,7 +425,7 @@ io::Task<Loaded<void>> LogLoader::load_epochs() {
   const bool is_read_whole = store_.segments().size() == 1 || plan().recovery_point < store_.segments()[1]->base;
   const bool is_young = is_missing && !uses_closing_files() && is_read_whole;
   if (is_young || store_.segments().front()->size == 0) co_return Loaded<void>{};
-  store_.logger().warn("{} cannot be used: {}; making it anew from the log", path, epochs.error().text);
+  store_.logger().warn("{} cannot be used: {}; rebuilding it from the log", path, epochs.error().text);
   epochs_are_new_ = true;
   for (std::size_t i = 0; i < store_.segments().size(); ++i) {
     HW_CO_TRY(co_await read_epochs(i));
@@ -475,7 +475,7 @@ io::Task<Loaded<void>> LogLoader::load_aborted(std::size_t segments) {
     if (good && std::ranges::none_of(segment.aborted.entries(),
                                      [&segment](const AbortedTxn& txn) { return txn.last_offset < segment.base; }))
       continue;
-    store_.logger().warn("{} is no index of aborted transactions of this segment; making it anew", path);
+    store_.logger().warn("{} is an invalid transaction index; rebuilding it", path);
     HW_CO_TRY(co_await rebuild_aborted(i));
   }
   co_return Loaded<void>{};

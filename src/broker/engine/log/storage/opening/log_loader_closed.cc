@@ -171,7 +171,7 @@ io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::Segmen
   if (doubts_epochs && recovery::finds_losses(plan()))
     is_outvoted = co_await outvotes_epochs(store_.reactor(), segment, store_.admission());
   if (is_outvoted) {
-    store_.logger().warn("{} disagrees with the last batches of the log; making it anew from the log",
+    store_.logger().warn("{} disagrees with the last batches of the log; rebuilding it from the log",
                          join_path(store_.directory(), epoch_checkpoint_name));
     store_.admission().mutable_epochs() = log::EpochCache();
     store_.note_epochs_changed();

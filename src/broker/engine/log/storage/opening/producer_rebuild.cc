@@ -109,7 +109,7 @@ io::Task<io::IoStatus> ProducerRebuild::replay(log::Admission& admission, Segmen
     if (facts.base_offset >= end) return false;
     if (facts.last_offset >= end) {
       // No checksum covers a base offset. Who reads here is told; nothing behind it is to be believed.
-      deps_.logger.error("{} is damaged: the batch at byte {} goes on behind offset {}", segment.log.path(),
+      deps_.logger.error("{} is damaged: the batch at byte {} extends beyond offset {}", segment.log.path(),
                          scanner.batch_position(), end);
       return false;
     }

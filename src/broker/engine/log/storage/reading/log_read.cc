@@ -131,7 +131,7 @@ io::Task<IoStatus> LogReader::renew_indexes(Segment& segment) {
 }
 
 io::Task<IoStatus> LogReader::rebuild_indexes(Segment& segment) {
-  store_.logger().warn("The indexes of {} are missing or damaged; making them anew", segment.log.path());
+  store_.logger().warn("The indexes of {} are missing or damaged; rebuilding them", segment.log.path());
   Segment::Deps deps{store_.shared().files, store_.shared().indexes};
   Segment fresh(deps, store_.directory(), segment.base, segment.created);
   const Segment* next = store_.segment_after(segment.base);
@@ -279,7 +279,7 @@ io::Task<io::IoResult<std::uint64_t>> LogReader::skip_large_batches(Segment& seg
 // What is no batch would be looked at again and again. The log says once where.
 std::unexpected<IoError> LogReader::damaged(Segment& segment, Offset from) {
   if (!std::exchange(segment.told_damaged, true)) {
-    store_.logger().error("{} is damaged: what it held from offset {} on cannot be read", segment.log.path(), from);
+    store_.logger().error("{} is damaged: its records from offset {} on cannot be read", segment.log.path(), from);
   }
   return std::unexpected(IoError::other);
 }

@@ -23,7 +23,7 @@ bool has_expected_epoch(const log::BatchFacts& batch, const BatchRules& rules) {
 std::string_view text_of(Fault fault) {
   switch (fault) {
     case Fault::framing:
-      return "no whole batch";
+      return "incomplete batch";
     case Fault::checksum:
       return "wrong checksum";
     case Fault::offset_too_low:
@@ -37,9 +37,9 @@ std::string_view text_of(Fault fault) {
     case Fault::unreadable:
       return "read error";
     case Fault::changed:
-      return "not the size that it was closed with";
+      return "size changed after the segment was closed";
     case Fault::foreign:
-      return "not the records that were written there";
+      return "records differ from those that were written";
   }
   return "";
 }

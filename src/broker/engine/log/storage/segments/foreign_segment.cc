@@ -111,8 +111,8 @@ io::Task<bool> is_foreign_segment(io::Reactor& reactor, OpenFiles& files, Segmen
 
 std::string foreign_segment_text(const Segment& segment) {
   return fmt::format(
-      "{} has other records than the segment that was written there; it may be a copy from another partition. "
-      "It counts as damaged. If it is the right one, remove {}",
+      "{} has different records than the segment that was written there; it may be a copy from another partition. It "
+      "is treated as damaged. If it is the correct segment, remove {}",
       segment.log.path(), segment.path(suffix::time_index));
 }
 
