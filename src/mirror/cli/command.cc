@@ -18,28 +18,33 @@ using tools::Takes;
 constexpr ArgumentRule name_rule{"name", "", Takes::text, Need::required, "The name of the mirror."};
 constexpr ArgumentRule source_rule{"--source", "", Takes::text, Need::required,
                                    "A Kafka client's properties file for the cluster to copy from."};
-constexpr ArgumentRule source_login_rule{"--source", "", Takes::text, Need::none,
-                                         "A client's properties file for the source (the mirror's login)."};
+constexpr ArgumentRule source_login_rule{
+    "--source", "", Takes::text, Need::none,
+    "A client properties file for the source cluster (default: the mirror's credentials)."};
 constexpr ArgumentRule source_server_rule{"--source-server", "", Takes::text, Need::none,
                                           "HOST:PORT of the source, instead of the file's bootstrap.servers."};
 constexpr ArgumentRule timeout_rule{"--timeout", "", Takes::integer, Need::none,
-                                    "Seconds to wait for the mirror (60)."};
-constexpr ArgumentRule yes_rule{"--yes", "-y", Takes::nothing, Need::none, "Go ahead without a question."};
+                                    "Seconds to wait for the mirror (default: 60)."};
+constexpr ArgumentRule yes_rule{"--yes", "-y", Takes::nothing, Need::none, "Do not ask for confirmation."};
 constexpr ArgumentRule shared_creation_rules[] = {
     source_rule,
     source_server_rule,
-    {"--exclude-topics", "", Takes::text, Need::none, "A regular expression for topics to leave out."},
-    {"--groups", "", Takes::text, Need::none, "A regular expression for the groups whose offsets are copied (all)."},
+    {"--exclude-topics", "", Takes::text, Need::none, "A regular expression for topics to exclude."},
+    {"--groups", "", Takes::text, Need::none,
+     "A regular expression for the groups whose offsets are copied (default: all)."},
     {"--acls", "", Takes::nothing, Need::none, "Also copy the ACLs of the topics and groups."},
     {"--target-registry", "", Takes::text, Need::none,
-     "The registry for the source's schemas, as the worker reaches it (HIGHWATER_REGISTRY_URL, or localhost:8081)."},
-    {"--set", "", Takes::text, Need::none, "KEY=VALUE of the connector; can be repeated."},
+     "URL of the target's Schema Registry, as seen from the worker (default: HIGHWATER_REGISTRY_URL, or "
+     "localhost:8081)."},
+    {"--set", "", Takes::text, Need::none, "A connector setting, as KEY=VALUE; can be repeated."},
     {"--owner", "", Takes::text, Need::none,
-     "Its owner, such as Group:NAME, who needs ALTER on the cluster. By default, you, unless a group owns it."},
+     "The mirror's owner, such as Group:NAME, who needs ALTER on the cluster (default: you, unless a group owns the "
+     "mirror)."},
     {"--allow-empty", "", Takes::nothing, Need::none, "Create the mirror even if no topic matches yet."},
     {"--set-aside", "", Takes::nothing, Need::none,
-     "Set aside the target's records that the source lacks, and continue from there."},
-    {"--replace", "", Takes::nothing, Need::none, "Change the mirror if it exists. One that has ended goes on."},
+     "Move target records that the source lacks into a file, and continue from the last common offset."},
+    {"--replace", "", Takes::nothing, Need::none,
+     "Update the mirror if it exists. A promoted or failed-over mirror starts copying again."},
     yes_rule,
     timeout_rule};
 
@@ -51,8 +56,9 @@ struct MirrorCommand {
 };
 
 std::vector<ArgumentRule> worker_rules() {
-  return with_endpoint_rules({output_format_rule, connect_cluster_rule},
-                             "A Connect worker of the target cluster (HIGHWATER_CONNECT_URL, or localhost:8083).");
+  return with_endpoint_rules(
+      {output_format_rule, connect_cluster_rule},
+      "A Connect worker of the target cluster (default: HIGHWATER_CONNECT_URL, or localhost:8083).");
 }
 
 std::vector<ArgumentRule> creation_rules(std::vector<ArgumentRule> own) {
@@ -69,7 +75,7 @@ std::vector<MirrorCommand> mirror_commands() {
        mirror_cli::list_mirrors,
        {}},
       {"create",
-       "Start to copy topics from another cluster, with the same offsets.\n"
+       "Start copying topics from another cluster, with the same offsets.\n"
        "highwater mirror create move --source old.properties --topics 'orders.*'",
        mirror_cli::create_mirror,
        creation_rules({name_rule,
@@ -81,7 +87,7 @@ std::vector<MirrorCommand> mirror_commands() {
        mirror_cli::show_status,
        {name_rule,
         {"--wait", "", Takes::nothing, Need::none,
-         "First wait until all that the source has now is copied; exit with 1 after --timeout."},
+         "First wait until all current source records are copied; exit with status 1 after --timeout."},
         timeout_rule}},
       {"verify",
        "Compare the records, settings, groups, schemas and ACLs of both clusters.\n"
@@ -89,34 +95,37 @@ std::vector<MirrorCommand> mirror_commands() {
        mirror_cli::verify_mirror,
        {name_rule,
         topic_rule,
-        {"--content", "", Takes::nothing, Need::none, "The default: a mirror is always compared by content."},
-        {"--rate", "", Takes::long_integer, Need::none, "Bytes per second to read from both clusters (33554432)."},
+        {"--content", "", Takes::nothing, Need::none, "No effect: a mirror is always compared by content."},
+        {"--rate", "", Takes::long_integer, Need::none,
+         "Bytes per second to read from both clusters (default: 33554432)."},
         source_login_rule,
         source_server_rule,
-        {"--bootstrap-server", "-b", Takes::text, Need::none, "A server of the target (the worker's)."},
+        {"--bootstrap-server", "-b", Takes::text, Need::none,
+         "A broker of the target cluster (default: the worker's bootstrap servers)."},
         {"--target-registry", "", Takes::text, Need::none,
-         "The target's registry, as this machine reaches it (the mirror's)."}}},
+         "URL of the target's Schema Registry, as seen from this machine (default: the mirror's setting)."}}},
       {"pause",
-       "Stop copying for now.\n"
+       "Pause copying.\n"
        "highwater mirror pause move",
        mirror_cli::pause_mirror,
        {name_rule, timeout_rule}},
       {"resume",
-       "Go on after a pause or a failure.\n"
+       "Resume copying after a pause or a failure.\n"
        "highwater mirror resume move",
        mirror_cli::resume_mirror,
        {name_rule,
-        {"--accept-loss", "", Takes::nothing, Need::none, "Go on without records that the source has removed."},
+        {"--accept-loss", "", Takes::nothing, Need::none,
+         "Skip the records that the source removed before they were copied."},
         yes_rule,
         timeout_rule}},
       {"promote",
-       "Copy the rest from a source that no longer grows, and make the topics writable.\n"
+       "Copy the remaining records from an idle source, and make the target topics writable.\n"
        "highwater mirror promote move --dry-run",
        mirror_cli::promote_mirror,
        {name_rule,
         topic_rule,
         {"--dry-run", "", Takes::nothing, Need::none,
-         "Only tell whether that is safe now, and who still uses the source."},
+         "Only report whether promotion is safe now, and which clients still use the source."},
         source_login_rule,
         source_server_rule,
         timeout_rule}},
@@ -129,17 +138,18 @@ std::vector<MirrorCommand> mirror_commands() {
        "After promote or failover, mirror the topics back to their old source.\n"
        "highwater mirror failback move --to-url http://old:8083 --source new.properties",
        mirror_cli::fail_back,
-       creation_rules({name_rule,
-                       {"--to-url", "", Takes::text, Need::required, "A Connect worker of the old source."},
-                       {"--to-command-config", "", Takes::text, Need::none, "As --command-config, for that worker."},
-                       {"--name", "", Takes::text, Need::none, "The name of the new mirror there (NAME-back)."},
-                       {"--topics", "", Takes::text, Need::none, "A regular expression (the old mirror's)."}})},
+       creation_rules(
+           {name_rule,
+            {"--to-url", "", Takes::text, Need::required, "A Connect worker of the old source."},
+            {"--to-command-config", "", Takes::text, Need::none, "Like --command-config, for the worker of --to-url."},
+            {"--name", "", Takes::text, Need::none, "The name of the reverse mirror (default: NAME-back)."},
+            {"--topics", "", Takes::text, Need::none,
+             "A regular expression for the topics to copy back (default: those of the original mirror)."}})},
       {"hand-over",
-       "Give a mirror another owner. It goes on where it is.\n"
+       "Change the owner of a mirror. Its progress is kept.\n"
        "highwater mirror hand-over move --to Group:platform",
        mirror_cli::hand_mirror_over,
-       {name_rule,
-        {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."}}},
+       {name_rule, {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME (default: you)."}}},
       {"delete",
        "Delete a mirror. Its topics remain.\n"
        "highwater mirror delete move",

@@ -27,8 +27,9 @@ using Condition = std::function<bool(const Json& report)>;
 Result<Json> await_report(const Invocation& call, const Mirror& mirror, const Condition& is_done) {
   HW_ASSIGN(auto view, mirror.wait(call.arguments, is_done));
   if (!view)
-    return failure(fmt::format("The time is over, but the request stands. Follow it with highwater mirror status {}{}.",
-                               call.name, call.arguments.command() == "promote" ? ", or withdraw it with resume" : ""));
+    return failure(
+        fmt::format("Timed out, but the request is still in effect. Follow it with highwater mirror status {}{}.",
+                    call.name, call.arguments.command() == "promote" ? ", or cancel it with resume" : ""));
   if (view->has_failed()) return failure(view->message);
   return std::move(view->report);
 }
@@ -39,7 +40,7 @@ Json state_keys(std::string_view state) {
 
 Result<void> refuse_ended(const Invocation& call, const MirrorView& view) {
   if (!has_ended(view.report)) return {};
-  return failure(fmt::format("Mirror '{}' is {}, and copies nothing any more.", call.name,
+  return failure(fmt::format("Mirror '{}' is {} and no longer copies records.", call.name,
                              view.state == "promoted" ? "promoted" : "failed over"));
 }
 
@@ -59,8 +60,9 @@ Result<std::string> confirm_loss(const Invocation& call, const Mirror& mirror, c
   if (partitions == 0) return failure(fmt::format("Mirror '{}' has no loss to accept.", call.name));
   HW_TRY(services::confirm(
       call.arguments,
-      fmt::format("The copies of {} will go on without those records, and any that the source has removed since.",
-                  counted(partitions, "partition"))));
+      fmt::format(
+          "Copying of {} will continue without those records, and without any that the source has removed since.",
+          counted(partitions, "partition"))));
   return entries;
 }
 
@@ -191,7 +193,7 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
         notes.push(partition_name(topic, partition) +
                    ": not yet checked for missed tombstones, so the copy may keep deleted keys");
       if (!partition["fault"].is_null())
-        notes.push(fmt::format("{}: the copying had stopped at offset {} ({})", partition_name(topic, partition),
+        notes.push(fmt::format("{}: copying had stopped at offset {} ({})", partition_name(topic, partition),
                                partition["fault_offset"].text(), partition["fault"].text()));
     }
   }
@@ -202,8 +204,8 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
     notes.push(line);
   if (has_failed_over)
     notes.push(
-        fmt::format("The source may have taken more records after it was last seen. When it is back, highwater "
-                    "mirror verify {} counts all that are missing.",
+        fmt::format("The source may have received more records after it was last reachable. When it is available "
+                    "again, highwater mirror verify {} counts all missing records.",
                     call.name));
   if (services::wants_json(call.arguments)) {
     print_json(Json::object({{"name", call.name},
@@ -223,9 +225,9 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
 std::string failover_consequence(const MirrorView& view) {
   const std::string lag = view.report["lag"].is_null()
                               ? "The lag is unknown."
-                              : fmt::format("The source answers, and the lag is {}; promote would lose nothing.",
+                              : fmt::format("The source is reachable, and the lag is {}; promote would lose nothing.",
                                             view.report["lag"].text());
-  return "A failover ends the mirroring for good, without the records that are not yet copied. " + lag;
+  return "A failover ends mirroring permanently, without the records that are not yet copied. " + lag;
 }
 
 Result<int> switch_over(const Invocation& call, std::string_view state) {
@@ -296,8 +298,8 @@ Result<int> delete_mirror(const Invocation& call) {
   HW_TRY(services::confirm(
       call.arguments,
       has_ended(view.report)
-          ? "The topics stay, but the mirror's recorded ends, which verify and failback need, are deleted."
-          : "The mirroring ends. Topics that are not promoted stay, and stay read-only."));
+          ? "The topics are kept, but the mirror's final offsets, which verify and failback need, are deleted."
+          : "Mirroring ends. Topics that are not promoted are kept and remain read-only."));
   HW_TRY(mirror.remove());
   return tell_done(call, "Deleted");
 }

@@ -51,8 +51,8 @@ Result<void> add_filters(const Endpoint& worker, const Arguments& arguments, Pro
     }
     for (const std::string& pattern : arguments.values(option)) {
       if (has_comma_in_brackets(pattern))
-        return failure(
-            fmt::format("{} {}: a comma separates patterns, so it cannot stand in brackets.", option, pattern));
+        return failure(fmt::format("{} {}: commas separate patterns, so a comma is not allowed inside brackets.",
+                                   option, pattern));
       patterns += (patterns.empty() ? "" : ",") + pattern;
     }
     config[key] = std::move(patterns);
@@ -81,11 +81,11 @@ Result<void> add_registries(const Arguments& arguments, const SourceFile& source
     config.insert(reverse.source_registry.begin(), reverse.source_registry.end());
   } else if (source.registry.empty()) {
     if (arguments.has("--target-registry"))
-      return failure("--target-registry needs schema.registry.url in the file of --source.");
+      return failure("--target-registry needs schema.registry.url in the --source file.");
     if (is_known)
       print_warnings(
-          {"Schemas are not copied back: the old mirror reached their registry on its own machine. Add "
-           "schema.registry.url to the file of --source, and repeat the command with --replace."});
+          {"Schemas are not copied back: the original mirror used a registry address local to its worker. Add "
+           "schema.registry.url to the --source file, and repeat the command with --replace."});
     return {};
   }
   if (is_known && !arguments.has("--target-registry"))
@@ -112,9 +112,10 @@ Result<void> add_default_registry(const Endpoint& worker, const Arguments& argum
   const std::string served = services::served_cluster_id(local, tools::registry_service).value_or("");
   if (served.empty() || services::served_cluster_id(worker, tools::connect_service).value_or(served) == served)
     return {};
-  return failure(fmt::format(
-      "The registry at {} serves another cluster than the worker at {}. Name the right one with --target-registry.",
-      local.url, worker.url));
+  return failure(
+      fmt::format("The registry at {} serves another cluster than the worker at {}. Specify the correct registry with "
+                  "--target-registry.",
+                  local.url, worker.url));
 }
 
 // For keys that the task applies once for each value.
@@ -174,8 +175,8 @@ void tell_set_aside(const Json& earlier, const Json& report) {
       const std::string name = partition_name(topic, partition);
       if (range.is_null() || known.contains(name + range.dump())) continue;
       print_warnings(
-          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log, in its leader's log directory, "
-                       "for highwater.set.aside.retention.ms.",
+          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log in the leader's log directory, "
+                       "and kept for highwater.set.aside.retention.ms.",
                        name, range.at(0).text(), range.at(1).as_int().value_or(0) - 1)});
     }
   }
@@ -199,8 +200,8 @@ Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Pro
   }));
   if (!view)
     return failure(
-        fmt::format("The worker has not checked the source in time. It must be able to reach {}; --timeout "
-                    "waits longer.",
+        fmt::format("The worker has not checked the source in time. It must be able to reach {}; increase --timeout to "
+                    "wait longer.",
                     connect::trimmed_value(config, "source.cluster.bootstrap.servers")));
   if (view->has_failed()) return failure(view->message);
   HW_ASSIGN(const connect::Config keys, topic_keys(call.worker, config));
@@ -208,7 +209,7 @@ Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Pro
   const auto matches = [&](const Json& topic) { return filter.matches(topic["topic"].text()); };
   if (std::ranges::none_of(view->report["topics"].items(), matches) && !call.arguments.has("--allow-empty"))
     return failure(
-        fmt::format("No topic that the source's user may describe matches '{}'. The pattern is a regular "
+        fmt::format("No topic visible to the mirror's user on the source matches '{}'. The pattern is a regular "
                     "expression for the whole name, as in 'orders.*'. --allow-empty waits for such topics.",
                     config.at("topics")));
   return std::move(view->report);
@@ -234,7 +235,8 @@ Result<bool> decide_restart(const Arguments& arguments, const Json& earlier) {
         {"The mirror stays promoted, and copies nothing. Add --yes to restart it, which makes its topics read-only."});
     return false;
   }
-  HW_TRY(services::confirm(arguments, "The mirror is promoted. It will go on, and make its topics read-only again."));
+  HW_TRY(services::confirm(arguments,
+                           "The mirror is promoted. It will resume copying and make its topics read-only again."));
   return true;
 }
 
@@ -258,8 +260,8 @@ Result<int> start(const Invocation& call, const Arguments& worker_options, Prope
   print_worker_warnings(call, config);
   Result<Json> report = await_start(call, mirror, config);
   if (report && !existing && has_ended(*report))
-    report =
-        failure("A deleted connector of this name had left its offsets. They are removed now; repeat the command.");
+    report = failure(
+        "A deleted connector with this name had left offsets behind. They have been removed; repeat the command.");
   if (!report) {
     const Result<void> undone = existing ? mirror.replace(properties_of(existing->config())) : mirror.remove();
     if (!undone)
@@ -334,7 +336,7 @@ Result<int> fail_back(const Invocation& call) {
   for (const auto& [topic, offsets] : ends.members()) ended.push_back(topic);
   if (ended.empty())
     return failure(
-        fmt::format("Mirror '{}' is neither promoted nor failed over, so there is nothing to bring back.", call.name));
+        fmt::format("Mirror '{}' is neither promoted nor failed over, so there is nothing to fail back.", call.name));
   ReverseOptions reverse = reverse_options(properties_of(forward.config()));
   Properties config = reverse.kept;
   config["mirror.continue.at"] = ends.dump();
@@ -347,8 +349,8 @@ Result<int> fail_back(const Invocation& call) {
   std::erase_if(reverse.dropped, [&](const std::string& key) { return config.contains(key); });
   if (!reverse.dropped.empty())
     print_warnings(
-        {fmt::format("These keys describe one cluster, and are not carried over: {}. Use --set for those "
-                     "that the way back needs.",
+        {fmt::format("These settings are specific to one cluster and are not carried over: {}. Use --set for those "
+                     "that the reverse mirror needs.",
                      fmt::join(reverse.dropped, ", "))});
   HW_ASSIGN(const Arguments options, other_worker_options(call.arguments));
   HW_ASSIGN(const Endpoint worker, open_other_worker(options));

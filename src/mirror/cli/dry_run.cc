@@ -103,14 +103,14 @@ class Rehearsal {
       if (has_ended(topic) || (!selection_.empty() && !selection_.contains(name))) continue;
       topics_.insert(name);
       if (!mirroring::NameFilter(settings_, "topics").matches(name))
-        obstacles_.push(fmt::format("The key topics no longer matches {}; fail that topic over", name));
+        obstacles_.push(fmt::format("The 'topics' setting no longer matches {}; fail that topic over", name));
       for (const Json& partition : topic["partitions"].items()) {
         is_paused |= partition["state"].text() == "paused" || topic["state"].text() == "paused";
         if (partition["state"].text() == "waiting" && !partition["error"].is_null())
           obstacles_.push(partition_name(topic, partition) + ": " + partition["error"].text());
       }
     }
-    if (is_paused) obstacles_.push("The mirror is paused, so it finds no losses or conflicts. Resume it first");
+    if (is_paused) obstacles_.push("The mirror is paused, so it cannot detect losses or conflicts. Resume it first");
   }
 
   Result<void> find_partitions() {
@@ -283,7 +283,7 @@ Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, con
   HW_ASSIGN(const tools::Connection connection, source_connection(call.arguments, mirror.config()));
   HW_ASSIGN(Site source, Site::open("source", connection));
   source.admin = source.admin.with({.timeout = kafka::Milliseconds(seconds * 1000)});
-  tools::complain("Watching the source for its clients.\n");
+  tools::complain("Checking the source for active clients.\n");
   HW_ASSIGN(Json result, Rehearsal(std::move(source), settings, view->report, selection).run());
   if (!has_compared_groups(view->report))
     result.find("notes")->push(

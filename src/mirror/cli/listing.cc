@@ -39,7 +39,7 @@ void tell_left_out(const Mirror& mirror, const tools::Arguments& arguments) {
   const auto view =
       mirror.wait_for(listing_time, [](const Json& report) { return report["listed"].as_bool() != false; });
   std::vector<std::string> lines{fmt::format(
-      "The mirror is still reading the source. highwater mirror status {} lists what it leaves out.", mirror.name())};
+      "The mirror is still reading the source. highwater mirror status {} lists what is not copied.", mirror.name())};
   if (view && *view) {
     lines = inventory_lines((*view)->report, {mirroring::ItemState::left_out, mirroring::ItemState::conflict});
     for (std::string& error : copy_errors((*view)->report)) lines.push_back(std::move(error));

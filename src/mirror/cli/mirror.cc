@@ -98,7 +98,7 @@ Result<Mirror> Mirror::open(const Endpoint& worker, std::string name) {
   auto config = worker.call("GET", path_of(mirror.name_) + "/config");
   if (config && !is_mirror(*config))
     return failure(
-        fmt::format("Connector '{}' is not a mirror that keeps offsets; see highwater connector.", mirror.name_));
+        fmt::format("Connector '{}' is not an offset-preserving mirror; see highwater connector.", mirror.name_));
   if (config) {
     mirror.config_ = std::move(*config);
     return mirror;
@@ -123,7 +123,7 @@ Result<MirrorView> Mirror::view() const {
     return MirrorView{{}, "unknown", published.error().text};
   MirrorView view{std::move(published).value_or(Json()), "starting", job["trace"].text()};
   if (!view.report.is_null() && !view.report["topics"].is_array())
-    return failure("The worker's report is not that of a mirror.");
+    return failure("The worker's response is not a mirror status report.");
   if (!view.report.is_null()) view.state = view.report["state"].text();
   if (state == "PAUSED" && !has_ended(view.report)) view.state = "paused";
   if (const Json& problem = status["problem"]; problem["kind"].text() == "held")
@@ -167,7 +167,7 @@ Result<void> Mirror::configure(std::string_view method, Json keys, const std::st
       method, path_of(name_) + (owner.empty() ? "/config" : "/config?owner=" + http::escape(owner)), keys);
   HW_TRY(outcome_of(stored));
   if (!owner.empty() && (*stored)["owner"].text() != owner)
-    return failure("The mirror was changed, but this worker cannot set its owner. Upgrade it.");
+    return failure("The mirror was changed, but this worker cannot set its owner. Upgrade the worker.");
   if (state == "FAILED") {
     // A status does not tell which configuration has failed, so the old one must be gone before the wait begins.
     HW_TRY(send("PUT", "/stop"));

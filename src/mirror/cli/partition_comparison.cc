@@ -78,7 +78,7 @@ class PartitionComparison {
 
   void check_ends() {
     if (facts_.copied_end > facts_.source_end)
-      part_.add(Verdict::different, fmt::format("{}: copied, but the source now ends before that",
+      part_.add(Verdict::different, fmt::format("{}: copied, but now beyond the source's end offset",
                                                 offsets_text(facts_.source_end, facts_.copied_end - 1)));
     // A mirror that has not begun will begin at the source's start. One that runs goes on behind a purge.
     if (facts_.copied_end > 0 && (facts_.is_final || !facts_.is_purged) && facts_.source_start > facts_.copied_end)
@@ -115,7 +115,7 @@ class PartitionComparison {
     if (original.content == copied.content) {
       end_run();
     } else {
-      add_to_run("with other content in the copy", original.offset);
+      add_to_run("with different content in the copy", original.offset);
     }
     source_.note_present(original);
     copy_.note_present(copied);
@@ -213,7 +213,7 @@ class PartitionComparison {
 
   // After a failback, the source has the copy's own records beyond the end.
   Result<void> count_tail() {
-    Run tail{"of the source never copied"};
+    Run tail{"on the source but never copied"};
     source_.records.seek(facts_.copied_end);
     copy_.records.seek(facts_.copied_end);
     for (;; source_.records.pop()) {

@@ -70,7 +70,7 @@ TEST_CASE("differences are reported as ranges") {
   source.erase(source.begin() + 8);
   const Part part = compare({.copied_end = 10, .source_end = 10}, source, copy);
   CHECK(part.verdict == Verdict::different);
-  CHECK(part.findings == Findings{"offsets 1 to 2: 2 records with other content in the copy",
+  CHECK(part.findings == Findings{"offsets 1 to 2: 2 records with different content in the copy",
                                   "offsets 4 to 6: 3 records missing in the copy",
                                   "offset 8: 1 record only in the copy"});
 }
@@ -86,7 +86,7 @@ TEST_CASE("retention explains a missing start only for records that have expired
 
 TEST_CASE("a source that was shortened or has overtaken the mirror differs") {
   CHECK(compare({.copied_end = 8, .source_end = 5}, values(0, 5), values(0, 8)).findings ==
-        Findings{"offsets 5 to 7: copied, but the source now ends before that"});
+        Findings{"offsets 5 to 7: copied, but now beyond the source's end offset"});
   CHECK(compare({.source_start = 6, .copied_end = 3, .source_end = 8}, values(6, 8), values(0, 3)).findings ==
         Findings{"offsets 3 to 5: removed from the source, and never copied"});
   CHECK(compare({.source_start = 6, .copied_end = 3, .source_end = 8, .is_purged = true}, values(6, 8), values(0, 3))
@@ -100,7 +100,7 @@ TEST_CASE("the tail of an ended mirror counts committed records") {
   PartitionFacts facts{.copied_end = 3, .source_end = 9, .is_final = true};
   const Log source{value(0), value(4), value(5), value(7)};
   CHECK(compare(facts, source, {value(0)}).findings ==
-        Findings{"offsets 4 to 7: 3 records of the source never copied"});
+        Findings{"offsets 4 to 7: 3 records on the source but never copied"});
   CHECK(compare(facts, {value(0)}, {value(0)}).verdict == Verdict::equal);
   facts.has_own_records = true;
   CHECK(compare(facts, source, source).verdict == Verdict::equal);

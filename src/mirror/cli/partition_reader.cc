@@ -144,8 +144,9 @@ Result<void> PartitionReader::fetch() {
       }
       cluster_.is_failing = true;
     }
-    return failure(fmt::format("the {} cannot be read at offset {}: {}", cluster_.name, next_,
-                               advanced ? "it sends no records" : api::error_name(client::code_of(advanced.error()))));
+    return failure(
+        fmt::format("the {} cannot be read at offset {}: {}", cluster_.name, next_,
+                    advanced ? "the broker returns no records" : api::error_name(client::code_of(advanced.error()))));
   }
 }
 

@@ -38,7 +38,7 @@ Result<Properties> login_of_mirror(const Json& config) {
       login.contains("sasl.jaas.config") && (mechanism == "PLAIN" || mechanism.starts_with("SCRAM-"));
   if (is_self_contained(login) && (!has_sasl || has_password)) return login;
   return failure(
-      "The mirror's login to the source is hidden from you, or depends on the worker's machine. Use --source "
+      "The mirror's credentials for the source are hidden from you, or depend on the worker's machine. Use --source "
       "CLIENT.properties.");
 }
 

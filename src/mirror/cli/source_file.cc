@@ -113,11 +113,12 @@ class SourceReader {
     }
     const auto user = take(settings_, "sasl.username");
     const auto password = take(settings_, "sasl.password");
-    if (user.has_value() != password.has_value()) return failure("sasl.username and sasl.password go together");
+    if (user.has_value() != password.has_value())
+      return failure("sasl.username and sasl.password must be set together");
     if (!user) return {};
     if (trimmed(*user).empty()) return failure("sasl.username is empty");
     if (user->starts_with('"') || user->starts_with('\''))
-      return failure("quotes would be a part of sasl.username and sasl.password; remove them");
+      return failure("quotes would become part of sasl.username and sasl.password; remove them");
     const bool is_plain = lower_case(word_of(settings_, "sasl.mechanism")) == "plain";
     settings_.emplace("sasl.jaas.config",
                       fmt::format("org.apache.kafka.common.security.{} required username={} password={};",
@@ -151,8 +152,7 @@ class SourceReader {
       }
     }
     if (!unused.empty()) file_.warnings.push_back(fmt::format("A mirror does not use {}", fmt::join(unused, ", ")));
-    if (unknown > 0)
-      file_.warnings.push_back(fmt::format("{} of its lines set nothing that a Kafka client knows", unknown));
+    if (unknown > 0) file_.warnings.push_back(fmt::format("{} of its lines are not Kafka client settings", unknown));
     return {};
   }
 

@@ -58,7 +58,8 @@ Json notes_of(const MirrorView& view) {
                                offsets_text(range.at(0).as_int().value_or(0), range.at(1).as_int().value_or(0) - 1)));
     }
   }
-  if (can_accept_loss) notes.push("highwater mirror resume --accept-loss goes on without the removed records.");
+  if (can_accept_loss)
+    notes.push("To continue without the removed records, run highwater mirror resume --accept-loss.");
   for (const std::string& line : copy_errors(view.report))
     if (view.message.empty() || !line.ends_with(view.message)) notes.push(line);
   using enum mirroring::ItemState;

@@ -161,13 +161,13 @@ class Verification {
     if (reported["state"].text() == "refused") {
       parts_.push_back(part_with(name, Verdict::different, "not copied: " + reported["error"].text()));
     } else if (original == nullptr) {
-      parts_.push_back(
-          part_with(name, Verdict::unknown, "the source no longer has this topic, or hides it from its user"));
+      parts_.push_back(part_with(name, Verdict::unknown,
+                                 "the topic no longer exists on the source, or the user may not describe it"));
     } else if (!copied_id.empty() && copied_id != Uuid().to_text() && copied_id != original->id.to_text()) {
-      parts_.push_back(part_with(name, Verdict::different,
-                                 fmt::format("the source has recreated this topic: its id is {}, and that of the "
-                                             "copied one was {}",
-                                             original->id.to_text(), copied_id)));
+      parts_.push_back(
+          part_with(name, Verdict::different,
+                    fmt::format("the source has recreated this topic: its id is {}, but the copied topic had id {}",
+                                original->id.to_text(), copied_id)));
     } else {
       for (const auto& [index, leader] : original->leaders) {
         const std::string part_name = fmt::format("{}-{}", name, index);
@@ -196,7 +196,7 @@ class Verification {
       facts.has_own_records = facts.is_final && copy_end > facts.copied_end;
       if (!facts.is_final) facts.copied_end = std::max(facts.copied_end, copy_end);
     } else if (reported["end"].as_int().value_or(0) > 0) {
-      return failure("the target no longer has this partition, or hides it from your user");
+      return failure("the partition no longer exists on the target, or your user may not describe it");
     }
     PartitionReader source(source_.cluster(), partition, source_.topic(partition.topic)->id, facts.source_start,
                            facts.source_end);

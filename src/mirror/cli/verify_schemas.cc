@@ -31,7 +31,7 @@ struct Registry {
       if (auto json = Json::parse(response->body)) return std::move(*json);
     return connect::fatal(fmt::format(
         "the {}'s registry: {}. {}", side,
-        response ? fmt::format("it answers with the status {}", response->status) : response.error().text, advice));
+        response ? fmt::format("it responded with status {}", response->status) : response.error().text, advice));
   }
   mirroring::RegistryGet getter() const {
     return [this](const std::string& path) { return ask(path); };
@@ -63,8 +63,8 @@ Result<Registry> registry_of_mirror(const Mirror& mirror, std::string_view side,
   if (!is_self_contained(keys) || auth::bearer_source(auth::bearer_settings(keys, "")) == auth::inherited_bearer_source)
     return std::unexpected(Failure{
         .text = fmt::format(
-            "the mirror's login to the {}'s registry is hidden from you, or depends on the worker's machine. {}", side,
-            advice),
+            "the mirror's credentials for the {}'s registry are hidden from you, or depend on the worker's machine. {}",
+            side, advice),
         .code = no_access_code});
   HW_ASSIGN(Endpoint endpoint, registry_endpoint(keys, {}));
   // The address is the worker's, which may be on another network.
@@ -75,7 +75,7 @@ Result<Registry> registry_of_mirror(const Mirror& mirror, std::string_view side,
 }
 
 Result<Registry> open_source_registry(const VerifiedMirror& verified) {
-  constexpr std::string_view advice = "--source takes a file with schema.registry.url and its login";
+  constexpr std::string_view advice = "Use --source with a file that has schema.registry.url and the credentials";
   const tools::Arguments& arguments = verified.call.arguments;
   // Standard input cannot be read twice.
   if (const auto path = arguments.text("--source"); path && *path != "-") {
@@ -90,7 +90,7 @@ Result<Registry> open_source_registry(const VerifiedMirror& verified) {
 }
 
 Result<Registry> open_target_registry(const VerifiedMirror& verified) {
-  constexpr std::string_view advice = "--target-registry takes its URL, as this machine reaches it";
+  constexpr std::string_view advice = "Use --target-registry with a URL that this machine can reach";
   if (!verified.call.arguments.has("--target-registry")) return registry_of_mirror(verified.mirror, "target", advice);
   HW_ASSIGN(Endpoint endpoint, Endpoint::open(verified.call.arguments, tools::registry_service, "--target-registry"));
   return Registry{"target", advice, std::move(endpoint)};
@@ -119,7 +119,7 @@ class SchemaVerification {
       if (found["id"].as_int() != original.id)
         part_.add(
             tools::comparison::Verdict::different,
-            fmt::format("{} version {} has the same id on the target, but another schema", key.first, key.second));
+            fmt::format("{} version {} has the same id on the target, but a different schema", key.first, key.second));
     }
     for (const auto& [key, copy] : copies)
       if (!originals.contains(key) && item(key.first) != nullptr && is_compared(key.first))

@@ -45,7 +45,7 @@ GivenSettings settings_by_prefix(const Config& config, Side side, ClientKind kin
 // Empty if the client gets the setting.
 std::string why_left_out(const GivenSettings& settings, const std::string& key) {
   // A client with providers could read any file of the worker.
-  if (auth::is_provider_key(key)) return "only the worker's file can declare config providers";
+  if (auth::is_provider_key(key)) return "config providers can be declared only in the worker's properties file";
   if (key == "group.id" || key == "group.instance.id" || key == "transactional.id" || key == "enable.auto.commit" ||
       key == "allow.auto.create.topics")
     return "the connector sets it itself";
@@ -64,7 +64,7 @@ bool is_connection_key(std::string_view key) {
 
 void add_client_keys(std::vector<ConfigKey>& keys) {
   keys.push_back(
-      {"admin.timeout.ms", KeyType::int64, "60000", "The longest time for a request to a cluster.", {}, 1, INT32_MAX});
+      {"admin.timeout.ms", KeyType::int64, "60000", "Timeout of admin requests to either cluster.", {}, 1, INT32_MAX});
   keys.push_back({"consumer.poll.timeout.ms", KeyType::unused, unset, "The task waits for records without polling"});
   keys.push_back({source_cluster_prefix});
   for (const std::string_view prefix :

@@ -26,7 +26,7 @@ bool matches_one(const std::vector<Regex>& patterns, std::string_view name, bool
 void add_topic_filter_keys(std::vector<ConfigKey>& keys) {
   keys.insert(keys.end(), {{"topics", KeyType::list, ".*", "Regular expressions for the topics to copy."},
                            {"topics.exclude", KeyType::list, R"(mm2.*\.internal, .*\.replica, __.*)",
-                            "Regular expressions for the topics to leave out."},
+                            "Regular expressions for the topics to exclude."},
                            older_key("topics.blacklist", "topics.exclude"),
                            refused_key("topic.filter.class", no_java_filter,
                                        "org.apache.kafka.connect.mirror.DefaultTopicFilter")});
@@ -37,7 +37,7 @@ void add_group_filter_keys(std::vector<ConfigKey>& keys) {
       keys.end(),
       {{"groups", KeyType::list, ".*", "Regular expressions for the groups whose offsets are copied."},
        {"groups.exclude", KeyType::list, "console-consumer-.*, connect-.*, __.*",
-        "Regular expressions for the groups to leave out."},
+        "Regular expressions for the groups to exclude."},
        older_key("groups.blacklist", "groups.exclude"),
        refused_key("group.filter.class", no_java_filter, "org.apache.kafka.connect.mirror.DefaultGroupFilter")});
 }

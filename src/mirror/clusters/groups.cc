@@ -155,7 +155,7 @@ std::string describe_share_repeats(const ShareOffsets& offsets, const kafka::Off
     if (offset.lag > 0 && ends.contains(partition))
       count += std::max<std::int64_t>(0, ends.at(partition) - *offset.lag - offset.start.value_or(0));
   if (count == 0) return "";
-  return fmt::format("The target delivers up to {} acknowledged records again, unless the group first reads to the end",
+  return fmt::format("The target will redeliver up to {} acknowledged records, unless the group first reads to the end",
                      count);
 }
 

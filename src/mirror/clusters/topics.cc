@@ -110,7 +110,8 @@ void add_setting_keys(std::vector<ConfigKey>& keys) {
         "message.timestamp.type, unclean.leader.election.enable, min.insync.replicas",
         "Regular expressions for the topic settings that are not copied."},
        older_key("config.properties.blacklist", "config.properties.exclude"),
-       {"use.defaults.from", KeyType::string, "target", "Whose defaults apply to a copy.", "target,source"},
+       {"use.defaults.from", KeyType::string, "target",
+        "The cluster whose default topic settings apply to the target topics.", "target,source"},
        refused_key("config.property.filter.class", "Java classes cannot be loaded; use config.properties.exclude.",
                    "org.apache.kafka.connect.mirror.DefaultConfigPropertyFilter")});
 }

@@ -73,7 +73,7 @@ class Admission {
 
  private:
   void deny(const std::string& name, std::string_view right, Side side) {
-    refusals_.emplace(name, fmt::format("The mirror's user on the {} needs the right {} on topic {}",
+    refusals_.emplace(name, fmt::format("The mirror's user on the {} needs the {} permission on topic {}",
                                         side == Side::source ? "source" : "target", right, name));
   }
 
@@ -125,9 +125,9 @@ class Admission {
     if (error.kind != kafka::Error::Kind::refused || error.maybe_done)
       return mirroring::cluster_error(Side::target, error);
     const bool lacks_key = error.code == api::wire_code(api::ErrorCode::invalid_config);
-    refusals_.emplace(name,
-                      fmt::format("The target refuses topic {}{}: {}", name,
-                                  lacks_key ? "; it must be a Highwater cluster that has mirrors" : "", error.text));
+    refusals_.emplace(
+        name, fmt::format("The target refuses topic {}{}: {}", name,
+                          lacks_key ? "; it must be a Highwater cluster that supports mirrors" : "", error.text));
     return {};
   }
 
@@ -215,24 +215,24 @@ class Admission {
     const auto used = std::ranges::find_if(prefixes, [](const Prefix& one) { return one.copy_end > 0; });
     if (!is_related(name, prefixes, origin) && used != prefixes.end())
       return refuse(
-          name, fmt::format("The target topic {0} holds other data: {0}-{1} ends at offset {2}. Delete or exclude it",
-                            name, index_of(used), used->copy_end));
+          name,
+          fmt::format("The target topic {0} holds unrelated data: {0}-{1} ends at offset {2}. Delete or exclude it",
+                      name, index_of(used), used->copy_end));
     const auto apart = std::ranges::find_if(prefixes, [](const Prefix& one) { return !one.prefix.end; });
     if (apart != prefixes.end())
-      return refuse(
-          name,
-          fmt::format("The target topic {0} cannot be continued: {0}-{1} has differed from the source since before "
-                      "its start. Save its records and delete it, or exclude it",
-                      name, index_of(apart)));
+      return refuse(name, fmt::format("The target topic {0} cannot be continued: {0}-{1} diverged from the source "
+                                      "before its log start offset. Save its records and delete it, or exclude it",
+                                      name, index_of(apart)));
     const auto own = std::ranges::find_if(prefixes, &Prefix::has_own_records);
     if (own == prefixes.end() || candidates_.may_set_aside) return {};
     const auto others = std::ranges::count_if(prefixes, &Prefix::has_own_records) - 1;
     return refuse(
         name,
-        fmt::format("The target topic {0} has records that the source lacks: offsets {2} to {3} of {0}-{1}{4}. Repeat "
-                    "the command with --set-aside, which saves them and cuts them off, or exclude the topic",
-                    name, index_of(own), *own->prefix.end, own->copy_end - 1,
-                    others > 0 ? fmt::format(", and the tails of {} more partitions", others) : ""));
+        fmt::format(
+            "The target topic {0} has records that the source lacks: offsets {2} to {3} of {0}-{1}{4}. Repeat the "
+            "command with --set-aside, which saves them to a file and truncates the log, or exclude the topic",
+            name, index_of(own), *own->prefix.end, own->copy_end - 1,
+            others > 0 ? fmt::format(", and records in {} more partitions", others) : ""));
   }
 
   mirroring::Clusters& clusters_;

@@ -22,7 +22,7 @@ TaskResult<std::optional<SourceConnectors>> ConnectorCopier::read(const std::set
   }
   const std::string topic = topics_.offsets.empty() ? mirroring::usual_offsets_topic : topics_.offsets;
   const std::string denial = fmt::format(
-      "If the source has source connectors, the mirror's user there needs the right READ on topic {}", topic);
+      "If the source has source connectors, the mirror's user there needs the READ permission on topic {}", topic);
   // Also a way past a topic that cannot be read.
   if (config_->text("connectors.exclude") == ".*") {
     leave_out_all("Excluded by connectors.exclude");
@@ -151,7 +151,7 @@ void ConnectorCopier::undo_drill(const std::function<mirroring::TopicScope()>& s
 void ConnectorCopier::name_running(const SourceConnectors& connectors) {
   for (const auto& [name, connector] : connectors)
     if (connector.is_running && items_->contains(name) && items_->at(name).state == ItemState::copied)
-      items_->at(name).reason = "It was not stopped on the source, so it may repeat its last records";
+      items_->at(name).reason = "The connector was not stopped on the source, so it may repeat its last records";
 }
 
 std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waiting, const std::string& overdue) const {
@@ -160,11 +160,9 @@ std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waitin
   for (const std::string& name : differing_) {
     Item& item = items->at(name);
     if (item.state == ItemState::pending)
-      item.reason =
-          waiting +
-          (restored_.contains(name)
-               ? ". The target has those that were copied last"
-               : ". With offsets of its own on the target, it could skip input there; check them before you start it");
+      item.reason = waiting + (restored_.contains(name) ? ". The target has the offsets that were copied last"
+                                                        : ". If the connector has its own offsets on the target, it "
+                                                          "could skip input there; check them before you start it");
     if (item.state == ItemState::copied) item.reason = overdue;
   }
   for (const auto& [name, remark] : remarks_)
@@ -172,7 +170,8 @@ std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waitin
       item.reason += (item.reason.empty() ? "" : ". ") + remark;
   for (const std::string& topic : topics_.others)
     (*items)["those in topic " + topic] = {
-        ItemState::left_out, "A mirror follows one Connect cluster; choose it with source.offset.storage.topic"};
+        ItemState::left_out,
+        "A mirror copies offsets from only one Connect cluster; select it with source.offset.storage.topic"};
   return items;
 }
 

@@ -27,8 +27,8 @@ Slice truncation_at(Offset end) {
 
 std::unexpected<Failure> cannot_be_cut(const std::string& topic, std::string_view reason) {
   return failure(fmt::format(
-      "The tail of the target topic {} cannot be set aside. {}. Save its records and delete it, so that it is copied "
-      "from the start. To keep it instead, exclude it and remove its setting highwater.mirror",
+      "The diverged records of target topic {} cannot be set aside. {}. Save its records and delete it, so that it is "
+      "copied from the start. To keep it instead, exclude it and remove its highwater.mirror setting",
       topic, reason));
 }
 
@@ -42,13 +42,13 @@ Result<bool> send_truncations(kafka::Admin& target, const std::string& value, Mi
     if (is(api::ErrorCode::invalid_request)) return cannot_be_cut(partition.topic, result.error().text);
     if (is(api::ErrorCode::corrupt_message) || (result && result->outcome == Outcome::not_supported))
       return cannot_be_cut(partition.topic,
-                           "The leader of " + partition.text() + " is Apache Kafka or an older version");
+                           "The leader of " + partition.text() + " runs Apache Kafka or an older Highwater version");
     if (result && result->outcome == Outcome::committed) continue;
     if (result && result->outcome == Outcome::wrong_offset) {
       if (!tail.has_consent)
         return failure(
-            fmt::format("The tail of {} is compacted already. Repeat the command with --set-aside, which then "
-                        "saves the whole partition and copies it again",
+            fmt::format("The diverged records of {} are already compacted. Repeat the command with --set-aside, which "
+                        "then saves the whole partition and copies it again",
                         partition.text()));
       tail.query.whole.insert(partition.index);
     }
@@ -79,7 +79,8 @@ Result<bool> take_cut_step(kafka::Admin& target, mirror::CopierThread& copier, c
       tail.replace_topic();
       return false;
     }
-    if (!found.prefix.end) return cannot_be_cut(topic, fmt::format("{}-{} differs before its start", topic, index));
+    if (!found.prefix.end)
+      return cannot_be_cut(topic, fmt::format("{}-{} diverged before its log start offset", topic, index));
     tail.ends[{topic, index}] = found.copy_end;
     if (found.has_tail()) {
       truncations[{topic, index}] = {tail.topic_id, truncation_at(*found.prefix.end)};
@@ -109,7 +110,8 @@ Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const 
   HW_ASSIGN(const bool is_done,
             take_cut_step(target, copier, owner + std::string(api::mirror_truncating_suffix), topic, tail));
   if (is_done || tail.obstacle.empty() || io::read_monotonic() < tail.give_up_at) return is_done;
-  return failure(fmt::format("The tail of the target topic {} is not set aside yet. {}", topic, tail.obstacle));
+  return failure(
+      fmt::format("The diverged records of target topic {} are not set aside yet. {}", topic, tail.obstacle));
 }
 
 kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const kafka::Offsets& ends) {

@@ -27,7 +27,7 @@ TaskError group_failure(const std::string& name, Side side, const kafka::Error& 
   // The group has another type on the target.
   if (error.code == api::wire_code(api::ErrorCode::group_id_not_found)) cause.kind = TaskError::Kind::fatal;
   if (side == Side::source && mirroring::is_denied(error))
-    cause.text = "The mirror's user on the source needs the right DESCRIBE on group " + name;
+    cause.text = "The mirror's user on the source needs the DESCRIBE permission on group " + name;
   return cause;
 }
 
@@ -227,8 +227,8 @@ TaskResult<std::optional<std::string>> GroupCopier::find_readers(const CopiedRan
     if (group.is_excluded) continue;
     if (reader && reader->behind)
       return fmt::format(
-          "Group {} still reads {}-{} on the source: {}. Stop its consumers first; one that was killed stays a member "
-          "until its session ends",
+          "Group {} still reads {}-{} on the source: {}. Stop its consumers first; a killed consumer remains a member "
+          "until its session expires",
           name, reader->behind->topic, reader->behind->index, reader->members);
     // A consumer that assigns its partitions itself is no member.
     for (const auto& [partition, entry] : offsets)
@@ -278,7 +278,7 @@ void GroupCopier::apply(Group& group, const GroupOffsets& offsets, const CopiedR
   group.write_failure.reset();
   // Mirrors of 1.0.0 left out the groups of sinks, and so needed no right on them.
   if (!outcome && mirroring::is_denied(outcome.error()) && is_sink_group(group.name.id))
-    outcome = Item{ItemState::left_out, "The worker's user needs the right READ on the group"};
+    outcome = Item{ItemState::left_out, "The worker's user needs the READ permission on the group"};
   if (!outcome) {
     group.write_failure = group_failure(group.name.id, Side::target, outcome.error());
     return;
@@ -296,7 +296,7 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
   if (state_->groups.contains(name)) evidence.given = state_->groups.at(name);
   // Two sites may each run a sink of one name. To move the target's while it rests would make it skip records.
   const Item sink{ItemState::left_out,
-                  "A sink of this name has run on the target. To replace its offsets, reset them there",
+                  "A sink connector with this name has run on the target. To replace its offsets, reset them there",
                   {},
                   std::string(own_sink)};
   if (group.outcome && group.outcome->version == own_sink && !evidence.target.empty()) return sink;
@@ -342,18 +342,20 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
     return topic != state_->topics.end() && topic->second.is_continued;
   };
   if (has_members && (std::ranges::any_of(offsets, is_continued) || std::ranges::any_of(evidence.target, is_continued)))
-    return Item{ItemState::pending,
-                "It has members on the target, so its old offsets there cannot be replaced. Stop them; one that was "
-                "killed stays until its session ends. To keep those offsets, add the group to groups.exclude",
-                {},
-                mirroring::awaits_members};
+    return Item{
+        ItemState::pending,
+        "It has members on the target, so its old offsets there cannot be replaced. Stop the consumers; a killed one "
+        "remains a member until its session expires. To keep those offsets, add the group to groups.exclude",
+        {},
+        mirroring::awaits_members};
   if (has_members && has_own_offsets && is_sink_group(name)) return sink;
   if (has_members) return Item{ItemState::left_out, "It has members on the target", {}, "{}"};
   state_->groups[name] = plan.given;
   if (plan.given.empty()) state_->groups.erase(name);
   if (lacks_delete_right && plan.conflict.empty())
     return Item{ItemState::left_out,
-                "The source has deleted offsets of it. To follow, the worker's user needs the right DELETE on it",
+                "Some of its offsets were deleted on the source. To delete them on the target, the worker's user needs "
+                "the DELETE permission on the group",
                 {},
                 mirroring::checksums_text(plan.given)};
   return Item{plan.conflict.empty() ? ItemState::copied : ItemState::conflict,
@@ -394,7 +396,9 @@ void GroupCopier::limit_to(const CopiedRanges& ranges) {
       limit_failure_ = group_failure(name.id, Side::target, current ? outcome.error() : current.error());
     if (outcome == GroupOutcome::has_members)
       limit_failure_ =
-          fatal(fmt::format("Group {} is beyond the end of a copy, and has members on the target", name.id)).error();
+          fatal(fmt::format("Group {} has an offset beyond the end of a target topic, and has members on the target",
+                            name.id))
+              .error();
     // A failover must not wait for a coordinator once for each group.
     if (!current && current.error().is_transient()) return;
   }
@@ -407,7 +411,8 @@ std::optional<mirroring::Items> GroupCopier::items(const std::string& waiting, c
   mirroring::Items items;
   if (may_be_hidden_)
     items[mirroring::all_items] = {
-        ItemState::left_out, "The source lists no group. If it has any, its user needs the right DESCRIBE on them"};
+        ItemState::left_out,
+        "The source lists no groups. If it has any, the mirror's user needs the DESCRIBE permission on them"};
   for (const auto& [name, group] : groups_) {
     const std::optional<TaskError>& failed = group.read_failure ? group.read_failure : group.write_failure;
     if (group.topics.empty() && !state_->groups.contains(name) && !failed && group.remark.empty()) continue;

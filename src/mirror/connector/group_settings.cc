@@ -30,7 +30,7 @@ TaskResult<> copy_group_settings(kafka::Admin& target, const std::string& group,
     const SettingStep step = mirroring::plan_setting(original, copy, mirroring::find_item(earlier, name));
     if (step == SettingStep::conflict) {
       items[name] = {ItemState::conflict,
-                     "Only the target sets it. Remove it there, or add the group to groups.exclude"};
+                     "It is set only on the target. Remove it there, or add the group to groups.exclude"};
       continue;
     }
     const auto changed = step == SettingStep::keep
@@ -39,8 +39,10 @@ TaskResult<> copy_group_settings(kafka::Admin& target, const std::string& group,
     if (changed) {
       if (original) items[name].version = *original;
     } else if (mirroring::is_denied(changed.error())) {
-      items[name] = {
-          ItemState::left_out, "The worker's user needs the right ALTER_CONFIGS on the group", {}, copy.value_or("")};
+      items[name] = {ItemState::left_out,
+                     "The worker's user needs the ALTER_CONFIGS permission on the group",
+                     {},
+                     copy.value_or("")};
     } else if (changed.error().kind == kafka::Error::Kind::refused && !mirroring::may_pass(changed.error())) {
       items[name] = {
           ItemState::left_out, "The target does not accept it. " + changed.error().text, {}, copy.value_or("")};
@@ -85,12 +87,13 @@ TaskResult<Items> sync_group_settings(mirroring::Clusters& clusters, const mirro
     if (!original) {
       items[name + " *"] = {ItemState::left_out,
                             mirroring::is_denied(original.error())
-                                ? "The mirror's user on the source needs the right DESCRIBE_CONFIGS on the group"
+                                ? "The mirror's user on the source needs the DESCRIBE_CONFIGS permission on the group"
                                 : mirroring::cluster_error(Side::source, original.error()).error().text};
     } else if (copy) {
       HW_TRY(copy_group_settings(clusters.target, name, *original, *copy, known, items));
     } else if (!original->empty() && mirroring::is_denied(copy.error())) {
-      items[name + " *"] = {ItemState::left_out, "The worker's user needs the right DESCRIBE_CONFIGS on the group"};
+      items[name + " *"] = {ItemState::left_out,
+                            "The worker's user needs the DESCRIBE_CONFIGS permission on the group"};
     } else if (!original->empty()) {
       items[name + " *"] = {ItemState::conflict, mirroring::cluster_error(Side::target, copy.error()).error().text};
     }

@@ -11,18 +11,18 @@
 
 // clang-format off
 #define HW_MIRROR_BEARER_KEYS(prefix)                                                                                  \
-  {prefix "bearer.auth.credentials.source", KeyType::string, unset, "Where its tokens come from.",                     \
+  {prefix "bearer.auth.credentials.source", KeyType::string, unset, "The source of the registry's tokens.",            \
    "STATIC_TOKEN,OAUTHBEARER,SASL_OAUTHBEARER_INHERIT"},                                                               \
-  {prefix "bearer.auth.token", KeyType::password, unset, "A fixed token."},                                            \
+  {prefix "bearer.auth.token", KeyType::password, unset, "The bearer token for STATIC_TOKEN."},                        \
   {prefix "bearer.auth.issuer.endpoint.url", KeyType::string, unset, "The token endpoint of the OAuth provider."},     \
-  {prefix "bearer.auth.client.id", KeyType::string, unset, "The client at the OAuth provider."},                       \
-  {prefix "bearer.auth.client.secret", KeyType::password, unset, "Its secret."},                                       \
-  {prefix "bearer.auth.scope", KeyType::string, unset, "The scope to ask for."},                                       \
-  {prefix "bearer.auth.cache.expiry.buffer.seconds", KeyType::int32, unset, "The reserve of a token's lifetime."},     \
+  {prefix "bearer.auth.client.id", KeyType::string, unset, "The OAuth client id."},                                    \
+  {prefix "bearer.auth.client.secret", KeyType::password, unset, "The OAuth client secret."},                          \
+  {prefix "bearer.auth.scope", KeyType::string, unset, "The OAuth scope to request."},                                 \
+  {prefix "bearer.auth.cache.expiry.buffer.seconds", KeyType::int32, unset, "Seconds before expiry to refresh a token."}, \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
-  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "Only the registry reads the token."},               \
-  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "Only the registry reads the token."}
+  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."},      \
+  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."}
 // clang-format on
 
 namespace highwater::connect::offset_mirror {
@@ -74,7 +74,7 @@ Options::Options(Config& config)
   for (const std::string& entry : config.list("mirror.accept.loss")) {
     const std::size_t at = entry.rfind('@');
     if (at == std::string::npos || !whole_number<std::int64_t>(std::string_view(entry).substr(at + 1)))
-      config.reject("mirror.accept.loss", "expected TOPIC-PARTITION@OFFSET, as the partition's error names it");
+      config.reject("mirror.accept.loss", "expected TOPIC-PARTITION@OFFSET, as shown in the partition's error");
     accepted_losses.insert(entry);
   }
 }
@@ -86,55 +86,67 @@ Wanted Options::wanted_of(const std::string& topic) const {
 
 std::vector<ConfigKey> mirror_keys() {
   std::vector<ConfigKey> keys{
-      {"mirror.state", KeyType::string, "mirror", "What the mirror is to do.", "mirror,pause,promote,failover"},
+      {"mirror.state", KeyType::string, "mirror", "The requested state: mirror, pause, promote or failover.",
+       "mirror,pause,promote,failover"},
       {"mirror.state.topics", KeyType::list, unset,
-       "Regular expressions for the topics of mirror.state; by default all."},
+       "Regular expressions for the topics that mirror.state applies to (default: all)."},
       {"mirror.state.others", KeyType::string, "mirror",
-       "What the other topics do while some are promoted or failed over.", "mirror,pause"},
-      {"mirror.request", KeyType::string, unset, "Any text. A refused promotion is tried again when it changes."},
+       "The state of the other topics while some are promoted or failed over: mirror or pause.", "mirror,pause"},
+      {"mirror.request", KeyType::string, unset, "An arbitrary value. Changing it retries a rejected promotion."},
       {"mirror.start", KeyType::string, "earliest",
-       "Where the copy begins: earliest, latest or a time in milliseconds."},
-      {"mirror.follow.deletions", KeyType::boolean, "false", "Delete the records that the source has deleted."},
+       "Where copying starts: earliest, latest or a timestamp in milliseconds."},
+      {"mirror.follow.deletions", KeyType::boolean, "false",
+       "Also delete on the target the records that the source has deleted."},
       {"mirror.accept.loss", KeyType::list, unset,
-       "The losses after which copying goes on, as TOPIC-PARTITION@OFFSET."},
+       "Record losses to accept so that copying continues, as TOPIC-PARTITION@OFFSET."},
       {"mirror.continue.at", KeyType::string, unset,
-       "JSON: the end offsets of target topics that are to be continued."},
+       "The end offsets, in JSON, of existing target topics that this mirror continues."},
       {"mirror.continue.acls", KeyType::string, unset,
-       "JSON: the ACLs of the target that a former mirror has copied, and that now follow the source."},
+       "The target ACLs, in JSON, that an earlier mirror copied and this mirror keeps in sync."},
       {"mirror.restart", KeyType::string, unset,
-       "Any text. When it changes, a mirror that has ended copies its topics again from their ends."},
+       "An arbitrary value. Changing it makes a promoted or failed-over mirror resume copying."},
       {"mirror.set.aside", KeyType::string, unset,
-       "Any text. When it changes, the records by which target topics differ from the source are set aside."},
+       "An arbitrary value. Changing it moves target records that diverge from the source into a file."},
       {"mirror.promote.quiet.ms",
        KeyType::int64,
        "3000",
-       "How long the source must not grow before a promotion.",
+       "How long the source must receive no new records before a promotion.",
        {},
        0,
        INT32_MAX},
-      {"replication.factor", KeyType::int32, "-1", "Of new topics; -1 is the broker's default.", {}, -1, INT16_MAX},
-      {"sync.topic.configs.enabled", KeyType::boolean, "true", "Follow changes of topic settings."},
+      {"replication.factor",
+       KeyType::int32,
+       "-1",
+       "Replication factor of new topics; -1 uses the broker's default.",
+       {},
+       -1,
+       INT16_MAX},
+      {"sync.topic.configs.enabled", KeyType::boolean, "true", "Copy changes of topic settings."},
       {"sync.group.offsets.enabled", KeyType::boolean, "true", "Copy the offsets of groups and of source connectors."},
       {"sync.topic.acls.enabled", KeyType::boolean, "false", "Copy the ACLs of topics, groups and transactional ids."},
-      interval_key("refresh.topics.interval.seconds", "5", "How often new topics and partitions are looked for."),
+      interval_key("refresh.topics.interval.seconds", "5", "How often to check for new topics and partitions."),
       interval_key("sync.topic.configs.interval.seconds", "60", "How often topic settings are copied."),
       interval_key("sync.group.offsets.interval.seconds", "5", "How often the offsets of groups are copied."),
       interval_key("sync.topic.acls.interval.seconds", "60", "How often ACLs are copied."),
-      interval_key("sync.schemas.interval.seconds", "5", "How often schemas are copied. Records wait for that."),
+      interval_key("sync.schemas.interval.seconds", "5",
+                   "How often schemas are copied. Records wait for their schemas."),
       {"sync.schemas.before.records", KeyType::boolean, "true",
-       "With false, records do not wait for their schemas, so they go on while a registry is down."},
-      {"connectors.exclude", KeyType::list, unset, "Regular expressions for the source connectors to leave out."},
+       "Copy records only after their schemas. If false, copying continues while a registry is down."},
+      {"connectors.exclude", KeyType::list, unset, "Regular expressions for the source connectors to exclude."},
       {"source.offset.storage.topic", KeyType::string, unset,
-       "The offsets topic of the source's Connect workers; by default connect-offsets, or the only name like it."},
+       "The offsets topic of the source's Connect workers (default: connect-offsets, or the only similarly named "
+       "topic)."},
       {"source.status.storage.topic", KeyType::string, unset,
-       "Their status topic; by default named like the offsets topic."},
-      {"subjects.exclude", KeyType::list, unset, "Regular expressions for the subjects to leave out."},
+       "The status topic of the source's Connect workers (default: derived from the offsets topic's name)."},
+      {"subjects.exclude", KeyType::list, unset, "Regular expressions for the subjects to exclude."},
       {"source.schema.registry.url", KeyType::string, unset, "The registry from which schemas are copied."},
-      {"source.schema.registry.basic.auth.user.info", KeyType::password, unset, "USER:PASSWORD for it."},
+      {"source.schema.registry.basic.auth.user.info", KeyType::password, unset,
+       "USER:PASSWORD for the source registry."},
       HW_MIRROR_BEARER_KEYS("source.schema.registry."),
       HW_CONNECTOR_TLS_KEYS("source.schema.registry."),
       {"target.schema.registry.url", KeyType::string, unset, "The registry to which schemas are copied."},
-      {"target.schema.registry.basic.auth.user.info", KeyType::password, unset, "USER:PASSWORD for it."},
+      {"target.schema.registry.basic.auth.user.info", KeyType::password, unset,
+       "USER:PASSWORD for the target registry."},
       HW_MIRROR_BEARER_KEYS("target.schema.registry."),
       HW_CONNECTOR_TLS_KEYS("target.schema.registry.")};
   mirroring::add_topic_filter_keys(keys);

@@ -59,8 +59,8 @@ Json problem_in(const std::string& mirror, const Json& report) {
         cause =
             fmt::format("{}-{}: {}", topic["topic"].text(), partition["partition"].text(), partition["error"].text());
   if (cause.empty() || is_final(report["state"].text())) return {};
-  return services::work_problem(
-      "failed", cause, "See what it does not copy: highwater mirror status " + services::name_in_command(mirror));
+  return services::work_problem("failed", cause,
+                                "For details, run: highwater mirror status " + services::name_in_command(mirror));
 }
 
 }  // namespace
@@ -212,21 +212,26 @@ void Report::write_metrics(metrics::TextWriter& out, Activity activity) const {
     if (topic.partitions.empty() || is_over(topic)) continue;
     const metrics::Labels labels = mirror.with("topic", name);
     if (lag.unknown == 0)
-      out.gauge("highwater_mirror_lag_records", "Offsets that the copy of a topic lacks.").add(labels, lag.records);
+      out.gauge("highwater_mirror_lag_records", "Offsets of the source topic that are not yet copied.")
+          .add(labels, lag.records);
     if (lag.unknown_ms == 0)
-      out.gauge("highwater_mirror_lag_seconds", "Time since the copy of a topic was last complete.")
+      out.gauge("highwater_mirror_lag_seconds", "Time since the target topic was last fully caught up.")
           .add(labels, static_cast<double>(lag.ms) / 1000);
-    out.gauge("highwater_mirror_unknown_lag_partitions", "Partitions whose source does not answer.")
+    out.gauge("highwater_mirror_unknown_lag_partitions",
+              "Partitions whose lag is unknown because the source does not respond.")
         .add(labels, lag.unknown);
-    out.gauge("highwater_mirror_failed_partitions", "Partitions that a fault has stopped.").add(labels, lag.failed);
+    out.gauge("highwater_mirror_failed_partitions", "Partitions whose copying has stopped after an error.")
+        .add(labels, lag.failed);
   }
   const bool is_paused = activity == Activity::paused && !is_final(view.state);
-  out.gauge("highwater_mirror_state", "1 for the current state.")
+  out.gauge("highwater_mirror_state", "1 for the mirror's current state, given by the state label.")
       .add(mirror.with("state", is_paused ? std::string_view("paused") : view.state), 1);
   out.gauge("highwater_mirror_refused_topics", "Topics that match but cannot be mirrored.").add(mirror, refused);
   out.counter("highwater_mirror_records_total", "Records that were copied.").add(mirror, totals.records);
   out.counter("highwater_mirror_bytes_total", "Bytes of the batches that were copied.").add(mirror, totals.bytes);
-  out.counter("highwater_mirror_lost_offsets_total", "Offsets whose loss was accepted.").add(mirror, lost);
+  out.counter("highwater_mirror_lost_offsets_total",
+              "Offsets that the source removed before they were copied, and whose loss was accepted.")
+      .add(mirror, lost);
   for (const auto& [kind, error] : view.errors)
     if (error)
       out.gauge("highwater_mirror_sync_failing",
@@ -236,7 +241,9 @@ void Report::write_metrics(metrics::TextWriter& out, Activity activity) const {
   for (const auto& entry : view.inventory)
     conflicts += std::ranges::count(entry.second, mirroring::ItemState::conflict,
                                     [](const auto& one) { return one.second.state; });
-  out.gauge("highwater_mirror_conflicts", "Items of the inventory that need a person.").add(mirror, conflicts);
+  out.gauge("highwater_mirror_conflicts",
+            "Topics, groups, schemas and other items with a conflict that an operator must resolve.")
+      .add(mirror, conflicts);
 }
 
 }  // namespace highwater::connect::offset_mirror

@@ -204,7 +204,7 @@ TaskResult<> SchemaCopier::restore_modes(const MirrorState& state) {
                                                  ? target_.send("DELETE", path)
                                                  : target_.send("PUT", path, Json::object({{"mode", own->second}})));
     if (!response.ok() && response.status != 404)
-      return fatal(fmt::format("Subject {} may still be in the mode IMPORT. {}", subject, target_.describe(response)));
+      return fatal(fmt::format("Subject {} may still be in IMPORT mode. {}", subject, target_.describe(response)));
   }
   return {};
 }

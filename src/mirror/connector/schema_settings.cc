@@ -60,7 +60,7 @@ std::optional<Items> SchemaCopier::setting_items() const {
   for (const auto& entry : scope_items_) items.insert(entry.second.begin(), entry.second.end());
   for (const auto& [context, error] : reserve_errors_)
     items[scope_item_name("id range", context)] = {
-        ItemState::left_out, "A schema that is registered on the target may take an id of the source. " + error};
+        ItemState::left_out, "A schema registered on the target may get an id that the source also uses. " + error};
   return items;
 }
 
@@ -107,7 +107,8 @@ TaskResult<> SchemaCopier::copy_context(const std::string& scope, const ScopeSet
     HW_TRY(load_target());
     if (has_own_subjects(scope)) {
       config = {ItemState::left_out,
-                "The target has subjects of its own, so its default stays. Each copied subject gets the source's"};
+                "The target has its own subjects, so its default is not changed. Each copied subject gets the source's "
+                "default"};
     } else {
       HW_ASSIGN(config, write_config(scope, source.config, target.config));
     }
@@ -137,7 +138,7 @@ TaskResult<> SchemaCopier::copy_subject(const std::string& scope, const ScopeSet
       mirroring::plan_setting(mode_text(source.mode), mode_text(target.mode), mirroring::find_item(earlier, mode_name));
   const bool changes_config = config_step == SettingStep::set || config_step == SettingStep::remove;
   const Item only_target{ItemState::conflict,
-                         "Only the target sets it. Remove it there, or add the subject to subjects.exclude"};
+                         "It is set only on the target. Remove it there, or add the subject to subjects.exclude"};
   Items items;
   // A read-only subject takes no config.
   if (mode_step == SettingStep::remove || (changes_config && !target.mode.empty() && !source.mode.empty())) {

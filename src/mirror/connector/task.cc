@@ -23,7 +23,7 @@ constexpr Duration retry_delay = Duration::from_seconds(2);
 TaskResult<std::unique_ptr<SourceTask>> MirrorTask::start(const Config& config, SourceContext& source_context) {
   KafkaSourceContext& context = kafka_context(source_context);
   if (context.has_transforms())
-    return fatal("A mirror that keeps offsets copies batches unchanged; remove the transforms");
+    return fatal("An offset-preserving mirror copies batches unchanged; remove the transforms");
   HW_ASSIGN(mirroring::Clusters clusters, mirroring::Clusters::open(config, context));
   std::optional<SchemaCopier> schemas;
   if (!config.text("source.schema.registry.url").empty()) {
@@ -207,7 +207,8 @@ void MirrorTask::read_progress() {
       if (current.fault && current.fault != stored[i].fault)
         context_.report_error(mirror::describe_fault(name, index, current));
       const bool has_accepted = current.lost != stored[i].lost || current.audit_from != stored[i].audit_from;
-      if (has_accepted) context_.log().warn("{}-{} goes on after the loss that mirror.accept.loss names", name, index);
+      if (has_accepted)
+        context_.log().warn("{}-{} continues after the loss accepted in mirror.accept.loss", name, index);
       if (has_accepted || current.fault != stored[i].fault || current.point.has_value() != stored[i].point.has_value())
         store_.save_soon();
       if (current.fault && trouble.empty()) trouble = mirror::describe_fault(name, index, current);

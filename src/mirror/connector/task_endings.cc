@@ -40,7 +40,7 @@ std::string obstacle_of(const client::GroupPartition& partition,
                         const kafka::Result<client::admin::MirrorAppended>& result) {
   if (!result) return result.error().text;
   return fmt::format(fmt::runtime(result->outcome == Outcome::not_supported
-                                      ? "Broker {} leads {}, and is not a Highwater node with mirrors"
+                                      ? "Broker {} leads {}, and is not a Highwater node that supports mirrors"
                                       : "Waiting for broker {}, which leads {}"),
                      result->leader, partition.text());
 }
@@ -76,7 +76,7 @@ bool MirrorTask::is_promotion_wanted() const {
 
 void MirrorTask::refuse_promotion(const std::string& reason) {
   state().refused_request = options_.request;
-  state().refusal = "The mirror was not promoted, and goes on. " + reason;
+  state().refusal = "The mirror was not promoted, and continues copying. " + reason;
   context_.report_error(state().refusal);
   promotion_.reset();
   store_.save_soon();
@@ -88,7 +88,8 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
   std::string obstacle;
   std::int64_t end_sum = 0;
   for (const std::string& name : topics) {
-    if (is_paused(name)) return failure(fmt::format("The key topics no longer matches {}; fail that topic over", name));
+    if (is_paused(name))
+      return failure(fmt::format("The 'topics' setting no longer matches {}; fail that topic over", name));
     if (!notes_.at(name).error.empty()) return failure(notes_.at(name).error);
     if (!notes_.at(name).is_in_copier) {
       obstacle = "Waiting for topic " + name;
@@ -104,8 +105,9 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
       }
       const Offset first_end = promotion_->first_ends.try_emplace({name, index}, partition.source_end).first->second;
       if (partition.point->end > first_end || partition.source_end > first_end + markers_max)
-        return failure(fmt::format("The source still grows: {}-{} went from offset {} to {}. Stop its producers first",
-                                   name, index, first_end, partition.source_end));
+        return failure(fmt::format(
+            "The source is still receiving records: {}-{} went from offset {} to {}. Stop its producers first", name,
+            index, first_end, partition.source_end));
       end_sum += partition.source_end;
       if (partition.point->position < partition.source_end)
         obstacle = fmt::format("{}-{} has {} offsets left, which {}", name, index,
@@ -118,7 +120,7 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
   const Instant now = io::read_monotonic();
   if (std::exchange(promotion_->end_sum, end_sum) != end_sum) promotion_->quiet_since = now;
   if (obstacle.empty() && now < promotion_->quiet_since + Duration::from_ms(config_.integer("mirror.promote.quiet.ms")))
-    obstacle = "Checking that the source no longer grows";
+    obstacle = "Checking that the source receives no new records";
   promotion_obstacle_ = obstacle;
   return obstacle.empty();
 }
@@ -380,7 +382,7 @@ void MirrorTask::take_back_promotion(const std::string& name, const std::string&
   if (!changed) return;
   topic.phase = state().phase = Phase::mirroring;
   refuse_promotion(
-      fmt::format("The target has just lost {}, which are copied again. Repeat the promotion; other topics may be "
+      fmt::format("The target has just lost {}, which will be copied again. Repeat the promotion; other topics may be "
                   "promoted already",
                   loss));
 }

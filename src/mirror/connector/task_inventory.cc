@@ -272,7 +272,7 @@ std::string MirrorTask::schema_trouble() const {
   if (!schemas_ || !schema_job_.error.empty() || !schemas_->plan()) return schema_job_.error;
   const mirroring::SchemaPlan& plan = *schemas_->plan();
   if (plan.held.empty() || !config_.flag("sync.schemas.before.records")) return "";
-  return fmt::format("The records of {}{} wait. {}", *plan.held.begin(),
+  return fmt::format("The records of {}{} are waiting for schemas. {}", *plan.held.begin(),
                      plan.held.size() > 1 ? fmt::format(" and {} more topics", plan.held.size() - 1) : "",
                      plan.hold_reason);
 }
@@ -321,22 +321,24 @@ void MirrorTask::update_inventory() {
     return Items{{mirroring::all_items, {ItemState::left_out, reason}}};
   };
   if (groups_) {
-    const std::string waiting =
-        fmt::format("Its offsets wait for the copy of {}", cut_obstacle_.empty() ? "the records" : cut_obstacle_);
-    const std::string overdue = is_cut_overdue_ ? "Its latest offsets wait for the copy of " + cut_obstacle_ : "";
+    const std::string waiting = fmt::format("Its offsets are waiting for the mirror to copy {}",
+                                            cut_obstacle_.empty() ? "the records" : cut_obstacle_);
+    const std::string overdue =
+        is_cut_overdue_ ? "Its latest offsets are waiting for the mirror to copy " + cut_obstacle_ : "";
     evidence.plans[ItemKind::group] = groups_->items(waiting, overdue);
     evidence.plans[ItemKind::connector] = connectors_->items(waiting, overdue);
     evidence.plans[ItemKind::group_setting] = group_setting_items_;
   } else {
     evidence.plans[ItemKind::group] = evidence.plans[ItemKind::connector] =
-        all_left_out("None is copied, because of sync.group.offsets.enabled=false");
+        all_left_out("Not copied, because sync.group.offsets.enabled=false");
   }
   if (schemas_) {
     evidence.plans[ItemKind::subject] = schemas_->plan().transform([](const auto& plan) { return plan.subjects; });
     evidence.plans[ItemKind::schema_setting] = schemas_->setting_items();
   } else if (source_topics_) {
-    evidence.plans[ItemKind::subject] =
-        source_topics_->contains("_schemas") ? all_left_out("None is copied without schema.registry.url") : Items();
+    evidence.plans[ItemKind::subject] = source_topics_->contains("_schemas")
+                                            ? all_left_out("Not copied, because schema.registry.url is not set")
+                                            : Items();
   } else if (!evidence.is_new) {
     evidence.plans[ItemKind::subject] = std::nullopt;
   }

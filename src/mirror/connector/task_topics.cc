@@ -142,7 +142,7 @@ TaskResult<> MirrorTask::check_source_cluster(std::string& id) {
         fmt::format("The source and the target are the same cluster ({}), which would be a loop of mirrors", id));
   if (id != state().source_cluster_id.value_or(id))
     return fatal(
-        fmt::format("The source is now the cluster {}, but this mirror copies the cluster {}. Correct "
+        fmt::format("The source is now cluster {}, but this mirror copies cluster {}. Correct "
                     "source.cluster.bootstrap.servers, or fail the mirror over",
                     id, *state().source_cluster_id));
   return {};
@@ -222,13 +222,13 @@ TaskResult<> MirrorTask::check_first_start(const std::map<std::string, Result<Ad
   for (const std::string& name : config_.list("topics")) {
     if (found.contains(name) || !is_plain_name(name)) continue;
     if (const auto topic = clusters_.source.describe_topic(name); !topic && mirroring::is_denied(topic.error()))
-      refusals.push_back("The mirror's user on the source needs the right READ on topic " + name);
+      refusals.push_back("The mirror's user on the source needs the READ permission on topic " + name);
   }
   for (const std::string& name : config_.list("groups")) {
     if (!groups_ || !is_plain_name(name)) continue;
     if (const auto offsets = mirroring::read_group_offsets(clusters_.source, name);
         !offsets && mirroring::is_denied(offsets.error()))
-      refusals.push_back("The mirror's user on the source needs the right DESCRIBE on group " + name);
+      refusals.push_back("The mirror's user on the source needs the DESCRIBE permission on group " + name);
   }
   if (!refusals.empty()) return nothing_written(refusals);
   if (config_.flag("sync.topic.acls.enabled")) {
@@ -255,12 +255,11 @@ TaskResult<> MirrorTask::follow_topics(const FoundTopics& source, const FoundTop
   for (const std::string& name : topics) {
     std::string error;
     if (hidden_copies->contains(name)) {
-      error = "The mirror's user on the target needs the right READ on topic " + name;
+      error = "The mirror's user on the target needs the READ permission on topic " + name;
     } else if (hidden_originals->contains(name)) {
       error = fmt::format(
-          "The mirror's user on the source needs the right READ on topic {}. If that topic was deleted, delete its "
-          "copy "
-          "or fail it over",
+          "The mirror's user on the source needs the READ permission on topic {}. If that topic was deleted, delete "
+          "its copy or fail it over",
           name);
     }
     if (std::exchange(notes_.at(name).error, error) != error && !error.empty()) context_.report_error(error);
@@ -284,7 +283,7 @@ void MirrorTask::follow_topic(const std::string& name, const FoundTopics& source
   if (!topic.source_id->empty() && original->second.id != *topic.source_id) {
     const auto is_unused = [](const mirror::Checkpoint& one) { return one.point && !one.has_begun() && !one.fault; };
     if (std::cmp_less(count, topic.partitions.size()) || !std::ranges::all_of(topic.partitions, is_unused)) return;
-    context_.log().info("The source topic {} was recreated before anything of it was copied", name);
+    context_.log().info("The source topic {} was recreated before any of its records were copied", name);
     return forget_topic(name);
   }
   if (std::cmp_less_equal(count, topic.partitions.size())) return;
@@ -312,7 +311,7 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   HW_ASSIGN(admitted.is_cut, cut_tail(clusters_.target, *copier_, owner(), name, *admitted.tail));
   if (!admitted.is_cut) return true;
   for (const auto& [index, range] : admitted.tail->set_aside)
-    context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on its brokers",
+    context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on the target's brokers",
                         range.first, range.second - 1, name, index);
   if (admitted.tail->replaces_topic) {
     const auto deleted = clusters_.target.delete_topic(name);
@@ -325,10 +324,9 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   const auto left = rewind_groups(clusters_.target, admitted.tail->ends);
   if (!left) return failure(cluster_error(Side::target, left.error()).error().text);
   for (const std::string& group : *left)
-    context_.report_error(
-        fmt::format("Group {} has members on the target or may not be changed, so it may be beyond "
-                    "the end of topic {}",
-                    group, name));
+    context_.report_error(fmt::format(
+        "Group {} has members on the target or cannot be altered, so its offsets may be beyond the end of topic {}",
+        group, name));
   return false;
 }
 
@@ -471,11 +469,11 @@ void MirrorTask::note_skipped_settings(const std::string& name, const kafka::Set
     if (setting.source != kafka::SettingSource::topic || key == api::mirror_topic_key) continue;
     const auto refused = settings_.refused().lower_bound(key + "=");
     if (mirroring::is_local_setting(key)) {
-      skipped[key] = "It belongs to the source's brokers or storage";
+      skipped[key] = "It is specific to the source's brokers or storage";
     } else if (!excluded.matches(key)) {
-      skipped[key] = "config.properties.exclude names it";
+      skipped[key] = "Excluded by config.properties.exclude";
     } else if (setting.is_sensitive || setting.is_read_only) {
-      skipped[key] = "The source marks it as read-only or secret";
+      skipped[key] = "The source marks it as read-only or sensitive";
     } else if (refused != settings_.refused().end() && refused->starts_with(key + "=")) {
       skipped[key] = "The target does not accept it";
     }

@@ -19,7 +19,7 @@ using Topics = std::set<std::string>;
 
 constexpr std::int16_t last_fetch_by_name = 12;
 constexpr std::int32_t no_partition = INT32_MAX;
-constexpr std::string_view checking_rights = "Checking the rights on topics";
+constexpr std::string_view checking_rights = "Checking topic permissions";
 
 bool is_denial(std::int16_t code) { return code == api::wire_code(api::ErrorCode::topic_authorization_failed); }
 
@@ -86,7 +86,7 @@ kafka::Results<std::string> alter_owner(kafka::Admin& client, const Topics& topi
 kafka::Result<std::string> find_cluster_id(kafka::Admin& client) {
   const kafka::AdminBody& body = kafka::AdminBody::of(client);
   const auto attempt = [&] { return read_cluster_id(body.handle()); };
-  return body.run("Asking for the cluster",
+  return body.run("Fetching the cluster id",
                   admin::with_retries<std::string>(body.handle(), api::ApiKey::metadata, attempt));
 }
 

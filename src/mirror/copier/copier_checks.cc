@@ -58,7 +58,7 @@ io::Task<void> Copier::check_round(std::vector<Check> checks) {
 void Copier::on_recreated(Check& one) {
   Partition& partition = *one.partition;
   if (one.copy_end != partition.point().end) partition.machine.on_copied({one.copy_end, one.copy_end, no_epoch});
-  if (partition.machine.on_other_source()) return check_again(partition, "The source topic has another id");
+  if (partition.machine.on_other_source()) return check_again(partition, "The source topic's id has changed");
   halt(partition);
 }
 
@@ -78,8 +78,8 @@ io::Task<void> Copier::probe_target(std::vector<Check>& checks) {
     if (!result) {
       check_again(partition, kafka::admin_error(result.error(), "Writing to the target").error().text);
     } else if (result->outcome == Outcome::not_supported) {
-      check_again(partition, fmt::format("Broker {} leads the target partition, and is not a Highwater node with "
-                                         "mirrors. Move the leadership to one",
+      check_again(partition, fmt::format("Broker {} leads the target partition, and is not a Highwater node that "
+                                         "supports mirrors. Move the leadership to such a node",
                                          result->leader));
     } else if (result->outcome != Outcome::committed) {
       fail_if_persistent(partition, Fault::Kind::target_changed, "");
@@ -111,17 +111,17 @@ io::Task<void> Copier::look_up_source(std::vector<Check>& checks) {
     const auto leader = source_->leader(partition.name.topic, partition.name.index);
     const Uuid& id = partition.topic->source_id;
     if (!refreshed) {
-      check_again(partition, kafka::failed(refreshed.error(), "Asking the source").text);
+      check_again(partition, kafka::failed(refreshed.error(), "Fetching metadata from the source").text);
     } else if (topic != nullptr && !id.is_zero() && !topic->id.is_zero() && topic->id != id) {
       // Stale metadata can feign it. If nothing was copied, the task adopts the new topic.
       if (partition.failed_checks < persistent_failures) {
-        check_again(partition, "The source topic has another id");
+        check_again(partition, "The source topic's id has changed");
       } else {
         on_recreated(one);
       }
     } else if (!leader) {
       const api::ErrorCode code = client::missing_leader_error(*source_, partition.name);
-      std::string obstacle = kafka::refused(code, "Asking the source").text;
+      std::string obstacle = kafka::refused(code, "Fetching metadata from the source").text;
       if (code == api::ErrorCode::unknown_topic_or_partition) {
         fail_if_persistent(partition, Fault::Kind::deleted, std::move(obstacle));
       } else {
@@ -160,9 +160,9 @@ io::Task<void> Copier::list_into(std::vector<Check*> checks, std::int64_t timest
     if (!offset) {
       one->partition->has_unknown_epoch = offset.error().is(api::ErrorCode::unknown_leader_epoch) &&
                                           one->partition->failed_checks >= persistent_failures;
-      check_again(*one->partition, kafka::failed(offset.error(), "Asking the source for offsets").text);
+      check_again(*one->partition, kafka::failed(offset.error(), "Listing offsets on the source").text);
     } else if (*offset >= offset_max || (*offset < 0 && timestamp < 0)) {
-      check_again(*one->partition, fmt::format("The source names the impossible offset {}", *offset));
+      check_again(*one->partition, fmt::format("The source returned the invalid offset {}", *offset));
     } else if (*offset >= 0) {
       one->*field = *offset;
     }
@@ -216,7 +216,7 @@ io::Task<Result<void>> Copier::gather(Check& one, CheckStep step) {
     if (!purger) co_return std::unexpected(purger.error());
     one.consumed = purger->offset_of(logs.partition.index);
   } else {
-    co_return failure(fmt::format("The source ends at offset {}, before the copy", one.source_end));
+    co_return failure(fmt::format("The source ends at offset {}, before the end of the copy", one.source_end));
   }
   co_return Result<void>();
 }
@@ -224,7 +224,7 @@ io::Task<Result<void>> Copier::gather(Check& one, CheckStep step) {
 // For a copy without records: fills it up to `start`, and deletes that part.
 io::Task<Result<void>> Copier::move_log_start(Check& one, Offset start) {
   const Name name = one.partition->name;
-  const std::string what = fmt::format("Moving the start of the target to offset {}", start);
+  const std::string what = fmt::format("Moving the target's log start offset to {}", start);
   for (Offset end = one.copy_end; end < start; end += gap_max) {
     std::map<Name, client::admin::MirrorAppend> fill{
         {name, {one.partition->topic->target_id, gap_batches(end, start)}}};

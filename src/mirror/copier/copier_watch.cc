@@ -55,7 +55,8 @@ io::Task<std::map<std::string, std::string>> Copier::read_compaction(std::vector
   std::map<std::string, std::string> errors;
   for (const auto& [resource, settings] : described) {
     if (!settings) {
-      errors[resource.name] = kafka::admin_error(settings.error(), "Asking the source for settings").error().text;
+      errors[resource.name] =
+          kafka::admin_error(settings.error(), "Fetching topic settings from the source").error().text;
     } else if (const auto topic = topics_.find(resource.name); topic != topics_.end()) {
       const auto compaction = compaction_of([&entries = *settings](const std::string& key) {
         const auto found = std::ranges::find(entries, key, &client::admin::ConfigEntry::name);
@@ -114,7 +115,7 @@ io::Task<void> Copier::read_source_ends(Partitions partitions) {
     if (partition.state == Progress::State::paused) {
       // No fetch shows whether its source works.
       partition.failed_checks = 0;
-      if (!end) check_again(partition, kafka::failed(end.error(), "Asking the source for offsets").text);
+      if (!end) check_again(partition, kafka::failed(end.error(), "Listing offsets on the source").text);
     }
     const std::optional<Fault>& fault = partition.checkpoint().fault;
     if (!end || *end < 0 || (fault && !fault->is_acceptable())) continue;
@@ -154,7 +155,7 @@ io::Task<void> Copier::follow_deletions(Partitions partitions) {
     if (result == deleted.end()) continue;
     partition->log_start = result->second.value_or(partition->log_start);
     partition->obstacle =
-        result->second ? "" : kafka::failed(result->second.error().cause, "Following a deletion").text;
+        result->second ? "" : kafka::failed(result->second.error().cause, "Deleting records on the target").text;
   }
 }
 

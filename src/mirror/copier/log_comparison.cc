@@ -221,7 +221,7 @@ io::Task<Result<bool>> has_removed_records(client::Cluster& source, client::Grou
                                            Offset to) {
   std::vector<std::string> topics{partition.topic};
   const auto refreshed = co_await source.refresh_existing(std::move(topics));
-  if (!refreshed) co_return failure(kafka::failed(refreshed.error(), "Asking the source").text);
+  if (!refreshed) co_return failure(kafka::failed(refreshed.error(), "Fetching metadata from the source").text);
   for (LogReader reader(source, "source", partition, from, to);; reader.pop()) {
     if (reader.needs_fill()) {
       const Result<void> filled = co_await reader.fill();

@@ -20,7 +20,7 @@ io::Task<Result<void>> list_evidence(client::Cluster& cluster, std::string topic
   for (std::int32_t index = 0; std::cmp_less(index, all.size()); ++index) names.insert({topic, index});
   const client::ListedOffsets listed = co_await client::list_offsets(cluster, std::move(names), timestamp, isolation);
   for (const auto& [name, offset] : listed) {
-    if (!offset) co_return failure(kafka::failed(offset.error(), "Asking for the offsets of " + name.text()).text);
+    if (!offset) co_return failure(kafka::failed(offset.error(), "Listing the offsets of " + name.text()).text);
     all.at(static_cast<std::size_t>(name.index)).*field = *offset;
   }
   co_return Result<void>();
@@ -53,7 +53,7 @@ io::Task<Prefixes> find_topic_prefix(client::Cluster& source, client::Cluster& t
   const std::vector<std::string> topics{topic};
   for (client::Cluster* const cluster : {&source, &target}) {
     const auto refreshed = co_await cluster->refresh_existing(topics);
-    if (!refreshed) co_return failure(kafka::failed(refreshed.error(), "Asking for topic " + topic).text);
+    if (!refreshed) co_return failure(kafka::failed(refreshed.error(), "Fetching the metadata of topic " + topic).text);
   }
   std::vector<PrefixEvidence> all(static_cast<std::size_t>(query.partitions));
   const Lookup lookups[] = {{&target, client::earliest_timestamp, read_uncommitted, &PrefixEvidence::copy_start},

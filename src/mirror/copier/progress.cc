@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::int64_t source_end_age_max_ms = 5000;
 constexpr std::string_view purge_hint =
-    "If its application has purged them, let the mirror's user describe that group, and resume the mirror. ";
+    "If a streams application has purged them, let the mirror's user describe that application's group, and resume the "
+    "mirror. ";
 
 }  // namespace
 
@@ -52,7 +53,7 @@ std::string describe_fault(std::string_view topic, std::int32_t partition, const
           name, fault.offset, point.end);
     case Fault::Kind::overtaken:
       return fmt::format(
-          "The source deleted offsets {} to {} of {} before they were copied. {}To go on without them, {}",
+          "The source deleted offsets {} to {} of {} before they were copied. {}To continue without them, {}",
           point.position, fault.offset - 1, name, is_repartition_topic(topic) ? purge_hint : "", accept);
     case Fault::Kind::tombstones:
       return fmt::format(

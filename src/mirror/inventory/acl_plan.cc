@@ -67,10 +67,11 @@ Items list_acls(const std::vector<Acl>& source, const TopicScope& scope, const N
     } else if (acl.resource == Acl::Resource::topic) {
       if (acl.pattern == Acl::Pattern::prefixed ? topics.may_match_prefix(acl.name)
                                                 : acl.name == "*" || topics.matches(acl.name))
-        items[name] = {ItemState::left_out,
-                       "The mirror has no such topic yet. If one is to be created on the target, add the ACL there"};
+        items[name] = {
+            ItemState::left_out,
+            "No mirrored topic matches it yet. If such a topic will be created on the target, add the ACL there"};
     } else if (acl.resource != Acl::Resource::group) {
-      items[name] = {ItemState::left_out, "Rights on the cluster, its users and its tokens are never copied"};
+      items[name] = {ItemState::left_out, "ACLs on the cluster, users and delegation tokens are never copied"};
     }
   }
   return items;
@@ -80,9 +81,9 @@ void list_target_acls(const std::vector<Acl>& target, const TopicScope& scope, c
   for (const Acl& acl : target) {
     if (!acl_applies(acl, scope.mirrored, groups)) continue;
     if (acl.permission == Acl::Permission::deny) {
-      items.try_emplace(acl_name(acl), Item{ItemState::conflict, "Only the target has this denial"});
+      items.try_emplace(acl_name(acl), Item{ItemState::conflict, "This DENY rule exists only on the target"});
     } else if (acl.resource != Acl::Resource::transactional_id) {
-      items.try_emplace(acl_name(acl), Item{.reason = "Only the target grants this", .count = 0});
+      items.try_emplace(acl_name(acl), Item{.reason = "This ALLOW rule exists only on the target", .count = 0});
     }
   }
 }

@@ -69,7 +69,7 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
     if (!is_as_given && !target.empty() && (source.empty() || !is_same_connector))
       return refuse(
           connector.is_of_sink
-              ? "The sink has also run on the target, and keeps its own gaps and key schemas there"
+              ? "The sink has also run on the target, and has its own stored state (gaps and key schemas) there"
               : "The target has offsets of its own under this name. Reset them, or add it to connectors.exclude");
   }
   plan.changes = offset_changes(source, target);

@@ -27,7 +27,7 @@ Item topic_item(const std::string& name, const TopicEvidence& topic) {
     case Stage::excluded:
       return {ItemState::left_out, "Excluded by topics.exclude", {name}};
     case Stage::deselected:
-      return {ItemState::left_out, "The key topics no longer matches it, so its copy stays as it is", {name}};
+      return {ItemState::left_out, "The 'topics' setting no longer matches it, so its copy is not updated", {name}};
     case Stage::admitted:
       return {ItemState::pending, "Its copy is being created", {name}};
     case Stage::refused:
@@ -60,7 +60,7 @@ Items topic_items(const Evidence& evidence, const Items& earlier) {
 Items setting_items(const Evidence& evidence, const Items& earlier) {
   Items items;
   if (!evidence.follows_settings)
-    items[all_items] = {ItemState::left_out, "With sync.topic.configs.enabled=false, changes are not followed"};
+    items[all_items] = {ItemState::left_out, "Changes are not copied, because sync.topic.configs.enabled=false"};
   for (const auto& [name, topic] : evidence.topics) {
     if (topic.stage < Stage::mirrored) continue;
     items[name].topics = {name};
@@ -90,7 +90,7 @@ Items carried_over(ItemKind kind, const Evidence& evidence, const Inventory& ear
   for (auto& [name, item] : items) {
     if (again.empty() || item.state != ItemState::copied || !item.concerns(again)) continue;
     item.state = ItemState::pending;
-    item.reason = "Its offsets have not been copied since the mirror began again";
+    item.reason = "Its offsets have not been copied since the mirror was restarted";
   }
   return items;
 }

@@ -259,7 +259,7 @@ TEST_CASE("each ACL that concerns the mirror is listed") {
   list_target_acls({{.name = "orders", .principal = "User:b"},
                     {.name = "orders", .principal = "User:b", .permission = Acl::Permission::deny}},
                    {{"orders"}, {}}, {}, own);
-  CHECK(own.at("ALLOW User:b DESCRIBE on topic orders").reason == "Only the target grants this");
+  CHECK(own.at("ALLOW User:b DESCRIBE on topic orders").reason == "This ALLOW rule exists only on the target");
   CHECK(own.at("DENY User:b DESCRIBE on topic orders").state == ItemState::conflict);
 }
 

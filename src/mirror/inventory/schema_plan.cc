@@ -147,7 +147,7 @@ class SchemaPlanner {
       if (evidence_.source.contains(key)) continue;
       if (key.second <= given) {
         remove(key, copy);
-        note(ItemState::copied, "What the source has deleted permanently is deleted only softly on the target");
+        note(ItemState::copied, "Versions that the source has deleted permanently are only soft-deleted on the target");
       } else if (!copy.is_deleted) {
         note(ItemState::conflict, fmt::format("Only the target has version {}. Delete it there, or add the subject to "
                                               "subjects.exclude",

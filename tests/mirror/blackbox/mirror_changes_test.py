@@ -203,8 +203,8 @@ class SingleNodes(MirrorTest):
         mirror = self.mirror("hidden")
         mirror.wait_for("hidden", end=1)
         with denied(self.source, Op.ALL, "hidden"):
-            mirror.wait("the missing right", lambda report: "source needs the right READ on topic hidden" in topic_error(report))
-            self.assertIn("READ on topic hidden", mirror.move("promote")["refused"])
+            mirror.wait("the missing right", lambda report: "source needs the READ permission on topic hidden" in topic_error(report))
+            self.assertIn("READ permission on topic hidden", mirror.move("promote")["refused"])
         self.source.write("hidden", "b")
         mirror.wait_for("hidden", end=2)
         mirror.wait("no error", lambda report: not topic_error(report))
@@ -240,7 +240,7 @@ class SingleNodes(MirrorTest):
         mirror = self.mirror("kept")
         mirror.wait_for("kept", end=1)
         with denied(self.target, Op.ALL, "kept"):
-            report = mirror.wait("the missing right", lambda report: "on the target needs the right" in topic_error(report))
+            report = mirror.wait("the missing right", lambda report: "on the target needs the READ permission" in topic_error(report))
             self.assertEqual([one["end"] for one in report["topics"][0]["partitions"]], [1])
         self.source.write("kept", "b")
         mirror.wait_for("kept", end=2)
@@ -298,7 +298,7 @@ class SingleNodes(MirrorTest):
         with self.stopped(name):
             broker.log = [(0, b"")]
             broker.append(batch_of([Record(b"new", b"value", now_ms())]))
-        wait_for_task(self.worker, name, lambda task: "still has the key of its offset 0" in str(task))
+        wait_for_task(self.worker, name, lambda task: "still has the key at its offset 0" in str(task))
 
     def test_a_task_stores_what_it_has_reported_when_it_stops(self) -> None:
         self.source.create("last")

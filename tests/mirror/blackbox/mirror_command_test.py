@@ -135,7 +135,7 @@ class Commands(MirrorTest):
             ["kcat", "-P", "-b", self.target.bootstrap, "-t", "changed"], input=b"forged\n", capture_output=True, timeout=PATIENCE).returncode == 0)
         produce(self.source.bootstrap, "changed", ["true"])
         self.delete_records(self.target, "changed", 2)
-        self.assertEqual(self.findings("changed"), ["offset 3: 1 record with other content in the copy",
+        self.assertEqual(self.findings("changed"), ["offset 3: 1 record with different content in the copy",
                                                     "offsets 0 to 1: 2 records removed from the copy, but not by its retention"])
         self.source.tool("topic", "delete", "changed")
         produce(self.source.bootstrap, "changed", ["again"])
@@ -168,7 +168,7 @@ class Commands(MirrorTest):
         broker.throttled_fetches = 3
         self.assertRegex(self.mirror("verify", "old"), r"(?m)^old-0 +equal +3 ")
         broker.log[1:] = [(-1, legacy_message(1, b"legacy")[:-1] + b"!")]
-        self.assertEqual(self.findings("old"), ["offset 2: copied, but the source now ends before that", "the source has a damaged batch at offset 1"])
+        self.assertEqual(self.findings("old"), ["offset 2: copied, but now beyond the source's end offset", "the source has a damaged batch at offset 1"])
 
     def test_a_client_certificate_needs_no_file_on_the_worker(self) -> None:
         authority = Authority(os.path.join(self.source.folder, "authority"))
@@ -240,7 +240,7 @@ class Commands(MirrorTest):
             self.assertEqual((producer.put("site", 0, [b"late"]), producer.end(commits)), (0, 0))
         until(PATIENCE, "the marker", lambda: len(consume(self.source.bootstrap, "site")) == 6)
         self.assertEqual(producer.put("site", 0, [b"undecided"]), 0)
-        self.assertEqual(self.findings("site"), ["offsets 3 to 7: 3 records of the source never copied",
+        self.assertEqual(self.findings("site"), ["offsets 3 to 7: 3 records on the source but never copied",
                                                  "offset 9: never copied, and not readable until a transaction on the source ends"])
 
     def test_one_topic_is_promoted_and_comes_back(self) -> None:
@@ -251,7 +251,7 @@ class Commands(MirrorTest):
         old_worker = self.source.start("connect", cluster_settings("old"))
         self.addCleanup(old_worker.kill)
         back = ("failback", "moved", "--to-url", old_worker.url, "--source", self.source_file, "--source-server", self.target.bootstrap)
-        self.assertIn("nothing to bring back", self.mirror(*back, status=1))
+        self.assertIn("nothing to fail back", self.mirror(*back, status=1))
         self.assertIn("no mirrored topic 'move'", self.mirror("promote", "moved", "--topic", "move", status=1))
         self.assertEqual([(row["topic"], row["end"], row["missing"]) for row in self.json_of("promote", "moved", "--topic", "moved")["partitions"]],
                          [("moved", 3, 0)])
@@ -273,7 +273,7 @@ class Commands(MirrorTest):
         produce(self.target.bootstrap, "taken", ["other data"])
         refused = ("create", "refused", "--source", self.source_file, "--topics")
         self.assertIn("No topic", self.mirror(*refused, "take", status=1))
-        self.assertRegex(self.mirror(*refused, "taken.*", status=1), r"(?s)taken holds other data.*Mirror 'refused' was not created")
+        self.assertRegex(self.mirror(*refused, "taken.*", status=1), r"(?s)taken holds unrelated data.*Mirror 'refused' was not created")
         self.assertIn("comma", self.mirror(*refused, "t{1,2}aken", status=1))
         self.assertIn("topics", self.mirror(*refused, "*", status=1))
         self.assertIn("loop", self.mirror(*refused, "taken", "--source-server", self.target.bootstrap, status=1))
@@ -283,7 +283,7 @@ class Commands(MirrorTest):
         produce(self.source.bootstrap, "_schemas", ["excluded by default"])
         self.addCleanup(self.source.tool, "topic", "delete", "_schemas")
         self.assertRegex(self.mirror(*refused, "taken.*|_schemas", "--exclude-topics", "taken"),
-                         r"with 1 topic.\ntopics: _schemas, taken are not copied: .*\nschemas: None is copied without schema.registry.url")
+                         r"with 1 topic.\ntopics: _schemas, taken are not copied: .*\nschemas: Not copied, because schema.registry.url is not set")
         self.assertEqual([part["name"] for part in self.partitions_of("refused")], ["taken.not-0"])
         self.addCleanup(self.mirror, "delete", "refused", "--yes")
         self.assertIn("already exists", self.mirror(*refused, "taken", status=1))
@@ -292,7 +292,7 @@ class Commands(MirrorTest):
 
         create(self.worker, "datagen", {"connector.class": "DatagenConnector", "kafka.topic": "generated", "quickstart": "users", "iterations": "1"})
         self.addCleanup(self.worker.delete, path_of("datagen"))
-        self.assertIn("is not a mirror", self.mirror("delete", "datagen", "--yes", status=1))
+        self.assertIn("is not an offset-preserving mirror", self.mirror("delete", "datagen", "--yes", status=1))
 
 
 class Secure(MirrorTest):

@@ -336,8 +336,8 @@ class MirrorCopyTest(unittest.TestCase):
             create_acls(self.speaker(site), [Right(Op.ALL, Kind.TOPIC, topic).acl("*"), Right(operation, Kind.TOPIC, topic).acl("*", DENY)])
         create_acls(self.speaker(self.source), [Right(Op.ALL, Kind.GROUP, "no-group").acl("*", DENY)])
         refusal = self.mirror("no", {"groups": "no-group"}).wait_for_failure()
-        for words in ("no-data-0 ends at offset 1", "loop of mirrors", "source needs the right READ on topic no-read",
-                      "target needs the right ALTER on topic no-alter", "DESCRIBE on group no-group"):
+        for words in ("no-data-0 ends at offset 1", "loop of mirrors", "source needs the READ permission on topic no-read",
+                      "target needs the ALTER permission on topic no-alter", "DESCRIBE permission on group no-group"):
             self.assertIn(words, refusal)
         self.assertEqual({topic for topic in self.target.topics() if topic.startswith("no-")}, {"no-data", "no-loop"})
         self.assertNotIn("highwater.mirror", self.target.settings("no-loop"))
@@ -379,7 +379,7 @@ class MirrorCopyTest(unittest.TestCase):
         self.source.create("back")
         self.transaction(self.source, "back", [b"a"], True)
         mirror = self.mirror("back", {"mirror.state": "promote", "mirror.promote.quiet.ms": 3_600_000})
-        mirror.wait("the wait for the source", lambda report: "no longer grows" in (report["message"] or ""))
+        mirror.wait("the wait for the source", lambda report: "receives no new records" in (report["message"] or ""))
         self.source.write("back", "b")
         self.assertIn("back-0 went from offset 2 to 3", mirror.wait("the refusal", lambda report: report["refused"])["refused"])
         mirror.config["mirror.promote.quiet.ms"] = 0

@@ -200,7 +200,7 @@ class Faults(TwoSites):
                 self.a.write(topic, [b"before", large])
                 self.a.write(topic, numbered(0, 3), 1)
                 process = self.start({"topics": topic, "sync.topic.configs.enabled": "false"} | settings)
-                process.wait_for_trouble(f"{topic}-0 waits at offset 1")
+                process.wait_for_trouble(f"{topic}-0 is blocked at offset 1")
                 self.a.write(topic, [b"after"])
                 self.a.write(topic, numbered(3, 6), 1)
                 self.b.wait_for(copy, numbered(0, 6), 1)
@@ -350,10 +350,10 @@ class Compaction(TwoSites):
         until(PATIENCE, "the compaction", lambda: self.put(expired, b"filler", b"") or (b"filler", b"removed") not in self.a.records(expired))
         for _ in range(2):
             process = self.start_tables()
-            process.wait_for_trouble(f"{self.alias}.{deleted}-0 still has the key of its offset 0")
+            process.wait_for_trouble(f"{self.alias}.{deleted}-0 still has the key at its offset 0")
             self.assertEqual(process.stop(), 0)
         process = self.start_tables(TOLERANT)
-        process.wait_for("still has the key of its offset 0.* continues")
+        process.wait_for("still has the key at its offset 0.* continues")
         self.put(deleted, b"key", b"again")
         until(PATIENCE, "the next record", lambda: b"again" in self.b.values(f"{self.alias}.{deleted}"))
 
@@ -361,7 +361,7 @@ class Compaction(TwoSites):
             return "".join(path.read_text() for path in Path(self.folder).glob(f"mm2{self.alias}.properties.*.log"))
 
         for topic in (updated, expired):
-            until(PATIENCE, f"the check of {topic}", lambda topic=topic: f"The copy of {topic}-0 lacks no deletion" in outputs())
+            until(PATIENCE, f"the check of {topic}", lambda topic=topic: f"The copy of {topic}-0 has missed no tombstones" in outputs())
             self.assertNotIn(f"{topic}-0 still has", outputs())
 
     def test_with_exactly_once_a_table_of_transactions_is_checked_without_an_alarm(self):
@@ -369,7 +369,7 @@ class Compaction(TwoSites):
         for line in ("a:1", "a:", "b:2"):
             produce(self.a.bootstrap, self.topic, [line], "-K:", "-Z", "-X", "transactional.id=table")
         process = self.start({"B.exactly.once.source.support": "enabled", f"{self.alias}.consumer.isolation.level": "read_committed"})
-        process.wait_for(f"The copy of {self.topic}-0 lacks no deletion")
+        process.wait_for(f"The copy of {self.topic}-0 has missed no tombstones")
         self.assertNotRegex(process.output, "WARN|ERROR")
 
     def test_with_transforms_compaction_stops_the_partition_but_markers_do_not(self):
@@ -485,7 +485,7 @@ class Rights(TwoSites):
             site.create(topic, 1, "cleanup.policy=compact", "delete.retention.ms=0")
         self.deny(self.a, ["DescribeConfigs"], "--topic", self.topic)
         produce(self.a.bootstrap, self.topic, ["a:1"], "-K:", "-X", "transactional.id=hidden")
-        self.start({"sync.topic.acls.enabled": "false"}).wait_for(f"The copy of {self.topic}-0 lacks no deletion")
+        self.start({"sync.topic.acls.enabled": "false"}).wait_for(f"The copy of {self.topic}-0 has missed no tombstones")
 
     def test_a_topic_that_may_not_be_read_is_reported_and_others_continue(self):
         for topic in (self.topic, f"{self.topic}2"):

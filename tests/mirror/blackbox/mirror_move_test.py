@@ -243,7 +243,7 @@ class MoveTest(unittest.TestCase):
         self.create("left", "--replace")
         self.wait_for_item("left", "group", group, "pending", "members on the target")
         self.assertIn(f"Group {group}: It has members on the target", self.mirror("promote", "left", "--dry-run", status=1))
-        self.assertIn("the request stands", self.mirror("promote", "left", "--timeout", "2", status=1))
+        self.assertIn("the request is still in effect", self.mirror("promote", "left", "--timeout", "2", status=1))
         self.wait_for_item("left", "group", group, "pending", "members on the target")
         member.leave()
         self.mirror("promote", "left")
@@ -303,12 +303,12 @@ class MoveTest(unittest.TestCase):
         self.create("few")
         self.wait_for_item("few", "group", "few-deleted")
         self.source.succeed(42, 2, {"GroupsNames": ["few-deleted"]})
-        until(PATIENCE, "the refused deletion", lambda: "right DELETE" in self.mirror("status", "few"))
+        until(PATIENCE, "the refused deletion", lambda: "DELETE permission" in self.mirror("status", "few"))
         for words in ("status", "--wait"), ("verify",), ("promote", "--dry-run"):
             self.mirror(words[0], "few", *words[1:])
         promoted = self.mirror("promote", "few")
         for group, operation in denials.items():
-            self.assertRegex(promoted, f"{group}.* is not copied: .*needs the right {operation.name} on")
+            self.assertRegex(promoted, f"{group}.* is not copied: .*needs the {operation.name} permission on")
         self.assertEqual(self.target.offsets("few-fixed"), {0: 1})
 
     def test_verify_warns_of_what_it_cannot_access(self) -> None:
@@ -332,7 +332,7 @@ class MoveTest(unittest.TestCase):
         self.create("twin", "--replace")
         promoted = self.mirror("promote", "twin")
         self.assertEqual(self.target.offsets("connect-twin"), {0: 1})
-        self.assertIn("A sink of this name has run on the target", promoted)
+        self.assertIn("A sink connector with this name has run on the target", promoted)
 
     def test_a_script_restarts_a_promoted_mirror_only_with_yes(self) -> None:
         self.source.create("done")
@@ -360,7 +360,7 @@ class MoveTest(unittest.TestCase):
         self.source.succeed(CREATE_ACLS, 3, {"Creations": acls})
         self.create("pay", "--acls")
         promoted = self.mirror("promote", "pay")
-        self.assertRegex(promoted, "topic prefix pay-app.*no such topic yet")
+        self.assertRegex(promoted, "topic prefix pay-app.*No mirrored topic matches it yet")
         self.assertNotIn("unrelated", promoted)
 
     def test_the_other_topics_of_a_paused_mirror_stay_paused_in_a_promotion(self) -> None:
@@ -434,7 +434,7 @@ class MoveTest(unittest.TestCase):
         for path in "/subjects/same-value/versions/2", "/subjects/gone", "/subjects/gone?permanent=true", "/mode/frozen":
             schema_registry.ok(theirs.delete(path))
         schema_registry.ok(theirs.put("/config/frozen", {"compatibility": "FULL"}))
-        self.assertIn("gone: What the source has deleted permanently", self.mirror("promote", "same"))
+        self.assertIn("gone: Versions that the source has deleted permanently", self.mirror("promote", "same"))
         for path in "/config", "/config/frozen", "/mode/frozen", "/subjects", "/subjects/same-value/versions":
             self.assertEqual(ours.get(path).json(), theirs.get(path).json(), path)
         self.assertEqual(self.findings("same", status=0), {})

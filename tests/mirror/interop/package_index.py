@@ -178,7 +178,7 @@ def fail_over(sites: Sites, mirror: Mirror) -> None:
     for one in sorted(original.keys() - mirror.copy.keys()):
         tails[one.topic, one.partition].append(one.offset)
     verified = sites.mirror("verify", mirror.name, "-b", sites.target.nodes[1].bootstrap)
-    reported = re.findall(r"offsets? (\d+)(?: to (\d+))?: (\d+) records? of the source never copied", verified.stdout + verified.stderr)
+    reported = re.findall(r"offsets? (\d+)(?: to (\d+))?: (\d+) records? on the source but never copied", verified.stdout + verified.stderr)
     assert verified.returncode == 1 and sorted((int(first), int(last or first), int(number)) for first, last, number in reported) == sorted(
         (tail[0], tail[-1], len(tail)) for tail in tails.values()), f"{dict(tails)}\n{verified.stdout}{verified.stderr}"
     say(f"{mirror.name}: failed over; the copy has all {len(mirror.copy)} records below the reported ends, "

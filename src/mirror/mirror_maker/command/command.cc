@@ -30,8 +30,8 @@ constexpr std::string_view help_text =
     "  --clusters CLUSTER...       Run only the flows into these clusters\n"
     "  --override KEY=VALUE        Set a configuration key; may be repeated\n"
     "  --log-format kafka|json     kafka (default) or json\n"
-    "  --log-level LEVEL           The lowest level to log (info)\n"
-    "  -daemon                     Run in the background and log to $LOG_DIR (./logs)\n";
+    "  --log-level LEVEL           The lowest level to log (default: info)\n"
+    "  -daemon                     Run in the background and log to $LOG_DIR (default: ./logs)\n";
 
 // Removes the option and its values from the words.
 Result<std::vector<std::string>> take_targets(std::vector<std::string>& words) {

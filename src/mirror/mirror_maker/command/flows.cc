@@ -95,7 +95,7 @@ class Planner {
       for (const std::string& source : clusters_)
         if (source != target) review_implied_flow({source, target});
     for (const std::string& target : targets)
-      if (std::ranges::count(clusters_, target) == 0) warn(fmt::format("The file has no cluster {}", target));
+      if (std::ranges::count(clusters_, target) == 0) warn(fmt::format("The file does not define cluster {}", target));
     for (const std::string& target : clusters_)
       for (const std::string& source : clusters_)
         if (source != target && (targets.empty() || std::ranges::count(targets, target) > 0))
@@ -104,7 +104,7 @@ class Planner {
     for (const auto& [key, text] : bad_flags_) {
       // Apache's would run, but copy nothing.
       if (!has_enabled_flow_ && !key.ends_with("heartbeats.enabled")) return failure(text);
-      warn(text + ", and counts as false");
+      warn(text + ", and is treated as false");
     }
     if (plan_.flows.empty()) return failure("No source->target replication flows.");
     if (!has_enabled_flow_)
@@ -123,11 +123,10 @@ class Planner {
     for (const std::string_view alias : http::split_list(file_.values.at("clusters"))) {
       if (std::ranges::count(clusters_, alias) > 0) continue;
       if (alias.find_first_not_of("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") != alias.npos)
-        return failure(
-            fmt::format("clusters: '{}' cannot be a part of a topic's name; separate aliases by commas", alias));
+        return failure(fmt::format("clusters: '{}' is not valid in a topic name; separate aliases by commas", alias));
       clusters_.emplace_back(alias);
     }
-    if (clusters_.size() > max_clusters) return failure(fmt::format("clusters: at most {} are possible", max_clusters));
+    if (clusters_.size() > max_clusters) return failure(fmt::format("clusters: at most {} are allowed", max_clusters));
     return {};
   }
 
@@ -241,7 +240,7 @@ class Planner {
       shared = "the topic heartbeats";
     if (shared.empty()) return {};
     return failure(fmt::format(
-        "{} and {} would copy {} back and forth without end. If copies keep their names, give each flow its own topics",
+        "{} and {} would copy {} back and forth endlessly. If topics are not renamed, give each flow its own topics",
         flow.name(), back, shared));
   }
 
@@ -307,7 +306,7 @@ class Planner {
     for (const std::string& alias : clusters_)
       for (const char* name : {"isolation.level", "auto.offset.reset"})
         if (key == fmt::format("{}.{}", alias, name))
-          warn(fmt::format("The setting {} has no effect on the copy; write {}.consumer.{}", key, alias, name));
+          warn(fmt::format("The setting {} has no effect on replication; use {}.consumer.{}", key, alias, name));
     // Our nodes need no REST requests between them.
     if (key == "clusters" || key == "enabled" || key == "dedicated.mode.enable.internal.rest" ||
         auth::is_provider_key(key) || is_listener_key(key) || is_key_of_all_workers(key) || is_key_of_all_flows(key) ||
@@ -318,7 +317,7 @@ class Planner {
       if (std::ranges::none_of(clusters_, uses_key) && !trimmed_value(file_.values, key).empty())
         warn(fmt::format("The setting {} has no effect: no cluster's security.protocol uses it", key));
     } else if (key.contains("->")) {
-      warn(fmt::format("The setting {} has no effect: it names no pair of the aliases in clusters", key));
+      warn(fmt::format("The setting {} has no effect: it does not name two aliases listed in 'clusters'", key));
     } else if (is_client_key(key) || starts_with_any(key, {"exactly.once.source", "offset.flush", "scheduled."})) {
       warn(fmt::format("The setting {0} has no effect without the alias of a cluster, as in {1}.{0}", key,
                        clusters_.empty() ? "A" : clusters_.back()));

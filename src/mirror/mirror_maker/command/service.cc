@@ -170,7 +170,7 @@ class RunningFlow {
       if (status.state == JobState::failed) failed.push_back(id);
     });
     for (const JobId& id : failed) {
-      log_.info("Restarting {}, as every failed task every {} seconds", id.text(), restart_interval_ms / 1000);
+      log_.info("Restarting {}; failed tasks are restarted every {} seconds", id.text(), restart_interval_ms / 1000);
       HW_TRY(worker_->restart_task(id));
     }
     return {};

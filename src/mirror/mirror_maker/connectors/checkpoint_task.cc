@@ -128,7 +128,8 @@ class CheckpointTask final : public SourceTask {
     if (!is_drained && is_just_missing(is_drained.error())) return Milliseconds(step_ms / 4);
     if (!is_drained && !mirroring::is_denied(is_drained.error()))
       return mirroring::cluster_error(Side::target, is_drained.error());
-    if (!is_drained) context_.report_error("New checkpoints may precede earlier ones: " + is_drained.error().text);
+    if (!is_drained)
+      context_.report_error("New checkpoints may have lower offsets than earlier ones: " + is_drained.error().text);
     if (is_drained && !checkpoints_->is_loaded()) return Milliseconds(*is_drained ? step_ms : 0);
     checkpoints_.reset();
     return Milliseconds(0);
@@ -136,7 +137,7 @@ class CheckpointTask final : public SourceTask {
 
   void on_sync(std::string_view key, std::string_view value) {
     const auto sync = decode_sync(key, value);
-    if (!sync) return warn_once("", fmt::format("Topic {} has records that are no offset syncs", sync_topic_.name));
+    if (!sync) return warn_once("", fmt::format("Topic {} has records that are not offset syncs", sync_topic_.name));
     if (!histories_[sync->partition].add(sync->offsets)) written_.erase(copy_of(sync->partition));
   }
 

@@ -16,23 +16,29 @@ constexpr ConfigKey switch_key(std::string_view name, const char* value, std::st
   return {name, KeyType::boolean, value, documentation};
 }
 constexpr ConfigKey interval_key(std::string_view name, const char* seconds) {
-  return {name, KeyType::int64, seconds,           "The time between two runs; a negative one means never.",
-          {},   -INT32_MAX,     INT64_MAX / 10'000};
+  return {name,
+          KeyType::int64,
+          seconds,
+          "The interval of this periodic task, in seconds; a negative value disables it.",
+          {},
+          -INT32_MAX,
+          INT64_MAX / 10'000};
 }
 constexpr ConfigKey replicas_key(std::string_view name, const char* count) {
-  return {name, KeyType::int32, count, "For new topics; -1 is the broker's default.", {}, -1, INT16_MAX};
+  return {name, KeyType::int32, count, "Replication factor of new topics; -1 uses the broker's default.", {},
+          -1,   INT16_MAX};
 }
 
 Keys shared_keys() {
-  Keys keys{switch_key("enabled", "true", "Whether the connector copies; heartbeats are written regardless.")};
+  Keys keys{switch_key("enabled", "true", "Enables replication; heartbeats are written regardless.")};
   ReplicationPolicy::add_keys(keys);
   mirroring::add_client_keys(keys);
   keys.push_back(refused_key("forwarding.admin.class", "Java classes cannot be loaded.",
                              "org.apache.kafka.clients.admin.ForwardingAdmin"));
-  add_unused_keys(keys, {"metric.reporters", "metric.names.formats"}, "The worker has its metrics at /metrics");
-  add_unused_keys(keys, {"config.providers", "config.providers."}, "The worker's providers apply");
+  add_unused_keys(keys, {"metric.reporters", "metric.names.formats"}, "The worker serves its metrics at /metrics");
+  add_unused_keys(keys, {"config.providers", "config.providers."}, "The worker's config providers apply");
   add_unused_keys(keys, {"bootstrap.servers", "security.protocol", "ssl.", "sasl."},
-                  "Put source.cluster. or target.cluster. before it");
+                  "Prefix it with source.cluster. or target.cluster. instead");
   add_unused_keys(keys, {"use.incremental.alter.configs", "add.source.alias.to.metrics"}, "Kafka 4.0 removed it");
   return keys;
 }
@@ -45,16 +51,17 @@ void add_sync_keys(Keys& keys) {
 }
 
 Keys source_keys() {
-  Keys keys{switch_key("refresh.topics.enabled", "true", "Looks for new topics."),
+  Keys keys{switch_key("refresh.topics.enabled", "true", "Periodically checks for new topics."),
             interval_key("refresh.topics.interval.seconds", "600"),
-            switch_key("sync.topic.configs.enabled", "true", "Keeps the settings of copies like those of the source."),
+            switch_key("sync.topic.configs.enabled", "true", "Copies topic settings from the source to the target."),
             interval_key("sync.topic.configs.interval.seconds", "600"),
-            switch_key("sync.topic.acls.enabled", "true", "Copies the literal ACLs of topics, except to write."),
+            switch_key("sync.topic.acls.enabled", "true", "Copies literal topic ACLs, except those that allow WRITE."),
             interval_key("sync.topic.acls.interval.seconds", "600"),
-            switch_key("heartbeats.replication.enabled", "true", "Copies heartbeats, whatever `topics` says."),
+            switch_key("heartbeats.replication.enabled", "true",
+                       "Copies heartbeat topics even if `topics` does not match them."),
             replicas_key("replication.factor", "2"),
             replicas_key("offset-syncs.topic.replication.factor", "3"),
-            {"offset.lag.max", KeyType::int64, "100", "The most records between two offset syncs."},
+            {"offset.lag.max", KeyType::int64, "100", "The maximum number of records between two offset syncs."},
             {missing_records_key, KeyType::string, "none",
              "Whether a partition stops (none) or continues (all) when records were removed or replaced.", "none,all"}};
   add_sync_keys(keys);
@@ -63,11 +70,12 @@ Keys source_keys() {
 }
 
 Keys checkpoint_keys() {
-  Keys keys{switch_key("refresh.groups.enabled", "true", "Looks for new groups."),
+  Keys keys{switch_key("refresh.groups.enabled", "true", "Periodically checks for new groups."),
             interval_key("refresh.groups.interval.seconds", "600"),
             switch_key("emit.checkpoints.enabled", "true", "Writes the translated offsets of groups to a topic."),
             interval_key("emit.checkpoints.interval.seconds", "60"),
-            switch_key("sync.group.offsets.enabled", "false", "Commits them for groups without members on the target."),
+            switch_key("sync.group.offsets.enabled", "false",
+                       "Commits translated offsets for groups that have no members on the target."),
             interval_key("sync.group.offsets.interval.seconds", "60"),
             replicas_key("checkpoints.topic.replication.factor", "3")};
   add_sync_keys(keys);
@@ -86,7 +94,7 @@ Keys complete(Keys keys) {
   for (const Keys& others : {source_keys(), checkpoint_keys(), heartbeat_keys()})
     for (const ConfigKey& key : others)
       if (std::ranges::count(keys, key.name, &ConfigKey::name) == 0)
-        add_unused_keys(keys, {key.name}, "It is for another of MirrorMaker's connectors");
+        add_unused_keys(keys, {key.name}, "It applies to a different MirrorMaker connector");
   return keys;
 }
 

@@ -138,8 +138,8 @@ TaskResult<> Copies::list_topics() {
   for (const std::string& topic : std::exchange(hidden_, std::move(*hidden))) problems_.erase(topic);
   for (const std::string& topic : hidden_)
     problems_[topic] = fmt::format(
-        "The source no longer lists topic {}: its user needs the right READ on it. If it was deleted, exclude it or "
-        "delete its copy",
+        "The source no longer lists topic {}: its user needs the READ permission on it. If it was deleted, exclude it "
+        "or delete its copy",
         topic);
   for (const auto& [name, original] : originals_) {
     const auto copy = copies_.find(policy_.copy_of(name));

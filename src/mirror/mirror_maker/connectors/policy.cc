@@ -14,13 +14,15 @@ constexpr std::string_view internal_separator_key = "replication.policy.internal
 }  // namespace
 
 void ReplicationPolicy::add_keys(std::vector<ConfigKey>& keys) {
-  keys.insert(
-      keys.end(),
-      {{"source.cluster.alias", KeyType::string, unset, "The name of the source. It is required, but may be empty."},
-       {"target.cluster.alias", KeyType::string, "target", "The name of the target."},
-       {class_key, KeyType::string, default_policy, "DefaultReplicationPolicy or IdentityReplicationPolicy."},
-       {separator_key, KeyType::string, ".", "What follows the source's alias in the name of a copy."},
-       {internal_separator_key, KeyType::boolean, "true", "Uses that separator in internal topics too."}});
+  keys.insert(keys.end(), {{"source.cluster.alias", KeyType::string, unset,
+                            "The alias of the source cluster. It is required, but may be empty."},
+                           {"target.cluster.alias", KeyType::string, "target", "The alias of the target cluster."},
+                           {class_key, KeyType::string, default_policy,
+                            "How target topics are named: DefaultReplicationPolicy or IdentityReplicationPolicy."},
+                           {separator_key, KeyType::string, ".",
+                            "The separator between the source alias and the topic name in target topics."},
+                           {internal_separator_key, KeyType::boolean, "true",
+                            "Uses replication.policy.separator in the names of internal topics too."}});
 }
 
 void ReplicationPolicy::check(Config& config) {
@@ -31,7 +33,7 @@ void ReplicationPolicy::check(Config& config) {
   constexpr std::string_view legal = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
   const std::string& separator = config.text(separator_key);
   if (separator.find_first_not_of(legal) != std::string::npos)
-    config.reject(separator_key, "it needs ASCII letters, digits, dots, underscores or hyphens");
+    config.reject(separator_key, "it may contain only ASCII letters, digits, dots, underscores or hyphens");
   if (!config.has("source.cluster.alias")) config.reject("source.cluster.alias", "it is required, but may be empty");
   if (const ReplicationPolicy policy(config); separator.empty() && !policy.keeps_names() && !policy.target().empty())
     config.warn(

@@ -17,8 +17,8 @@ constexpr std::int64_t read_error_shown_ms = 10'000;
 constexpr Milliseconds after_read_error{100};
 
 std::string refusal_text(const Stream& stream, const Undelivered& record) {
-  return fmt::format("{} waits at offset {}, which is tried again while the other partitions go on. {}", stream.name(),
-                     record.source_offset, record.reason);
+  return fmt::format("{} is blocked at offset {}, which is retried while the other partitions continue. {}",
+                     stream.name(), record.source_offset, record.reason);
 }
 
 }  // namespace

@@ -231,8 +231,8 @@ bool MirrorSourceTask::may_advance(Stream& stream, mirror::Content content, std:
   }
   return machine.on_fetched({content == mirror::Content::records, lacks_records}, time_ms) ||
          tolerate(stream,
-                  fmt::format("The source has compacted {} after offset {} and may have removed deletions before "
-                              "they were copied. With transforms or converters, the copy cannot be checked",
+                  fmt::format("The source has compacted {} after offset {} and may have removed tombstones before they "
+                              "were copied. With transforms or converters, the copy cannot be checked",
                               stream.name(), next));
 }
 

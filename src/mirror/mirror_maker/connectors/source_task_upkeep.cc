@@ -89,12 +89,12 @@ void MirrorSourceTask::end_audit(const Audit& audit) {
   const auto stale = audit.work.stale_offset();
   if (!stream.machine.on_audited(stale)) {
     const std::string fault = fmt::format(
-        "The source removed deletions of {} before they were copied: {}-{} still has the key of its offset {}, and the "
-        "source does not",
+        "The source removed tombstones of {} before they were copied: {}-{} still has the key at its offset {}, and "
+        "the source does not",
         stream.name(), stream.copy, stream.partition.index, *stale);
     if (!tolerate(stream, fault, audit.work.copy_end())) return;
   } else if (!stream.machine.state().needs_audit) {
-    context_.log().info("The copy of {} lacks no deletion", stream.name());
+    context_.log().info("The copy of {} has missed no tombstones", stream.name());
   }
   mark_changed(audit.index);
 }
@@ -104,7 +104,7 @@ void MirrorSourceTask::fail_audit(std::uint32_t index, const TaskError& error) {
   Stream& stream = streams_[index];
   stream.audit_at_ms = now_ms() + (error.is_retriable() ? retry_ms : reminder_ms);
   stream.audit_error =
-      fmt::format("Cannot check whether the copy of {} has missed deletions. {}", stream.name(), error.text);
+      fmt::format("Cannot check whether the copy of {} has missed tombstones. {}", stream.name(), error.text);
   if (!is_tolerant_ || error.is_retriable()) return;
   stream.machine.stop({mirror::Fault::Kind::tombstones});
   tolerate(stream, std::exchange(stream.audit_error, {}));
