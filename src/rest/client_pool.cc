@@ -91,11 +91,12 @@ Outcome<ClientPtr> ClientPool::client_of(const http::Request& request) {
       if (!evicted)
         return refuse(
             Code::too_many_requests,
-            fmt::format("{} is active with too many credentials (highwater.rest.max.users).", user->principal()));
+            fmt::format("{} is using too many different credentials (highwater.rest.max.users).", user->principal()));
     }
     if (clients_.size() >= max_users_) evicted = remove_least_recent({});
     if (clients_.size() >= max_users_)
-      return refuse(Code::unavailable, fmt::format("{} users are active (highwater.rest.max.users).", max_users_));
+      return refuse(Code::unavailable,
+                    fmt::format("The limit of {} active users is reached (highwater.rest.max.users).", max_users_));
     auto client = open(request, *user);
     if (!client) return client;
     found = clients_.emplace(user->id(), Entry{std::move(*client), {}, user->principal()}).first;
@@ -106,7 +107,7 @@ Outcome<ClientPtr> ClientPool::client_of(const http::Request& request) {
 
 Outcome<ClientPtr> ClientPool::writer_of(const http::Request& request, const std::string& topic) {
   if (api::is_internal_topic(topic))
-    return refuse(Code::kafka_bad_request, fmt::format("Only brokers write to '{}'.", topic));
+    return refuse(Code::kafka_bad_request, fmt::format("Cannot write to the internal topic '{}'.", topic));
   const services::UserPtr user = services::user_of(request);
   const Result<bool> allowed = user->may({api::AclOperation::write, api::AclResource::topic, topic});
   if (!allowed) return refuse(Code::unavailable, allowed.error().text);
@@ -137,7 +138,7 @@ void ClientPool::write_metrics(metrics::TextWriter& out) {
       .add(counters_.bytes.load());
   out.counter("highwater_rest_failed_records_total", "Encoded records that no broker acknowledged.")
       .add(counters_.failures.load());
-  out.gauge("highwater_rest_pending_bytes", "Memory of the records that wait for a broker.")
+  out.gauge("highwater_rest_pending_bytes", "Memory used by records that are not yet acknowledged.")
       .add(counters_.pending_bytes.load());
   const std::lock_guard lock(mutex_);
   out.gauge("highwater_rest_users", "Users with connections to the cluster.").add(clients_.size());

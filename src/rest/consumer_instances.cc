@@ -143,11 +143,12 @@ Outcome<void> ConsumerInstances::check_limits(const services::User& user) const 
   const auto is_own = [&](const auto& each) { return each.first.owner == user.principal(); };
   if (!user.is_anonymous() &&
       std::cmp_greater_equal(std::ranges::count_if(instances_, is_own), max_instances_per_user_))
-    return refuse(Code::too_many_requests, fmt::format("{} has {} consumers (highwater.rest.max.consumers.per.user).",
-                                                       user.principal(), max_instances_per_user_));
+    return refuse(Code::too_many_requests,
+                  fmt::format("{} has reached the limit of {} consumers (highwater.rest.max.consumers.per.user).",
+                              user.principal(), max_instances_per_user_));
   if (instances_.size() >= max_instances_)
     return refuse(Code::unavailable,
-                  fmt::format("There are {} consumers (highwater.rest.max.consumers).", max_instances_));
+                  fmt::format("The limit of {} consumers is reached (highwater.rest.max.consumers).", max_instances_));
   return {};
 }
 

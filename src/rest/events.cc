@@ -71,7 +71,7 @@ Outcome<EventOptions> read_event_options(const http::Request& request) {
   EventOptions options{.prototype = {request.parameter("topic"), any_partition, io::read_wall().ms}};
   for (const auto& [name, value] : request.query_parameters)
     if (const auto applied = apply_parameter(options, name, value); !applied) return refuse(applied.error());
-  if (options.key && options.key_field) return refuse(Code::bad_request, "key and key_field exclude each other.");
+  if (options.key && options.key_field) return refuse(Code::bad_request, "key and key_field are mutually exclusive.");
   return options;
 }
 
@@ -158,7 +158,7 @@ Outcome<EncodedEvents> encode_events(const http::Request& request, const std::ve
   const auto schemas = find_event_schemas(cache, options);
   if (!schemas) return refuse(schemas.error());
   if (!options.message.empty() && !(schemas->value && schemas->value->schema->format() == serde::Format::protobuf))
-    return refuse(Code::bad_request, "message needs a topic with a Protobuf schema.");
+    return refuse(Code::bad_request, "The 'message' parameter needs a topic with a Protobuf schema.");
   EncodedEvents encoded{.schema_id = schemas->value ? Json(schemas->value->id) : Json()};
   encoded.records.reserve(events.size());
   http::Reservation scratch = request.reservation();

@@ -102,7 +102,8 @@ void UserClient::produce(std::vector<Message> records, kafka::BadRecord policy, 
   if (counters_.pending_bytes.fetch_add(bytes) > counters_.max_pending_bytes) {
     counters_.pending_bytes -= bytes;
     counters_.failures += records.size();
-    return done(refuse(Code::unavailable, "Too many records wait for the brokers (highwater.rest.max.pending.bytes)."));
+    return done(
+        refuse(Code::unavailable, "Too many records are waiting for the brokers (highwater.rest.max.pending.bytes)."));
   }
   ++pending_;
   const auto pending = std::make_shared<const PendingRecords>(std::move(records));

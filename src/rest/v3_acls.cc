@@ -220,8 +220,8 @@ void add_v3_acl_routes(const Routes& routes) {
   const auto call = [&routes, lends_identity](const http::Request& request, AdminHandler handler) -> Outcome<Json> {
     if (lends_identity || !services::user_of(request)->acts_as_service()) return call_v3(routes, request, handler);
     return refuse(Code::unauthorized,
-                  fmt::format("ACLs need a login as a user of the cluster. To let callers manage them with the "
-                              "proxy's own rights instead, set {}=true in the proxy's properties.",
+                  fmt::format("Managing ACLs requires a login as a user of the cluster. To let callers use the proxy's "
+                              "own permissions instead, set {}=true in the proxy's properties.",
                               lending_key));
   };
   const auto add = [&](std::string_view method, std::string_view path, AdminHandler handler) {

@@ -51,10 +51,10 @@ Outcome<DataRequest> read_data_request(const Json& json, serde::RecordPart part)
   if (fields.has("type") && !request.type)
     fields.reject("type", "must be BINARY, JSON, STRING, AVRO, JSONSCHEMA or PROTOBUF");
   if ((request.id ? 1 : 0) + (request.version ? 1 : 0) + (request.text ? 1 : 0) > 1)
-    fields.reject("schema", "excludes schema_id and schema_version, as they do each other");
+    fields.reject("schema", "is mutually exclusive with schema_id and schema_version; set only one of the three");
   if (request.text && !request.type) fields.reject("schema", "needs a type");
   if (request.type && !format_of(*request.type) && (request.id || request.version || request.text || request.subject))
-    fields.reject("type", "has no schema or subject");
+    fields.reject("type", "does not allow a schema or subject");
   if (!request.subject && request.strategy != serde::SubjectStrategy::topic && !request.id && !request.text)
     fields.reject("subject_name_strategy", "needs a schema or a schema_id");
   if (fields.error()) return refuse(*fields.error());
