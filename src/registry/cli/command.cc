@@ -24,10 +24,12 @@ using tools::Takes;
 
 constexpr ArgumentRule subject_rule{"subject", "", Takes::text, Need::required, "The subject, such as orders-value."};
 constexpr ArgumentRule file_rule{"file", "", Takes::text, Need::required, "The schema file; - is standard input."};
-constexpr ArgumentRule type_rule{"--type", "", Takes::text, Need::none,
-                                 "avro, json or protobuf. By default, the file's name and content decide."};
-constexpr ArgumentRule reference_rule{"--reference", "", Takes::text, Need::none,
-                                      "NAME=SUBJECT or NAME=SUBJECT@VERSION: a type or import. May be repeated."};
+constexpr ArgumentRule type_rule{
+    "--type", "", Takes::text, Need::none,
+    "The schema type: avro, json or protobuf (default: detected from the file's name and content)."};
+constexpr ArgumentRule reference_rule{
+    "--reference", "", Takes::text, Need::none,
+    "A referenced type or import, as NAME=SUBJECT or NAME=SUBJECT@VERSION. May be repeated."};
 constexpr ArgumentRule normalize_rule{"--normalize", "", Takes::nothing, Need::none, "Normalize the schema."};
 constexpr ArgumentRule deleted_rule{"--deleted", "", Takes::nothing, Need::none, "Include soft-deleted versions."};
 constexpr ArgumentRule json_rule{"--json", "", Takes::nothing, Need::none, "The same as --output json."};
@@ -242,26 +244,28 @@ int schema_command(std::span<const std::string> words) {
     return ArgumentRule{name, "", Takes::text, Need::none, meaning};
   };
   const auto with_registry_rules = [](std::initializer_list<ArgumentRule> own) {
-    return with_endpoint_rules(own, "The registry (HIGHWATER_REGISTRY_URL, or localhost:8081).");
+    return with_endpoint_rules(own, "URL of the Schema Registry (default: HIGHWATER_REGISTRY_URL, or localhost:8081).");
   };
-  const auto list = with_registry_rules(
-      {optional("--prefix", "Only subjects that start with it."), deleted_rule, json_rule, output_format_rule});
-  const auto show = with_registry_rules(
-      {subject_rule, optional("--version", "By default, the latest."), deleted_rule, json_rule, output_format_rule});
+  const auto list = with_registry_rules({optional("--prefix", "List only subjects that start with this prefix."),
+                                         deleted_rule, json_rule, output_format_rule});
+  const auto show =
+      with_registry_rules({subject_rule, optional("--version", "The version to show (default: the latest)."),
+                           deleted_rule, json_rule, output_format_rule});
   const auto add = with_registry_rules(
       {subject_rule, file_rule, type_rule, reference_rule, normalize_rule, json_rule, output_format_rule});
   const auto check =
       with_registry_rules({subject_rule, file_rule, type_rule, reference_rule, normalize_rule,
                            optional("--version", "Compare only with this version."), output_format_rule});
-  const auto diff =
-      with_registry_rules({subject_rule, optional("--from", "By default, the version before --to."),
-                           optional("--to", "By default, the latest version."), deleted_rule, output_format_rule});
-  const auto remove = with_registry_rules({subject_rule,
-                                           optional("--version", "By default, all versions."),
-                                           {"--permanent", "", Takes::nothing, Need::none,
-                                            "Also remove the schema, which consumers need to read its records."},
-                                           tools::no_question_rule,
-                                           output_format_rule});
+  const auto diff = with_registry_rules(
+      {subject_rule, optional("--from", "The version to compare from (default: the version before --to)."),
+       optional("--to", "The version to compare to (default: the latest)."), deleted_rule, output_format_rule});
+  const auto remove =
+      with_registry_rules({subject_rule,
+                           optional("--version", "The version to delete (default: all versions)."),
+                           {"--permanent", "", Takes::nothing, Need::none,
+                            "Delete permanently. Consumers can then no longer read records written with the schema."},
+                           tools::no_question_rule,
+                           output_format_rule});
   const std::array<tools::CommandRule, 7> commands = {{
       {"list",
        "List the subjects with their latest versions.\n"

@@ -72,7 +72,8 @@ Result<std::string> guess_type(std::string_view path, std::string_view text) {
   if (is_avro(*json)) return "AVRO";
   if (is_json_schema(*json)) return "JSON";
   if ((*json)["schema"].is_string())
-    return failure(fmt::format("{} is a message of the registry's API: pass the text of its member schema.", path));
+    return failure(
+        fmt::format("{} is a registry API message, not a schema: pass the text of its 'schema' field.", path));
   return failure(fmt::format("{} looks like data, not a schema. If it is a JSON Schema, add --type json.", path));
 }
 
@@ -86,7 +87,7 @@ std::string without_comments(const std::string& text) {
 Result<std::string> read_type(const std::string& given) {
   for (const char* type : {"AVRO", "JSON", "PROTOBUF"})
     if (http::equals_ignoring_case(given, type)) return type;
-  return failure(fmt::format("--type is avro, json or protobuf, not '{}'.", given));
+  return failure(fmt::format("--type must be avro, json or protobuf, not '{}'.", given));
 }
 
 Result<Json> read_reference(std::string_view text) {

@@ -49,7 +49,8 @@ Outcome<Association> resulting_association(const AssociationRequest& request, co
     if (old->key != key) return invalid_association("its subject and the names of its resource cannot be changed");
     if (old->is_frozen && next.is_frozen) return frozen(*old);
   }
-  if (next.is_frozen && !next.is_strong) return invalid_association("with the lifecycle WEAK it cannot be frozen");
+  if (next.is_frozen && !next.is_strong)
+    return invalid_association("an association with the lifecycle WEAK cannot be frozen");
   return next;
 }
 

@@ -254,8 +254,8 @@ class Registration {
 
   Outcome<Id> admit_import(int number) {
     if (!request_.id)
-      return refuse(Code::not_permitted, fmt::format("Subject {} is in the mode {}, so the request needs an id",
-                                                     subject_, state_.effective_mode(subject_)));
+      return refuse(Code::not_permitted, fmt::format("Subject {} is in {} mode, so the request needs an id", subject_,
+                                                     state_.effective_mode(subject_)));
     if (const SchemaPtr known = state_.schema(context_, *request_.id)) {
       if (!ContentMatcher(state_, context_, candidate_).matches(*known) ||
           !has_same_contract(*known, candidate_.schema))

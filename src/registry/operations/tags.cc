@@ -74,7 +74,7 @@ Outcome<std::vector<TaggedEntity>> tagged_entities(const Schema& schema) {
     if (bytes <= serde::max_schema_bytes) entities.push_back({type, paths.front(), tags});
   }));
   if (bytes > serde::max_schema_bytes)
-    return refuse(Code::too_large, "The paths of the tagged fields are longer than the largest schema");
+    return refuse(Code::too_large, "The paths of the tagged fields exceed the maximum schema size");
   return entities;
 }
 

@@ -38,7 +38,7 @@ Outcome<void> Rights::to_configure(std::string_view scope) const { return requir
 Outcome<void> Rights::to_import() const {
   Outcome<void> allowed = to_configure(global_scope);
   if (!allowed && allowed.error().code == Code::forbidden)
-    allowed.error().message += " An import takes ids of the whole context.";
+    allowed.error().message += " An import can assign any schema id of the context.";
   return allowed;
 }
 

@@ -59,7 +59,7 @@ void SchemaScan::check(const State& state, const Version& version) {
 }
 
 void SchemaScan::write_metrics(metrics::TextWriter& out) const {
-  out.gauge("highwater_registry_invalid_schemas", "Stored schemas that were found invalid at the start.")
+  out.gauge("highwater_registry_invalid_schemas", "Stored schemas that were found invalid at startup.")
       .add(invalid_.load());
 }
 

@@ -55,7 +55,7 @@ void check_extensions(services::Context& context) {
   for (const char* key : {"resource.extension.class", "schema.registry.resource.extension.class"}) {
     for (const std::string& name : context.settings().list(key)) {
       if (name == "io.confluent.dekregistry.DekRegistryResourceExtension") {
-        context.log().warn("{}: there is no key registry, so clients cannot use rules that encrypt", key);
+        context.log().warn("{}: the DEK Registry is not supported, so clients cannot use encryption rules", key);
       } else if (name != "io.confluent.kafka.schemaregistry.rulehandler.RuleSetResourceExtension") {  // built in
         context.settings().reject(key, fmt::format("the Java class {} cannot be loaded; remove it", name));
       }

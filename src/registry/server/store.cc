@@ -210,7 +210,7 @@ Outcome<Json> Store::write(Freshness freshness, const Decide& decide_change) {
     return refuse(Code::no_leader, "This instance has leader.eligibility=false: send changes to another one");
   }
   const std::unique_lock lock(writer_mutex_, deadline);
-  kafka::Error error{.kind = Kind::timed_out, .text = "Timed out behind earlier writes"};
+  kafka::Error error{.kind = Kind::timed_out, .text = "Timed out waiting for earlier writes"};
   for (int attempts = 0; lock && Clock::now() < deadline && !is_permanent(error); ++attempts) {
     if (attempts > 0) back_off(attempts);
     if (const auto done = attempt(write); !done) {
@@ -238,17 +238,19 @@ void Store::write_metrics(metrics::TextWriter& out) const {
       .add(failed_writes_.load());
   out.counter("highwater_registry_takeovers_total", "Times that this instance became the writer.")
       .add(takeovers_.load());
-  out.gauge("highwater_registry_offset", "How far this instance has read its topic.").add(topic_->position());
+  out.gauge("highwater_registry_offset", "The offset up to which this instance has read the schemas topic.")
+      .add(topic_->position());
   const View state = view();
-  out.counter("highwater_registry_malformed_records_total", "Records of the topic that are malformed or repeat an id.")
+  out.counter("highwater_registry_malformed_records_total",
+              "Records in the schemas topic that are malformed or reuse a schema id.")
       .add(malformed_);
-  out.gauge("highwater_registry_subjects", "Subjects, with soft-deleted ones.").add(state->subjects().size());
-  out.gauge("highwater_registry_versions", "Versions, with soft-deleted ones.").add(state->version_count());
+  out.gauge("highwater_registry_subjects", "Subjects, including soft-deleted ones.").add(state->subjects().size());
+  out.gauge("highwater_registry_versions", "Schema versions, including soft-deleted ones.").add(state->version_count());
   out.gauge("highwater_registry_schemas", "Schema ids in use.").add(state->schema_count());
   out.gauge("highwater_registry_encrypted_versions", "Versions whose sensitive metadata cannot be decrypted.")
       .add(state->encrypted_count());
   out.gauge("highwater_registry_state_bytes", "Estimated memory of schemas and versions.").add(state->bytes());
-  out.gauge("highwater_registry_state_limit_bytes", "Beyond this, new schemas are refused.")
+  out.gauge("highwater_registry_state_limit_bytes", "The memory limit above which new schemas are rejected.")
       .add(state->defaults().max_bytes);
 }
 

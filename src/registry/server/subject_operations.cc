@@ -119,7 +119,7 @@ Outcome<Json> get_latest_with_metadata(const Call& call) {
   const auto subject = readable_subject(call);
   if (!subject) return std::unexpected(subject.error());
   const auto keys = call.request.query_all("key"), values = call.request.query_all("value");
-  if (keys.size() != values.size()) return refuse(Code::bad_request, "Each parameter key needs a parameter value");
+  if (keys.size() != values.size()) return refuse(Code::bad_request, "Each 'key' parameter needs a 'value' parameter");
   const auto state = call.store.view();
   const Versions& versions = state->versions(*subject);
   if (latest_of(versions, call.show()) == nullptr) return subject_not_found(*subject);

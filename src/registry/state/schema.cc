@@ -122,7 +122,7 @@ Outcome<Schema> Schema::read(const Json& object) {
   const auto format = type.is_null() || type == "" ? serde::Format::avro : serde::parse_format(type.text());
   if (!format) return refuse(Code::invalid_schema, "schemaType must be AVRO, JSON or PROTOBUF");
   if (!object["schema"].is_null() && !object["schema"].is_string())
-    return refuse(Code::invalid_schema, "The member schema must be a string that contains the schema's text");
+    return refuse(Code::invalid_schema, "The 'schema' field must be a string that contains the schema's text");
   auto references = read_references(object["references"]);
   if (!references) return std::unexpected(references.error());
   const auto metadata = read_metadata(object["metadata"]);

@@ -61,7 +61,7 @@ class Migration(unittest.TestCase):
         shipped = self.start({"kafkastore.bootstrap.servers": f"PLAINTEXT://127.0.0.1:{self.platform.node.port}", "debug": "false",
                               "metadata.encoder.secret": "open sesame",
                               "resource.extension.class": "io.confluent.dekregistry.DekRegistryResourceExtension"})
-        self.assertIn("no key registry", shipped.output)
+        self.assertIn("DEK Registry is not supported", shipped.output)
         self.assertEqual(ok(shipped.get("/schemas/ids/2"))["metadata"]["properties"], {"token": "s3cret"})
         ok(register(shipped, "secret", V2))
         self.assertEqual(ok(shipped.get("/subjects/secret/versions/2"))["metadata"]["properties"], {"token": "s3cret"})

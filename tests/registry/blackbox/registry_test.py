@@ -390,11 +390,11 @@ class Command(RegistryTest):
             self.assertEqual(self.schema("register", "a", "a.proto"), "a version 1 has id 1.\n")
 
     def test_the_wrong_file_is_not_registered(self):
-        for text, cause in (('{"id":1}', "looks like data"), (json.dumps({"schema": V1}), "member schema"), (" \n", "is empty"),
+        for text, cause in (('{"id":1}', "looks like data"), (json.dumps({"schema": V1}), "'schema' field"), (" \n", "is empty"),
                             ('{"name":"A","fields":[]}', "type"), ('{"type":"record","doc":"a message ",}', "invalid JSON"),
                             (ORDER, "--reference")):
             self.assertIn(cause, self.schema("register", "a", "-", input=text, status=1))
-        self.assertIn("--type is avro", self.schema("register", "a", "-", "--type", "xml", input=V1, status=1))
+        self.assertIn("--type must be avro", self.schema("register", "a", "-", "--type", "xml", input=V1, status=1))
         self.assertEqual(self.get("/subjects"), [])
         self.schema("register", "any", "-", "--type", "json", input="{}")
         self.schema("register", "list", "-", input='{"type":"array","items":"long"}')
