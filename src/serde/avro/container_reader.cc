@@ -73,7 +73,7 @@ std::optional<std::string> decompressed(FileCodec codec, std::string_view block)
 
 Result<ContainerReader> ContainerReader::open(std::string_view file) {
   Reader in(file);
-  if (in.read_fixed(4) != "Obj\1") return record_error("it is no Avro file");
+  if (in.read_fixed(4) != "Obj\1") return record_error("it is not an Avro file");
   ContainerReader reader;
   std::string_view codec_name = "null";
   for (std::size_t left = in.read_block(); left > 0 && !in.failed();) {
@@ -86,7 +86,7 @@ Result<ContainerReader> ContainerReader::open(std::string_view file) {
   reader.sync_marker_ = in.read_fixed(sync_marker_bytes);
   if (in.failed()) return record_error("its header is damaged");
   const auto codec = parse_file_codec(codec_name);
-  if (!codec) return record_error("its codec is none of null, deflate, snappy and zstandard");
+  if (!codec) return record_error("its codec is not null, deflate, snappy or zstandard");
   reader.codec_ = *codec;
   reader.rest_ = {in.position(), file.data() + file.size()};
   return reader;

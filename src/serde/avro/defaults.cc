@@ -135,7 +135,7 @@ Result<Result<void>> encode_defaults(std::deque<Node>& nodes) {
       field.default_bytes = writer.encode(field, DefaultWriter::Symbols::known);
       if (!field.default_bytes && check && !node.is_imported && !writer.encode(field, DefaultWriter::Symbols::any)) {
         check = in_field(node.full_name + "." + field.name,
-                         schema_error("the default is no valid value of the type " + field.type->full_name).error());
+                         schema_error("the default is not a valid value of the type " + field.type->full_name).error());
       }
       if (writer.is_exhausted()) return in_field(field.name, schema_error("the default is too large").error());
     }

@@ -158,7 +158,7 @@ class RecordWriter {
     if (input_ != Input::standard_json) form = fmt::format("{}, or {}", iso_example(type.temporal_type), form);
     const bool is_other_text = value.type() == Type::string && input_ != Input::standard_json;
     return type_mismatch(fmt::format("{} ({})", declared.empty() ? type_name(type.temporal_type) : declared, form),
-                         is_other_text ? "another string" : type_name(value.type()));
+                         is_other_text ? "a string in another format" : type_name(value.type()));
   }
 
   Result<std::string> decimal_bytes(const Node& type, const Value& value) const {
@@ -177,14 +177,14 @@ class RecordWriter {
     const bool is_string = value.type() == Type::string;
     if (is_string && input_ == Input::standard_json) {
       if (auto bytes = text_to_bytes(value.as_string())) return std::move(*bytes);
-      return record_error("a string that stands for bytes must have no character beyond U+00FF");
+      return record_error("a string that encodes bytes must have no character beyond U+00FF");
     }
     if (value.type() == Type::bytes) return std::string(value.as_string());
     if (type.value_type == Type::decimal) return decimal_bytes(type, value);
     if (!is_string) return mismatch(type, value);
     if (input_ == Input::model) return std::string(value.as_string());
     if (auto bytes = crypto::decode_base64(value.as_string())) return std::move(*bytes);
-    return type_mismatch("base64", "another string");
+    return type_mismatch("base64", "a string in another format");
   }
 
   Result<void> write_binary(const Node& type, const Value& value) {
@@ -408,7 +408,7 @@ class RecordWriter {
     if (!likeliest) return likeliest;
     for (const Node* branch : type.branches)
       if (branch->temporal_type != Type::null && value.type() == Type::string) return not_a_time(*branch, value);
-    return record_error("no branch of the union takes this " + std::string(type_name(value.type())));
+    return record_error("no branch of the union accepts this " + std::string(type_name(value.type())));
   }
 
   std::string& out_;

@@ -135,7 +135,7 @@ class Parser {
     auto found = definitions_.find(qualified(name, space));
     if (found == definitions_.end()) found = definitions_.find(name);
     if (found != definitions_.end()) return found->second.type;
-    return schema_error(quote(name) + " is no primitive type and is not defined earlier or in a reference");
+    return schema_error(quote(name) + " is not a primitive type and is not defined earlier or in a reference");
   }
 
   Result<const Node*> parse_union(const Json& json, std::string_view space, std::size_t depth) {
@@ -209,7 +209,8 @@ class Parser {
     type.attributes.erase("default");
     if (!json["default"].is_string()) return {};
     type.default_symbol = type.position(json["default"].text());
-    if (!type.default_symbol) return schema_error("the default of " + quote(type.full_name) + " is not a symbol of it");
+    if (!type.default_symbol)
+      return schema_error("the default of " + quote(type.full_name) + " is not one of its symbols");
     return {};
   }
 

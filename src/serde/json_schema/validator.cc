@@ -92,7 +92,7 @@ class Validator {
       const std::string key = value_key(value);
       spend(key.size() / 64);
       if (schema.constant && key != *schema.constant) return record_error("it is not the value of const");
-      if (schema.allowed && !schema.allowed->contains(key)) return record_error("it is none of the values of enum");
+      if (schema.allowed && !schema.allowed->contains(key)) return record_error("it is not one of the enum values");
     }
     for (const Limit& limit : schema.limits) {
       if ((limit.applies_to & types) == 0) continue;

@@ -134,7 +134,7 @@ Result<void> ColumnReader::begin_data(const PageHeader& header) {
 Result<void> ColumnReader::read_page() {
   HW_ASSIGN(const PageHeader header, read_header());
   HW_ASSIGN(std::string_view stored, peek(header.stored_size));
-  if (stored.size() < header.stored_size) return failure("a page is cut short");
+  if (stored.size() < header.stored_size) return failure("a page is truncated");
   stored = stored.substr(0, header.stored_size);
   consumed_ += stored.size();
   if (header.crc && *header.crc != crc32_z(0, reinterpret_cast<const Bytef*>(stored.data()), stored.size()))

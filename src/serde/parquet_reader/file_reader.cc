@@ -89,7 +89,7 @@ ReadRange with_exact_size(ReadRange read) {
 Result<FileReader> FileReader::open(ReadRange read, std::int64_t file_size) {
   constexpr std::int64_t small_file = 4 << 20;
   constexpr std::int64_t trailer_bytes = 8;
-  if (file_size < trailer_bytes) return failure("it is no Parquet file");
+  if (file_size < trailer_bytes) return failure("it is not a Parquet file");
   FileReader reader;
   reader.read_ = with_exact_size(std::move(read));
   if (file_size <= small_file) {
@@ -100,7 +100,7 @@ Result<FileReader> FileReader::open(ReadRange read, std::int64_t file_size) {
   }
   HW_ASSIGN(const std::string trailer, reader.read_(file_size - trailer_bytes, trailer_bytes));
   if (!trailer.ends_with("PAR1"))
-    return failure(trailer.ends_with("PARE") ? "it is encrypted" : "it is no Parquet file");
+    return failure(trailer.ends_with("PARE") ? "it is encrypted" : "it is not a Parquet file");
   const auto size = Cursor(trailer).little_endian<std::uint32_t>();
   if (size > file_size - trailer_bytes || size > Footer::max_bytes)
     return failure(fmt::format("its footer is damaged, or larger than {} MiB", Footer::max_bytes >> 20));

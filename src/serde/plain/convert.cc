@@ -23,7 +23,7 @@ class Converter {
     const Type from = value.type();
     const Type to = target.type();
     if (from == Type::structure && source.type() == from && source.fields().size() != value.size()) {
-      return record_error("the struct has another number of fields than its schema");
+      return record_error("the struct has a different number of fields than its schema");
     }
     if (to == Type::null && (!is_container(from) || !source)) return value;
     if (to != Type::null && !is_container(to)) return convert_scalar(value, target, options_, source);

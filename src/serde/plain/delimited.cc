@@ -113,7 +113,7 @@ class DelimitedCodec final : public Encoder, public Decoder {
     if (schema.type() == Type::string) return text_value(text);
     if (schema.type() == Type::bytes) {
       const auto bytes = crypto::decode_base64(text);
-      if (!bytes) return type_mismatch("base64", "other text");
+      if (!bytes) return type_mismatch("base64", "text in another format");
       return Value::bytes(*bytes);
     }
     if (is_integer(schema.type()) && text.contains('.')) {

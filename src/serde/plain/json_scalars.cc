@@ -52,7 +52,7 @@ Result<Value> from_json_string(std::string_view text, const Schema& target, cons
     return convert_scalar(Value::string(text), target, options);
   }
   const auto bytes = crypto::decode_base64(text);
-  if (!bytes) return type_mismatch("base64", "another string");
+  if (!bytes) return type_mismatch("base64", "a string in another format");
   if (type == Type::bytes) return Value::bytes(*bytes);
   const auto number = Decimal::from_bytes(*bytes, target.scale());
   if (!number) return record_error("the decimal is empty or too long");

@@ -52,7 +52,7 @@ Result<Value> to_integer(const Value& value, Type target, const CodecOptions& op
   const auto number = exact_number(value, options);
   if (!number && type == Type::string && is_temporal(target))
     return type_mismatch(std::string(type_name(target)) + " (" + std::string(iso_example(target)) + ")",
-                         "another string");
+                         "a string in another format");
   if (!number) return mismatch(target, value);
   const auto whole = number->to_int();
   if (whole && !options.lenient && Decimal(*whole) != *number) return type_mismatch(type_name(target), "a fraction");

@@ -72,7 +72,7 @@ TEST_CASE("the standard style is Protobuf's JSON mapping") {
   CHECK(Sample(proto2_sample).json("\x08\x01", JsonStyle::standard) == R"({"id":1,"part":[],"loose":[],"dense":[]})");
   CHECK(all.bytes(R"({"nope":1})", JsonStyle::standard).contains("nope"));
   CHECK(!all.bytes(R"({"i32":"secret"})", JsonStyle::standard).contains("secret"));
-  CHECK(all.json("\x72\x05x", JsonStyle::standard) == "the t.All is malformed or cut off");
+  CHECK(all.json("\x72\x05x", JsonStyle::standard) == "the t.All is malformed or truncated");
 }
 
 TEST_CASE("JSON that does not match is refused with the field") {
@@ -142,8 +142,8 @@ TEST_CASE("malformed and deeply nested records are refused") {
   const Sample all;
   for (const std::string& bytes : {"\x08"s, "\0"s, "\x72\x05x"s, "\x0c"s, "\x0b\x14"s, "\x0f"s, "\x61\1\2"s,
                                    "\x72" + std::string(11, '\xff'), std::string(100'000, '\x0b')})
-    CHECK(all.json(bytes) == "the t.All is malformed or cut off");
-  CHECK(all.json("\x8a\x01\x01\x80") == "field numbers: the packed values are cut off");
+    CHECK(all.json(bytes) == "the t.All is malformed or truncated");
+  CHECK(all.json("\x8a\x01\x01\x80") == "field numbers: the packed values are truncated");
   std::string deep;
   for (int i = 0; i < 1000; ++i) {
     std::string outer;

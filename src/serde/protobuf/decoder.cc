@@ -210,7 +210,7 @@ class RecordReader {
     for (WireField field; !bytes.empty();) {
       const bool is_whole = read_field(bytes, field);
       const ReadSlot* slot = plan.find(field.number);
-      if (!is_whole) return record_error("the " + plan.message->full_name() + " is malformed or cut off");
+      if (!is_whole) return record_error("the " + plan.message->full_name() + " is malformed or truncated");
       // A field of another wire type counts as unknown, as in Protobuf's own parsers.
       if (slot == nullptr) continue;
       if (field.type == slot->wire_type) {
@@ -219,7 +219,7 @@ class RecordReader {
       } else if (field.type == WireType::delimited && slot->field->is_packable()) {
         for (WireField item{0, slot->wire_type}; !field.bytes.empty() && ++values_ <= max_record_values;) {
           if (!read_payload(field.bytes, item))
-            return in_field(slot->field->name(), {.text = "the packed values are cut off"});
+            return in_field(slot->field->name(), {.text = "the packed values are truncated"});
           add({slot, item.bits});
         }
       }

@@ -133,7 +133,7 @@ class RecordWriter {
     } else if (value.type() != Type::structure) {
       return type_mismatch(plan.message->full_name(), type_name(value.type()));
     } else if (plan.source.type() != Type::structure || plan.source.fields().size() != value.size()) {
-      return record_error("the struct has another number of fields than its schema");
+      return record_error("the struct has a different number of fields than its schema");
     }
     std::vector<const WriteSlot*> cases(static_cast<std::size_t>(plan.message->real_oneof_decl_count()));
     for (std::size_t i = 0; i < plan.slots.size(); ++i) {
@@ -306,7 +306,7 @@ class RecordWriter {
     if (is_text && is_json() && slot.type == pb::FieldDescriptor::TYPE_BYTES) {
       auto bytes = crypto::decode_base64(value.as_string());
       if (!bytes) bytes = crypto::decode_base64url(value.as_string());
-      return bytes ? Result<Value>(Value::bytes(*bytes)) : type_mismatch("base64", "other text");
+      return bytes ? Result<Value>(Value::bytes(*bytes)) : type_mismatch("base64", "text in another format");
     }
     // JSON has no other way to write a map key, and its writers quote 64-bit integers.
     const bool reads_text =

@@ -91,7 +91,8 @@ class FileWriter {
 
   std::string identifier(std::string name) {
     if (is_proto_name(name)) return name;
-    if (!options_.scrub_names) refuse(name, "a name in Protobuf has only letters, digits and _, and no digit first");
+    if (!options_.scrub_names)
+      refuse(name, "a Protobuf name may contain only letters, digits and _, and must not start with a digit");
     std::ranges::replace_if(name, [](char c) { return !is_name_character(c); }, '_');
     return is_proto_name(name) ? name : "x" + name;
   }
@@ -224,7 +225,7 @@ class FileWriter {
 
 Result<std::string> text_of_model(const Schema& schema, const TranslationOptions& options) {
   if (schema.type() != Type::structure)
-    return schema_error(fmt::format("Protobuf needs a struct at the top, not {}",
+    return schema_error(fmt::format("Protobuf needs a struct at the top level, not {}",
                                     schema ? type_name(schema.type()) : "a value without a schema"));
   if (schema.depth() > max_depth || schema.type_count() > max_schema_types)
     return schema_error("the schema is nested too deeply or has too many types");

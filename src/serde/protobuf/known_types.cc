@@ -105,7 +105,7 @@ std::string union_field_name(const pb::OneofDescriptor& oneof) {
 Result<Value> read_known(Known type, std::string_view bytes) {
   std::array<WireField, 5> fields;
   for (WireField field; !bytes.empty();) {
-    if (!read_field(bytes, field)) return record_error("the message is malformed or cut off");
+    if (!read_field(bytes, field)) return record_error("the message is malformed or truncated");
     if (field.number < fields.size()) fields[field.number] = field;
   }
   const auto part = [&](std::size_t number) { return static_cast<std::int32_t>(fields[number].bits); };

@@ -106,7 +106,7 @@ Result<std::shared_ptr<const ProtobufSchema>> ProtobufSchema::parse_from(Origin 
     if (schema->state_->canonical == *current) return schema;
     current = schema->state_->canonical;
   }
-  return current ? invalid_schema("the file has no canonical text.") : std::unexpected(std::move(current.error()));
+  return current ? invalid_schema("the file cannot be normalized.") : std::unexpected(std::move(current.error()));
 }
 
 Result<std::shared_ptr<const ProtobufSchema>> ProtobufSchema::from_model(const Schema& schema,
@@ -216,10 +216,10 @@ Result<std::string_view> ProtobufSchema::read_message_indexes(std::string_view& 
   const pb::Descriptor* message = nullptr;
   for (std::uint64_t step = 0; step < std::max<std::uint64_t>(count / 2, 1); ++step) {
     std::uint64_t bits = 0;
-    if (count > 0 && !read_varint(bytes, bits)) return record_error("the message indexes are cut off");
+    if (count > 0 && !read_varint(bytes, bits)) return record_error("the message indexes are truncated");
     const std::int64_t index = from_zigzag(bits);
     if (index < 0 || index >= (message == nullptr ? file().message_type_count() : message->nested_type_count()))
-      return record_error("the message indexes name no message of the schema");
+      return record_error("the message indexes do not refer to a message of the schema");
     message = message == nullptr ? file().message_type(static_cast<int>(index))
                                  : message->nested_type(static_cast<int>(index));
   }

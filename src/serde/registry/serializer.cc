@@ -112,7 +112,8 @@ Result<void> Serializer::serialize(std::string_view topic, const Schema& schema,
                                    std::string* header) {
   const bool uses_header = state_->options.guid_in_header;
   if (uses_header && header == nullptr)
-    return error_of(Error::Kind::config, "the schema's GUID belongs in a header, but the caller writes none");
+    return error_of(Error::Kind::config,
+                    "the schema's GUID must be written to a header, but the caller does not write headers");
   const auto writer = state_->writer_for(topic, schema);
   if (!writer) return std::unexpected(writer.error());
   const std::size_t size_before = out.size();

@@ -50,7 +50,8 @@ struct FixedKey {
   std::string_view reason;
 };
 
-constexpr std::string_view checks_records = "each record is checked against the schema, instead of the record's schema";
+constexpr std::string_view checks_records =
+    "each record is validated against the registered schema; the schemas are not compared";
 constexpr std::string_view reads_both = "ids are read from a header or else from the prefix";
 constexpr std::array fixed_keys{
     FixedKey{"latest.compatibility.strict", "false", checks_records},
