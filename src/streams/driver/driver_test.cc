@@ -193,7 +193,7 @@ TEST_CASE("an invalid topology is refused with its cause") {
   const std::pair<Scenario, Text> cases[] = {{{"hopping", "final", 10, 0}, "must advance"},
                                              {{"hopping", "final", 1'000'000, 1}, "at most 100000 windows"},
                                              {{"streams", "inner", -1}, "negative"},
-                                             {{"lookup", "outer"}, "no outer join"},
+                                             {{"lookup", "outer"}, "stream-table join cannot be an outer join"},
                                              {{"reduce", "updates", 0, 0, 0, "a/"}, "Invalid topic name"}};
   for (const auto& [scenario, cause] : cases) {
     Topology topology;

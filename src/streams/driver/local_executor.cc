@@ -357,7 +357,8 @@ class LocalExecutorBody final : public TaskHost {
       LocalTask& local = (*tasks)[partition % tasks->size()];
       if (options_.partitioner && partition >= tasks->size() && !local.task.subtopology().stores.empty() &&
           local.task.options().subtopology != global_subtopology) {
-        local.task.fail(fmt::format("Topic '{}' has new partitions, so its keys have moved", record.topic));
+        local.task.fail(
+            fmt::format("Topic '{}' has new partitions, so its keys map to different partitions", record.topic));
       } else {
         if (is_input && !advance_tasks(local.task, input, record)) return;
         local.task.prepare(input, record);

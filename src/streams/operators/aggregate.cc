@@ -154,7 +154,7 @@ class TableAggregateNode final : public AggregateNode {
 }  // namespace
 
 NodeId Graph::aggregate(NodeId stream, Aggregator aggregator, StoreSpec store) {
-  if (!aggregator.initialize || !aggregator.add) body_->refuse("An aggregate needs initialize and add");
+  if (!aggregator.initialize || !aggregator.add) body_->refuse("An aggregate needs the functions initialize and add");
   return body_->add({.kind = "aggregate",
                      .parents = {stream},
                      .create = node_factory<AggregateNode>(std::move(aggregator)),
@@ -166,7 +166,7 @@ NodeId Graph::aggregate(NodeId stream, Aggregator aggregator, StoreSpec store) {
 
 NodeId Graph::aggregate_table(NodeId table, Mapper group, Format grouped, Aggregator aggregator, StoreSpec store) {
   if (!aggregator.initialize || !aggregator.add || !aggregator.subtract)
-    body_->refuse("An aggregate of a table needs initialize, add and subtract");
+    body_->refuse("An aggregate of a table needs the functions initialize, add and subtract");
   grouped.window = store.format.window;
   grouped.window_size = store.format.window_size;
   const NodeId input = add_regrouping(*body_, table, std::move(group), store.name, grouped);

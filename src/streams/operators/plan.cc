@@ -188,8 +188,9 @@ Result<std::vector<std::int32_t>> Plan::partition_counts(std::vector<std::int32_
     if (counts[other] != counts[topic])
       return failure(
           Error::Kind::config,
-          fmt::format("Topics '{}' and '{}' are combined by key, but have {} and {} partitions: repartition one",
-                      graph.topics[other].name, graph.topics[topic].name, counts[other], counts[topic]));
+          fmt::format(
+              "Topics '{}' and '{}' are combined by key, but have {} and {} partitions: repartition one of them",
+              graph.topics[other].name, graph.topics[topic].name, counts[other], counts[topic]));
   }
   // Any other repartition topic gets one partition for each task that writes it.
   for (const NodeSpec& node : graph.nodes) {

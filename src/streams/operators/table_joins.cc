@@ -125,7 +125,7 @@ class TableJoinNode final : public Node {
 }  // namespace
 
 NodeId Graph::join_stream_table(NodeId stream, NodeId table, JoinKind kind, Joiner joiner) {
-  if (kind == JoinKind::outer) body_->refuse("A stream and a table have no outer join");
+  if (kind == JoinKind::outer) body_->refuse("A stream-table join cannot be an outer join");
   body_->materialize(table);
   body_->keep_windows(table, body_->lateness(stream).window_lifetime);
   keep_history(*body_, table, disorder(stream));
@@ -139,7 +139,7 @@ NodeId Graph::join_stream_table(NodeId stream, NodeId table, JoinKind kind, Join
 }
 
 NodeId Graph::join_global(NodeId stream, NodeId global, JoinKind kind, Mapper key, Joiner joiner) {
-  if (kind == JoinKind::outer) body_->refuse("A stream and a table have no outer join");
+  if (kind == JoinKind::outer) body_->refuse("A stream-table join cannot be an outer join");
   if (std::to_underlying(global) >= body_->nodes.size() || (*body_)[global].subtopology != global_subtopology) {
     body_->refuse("join_global() needs a global table of this topology");
     return stream;

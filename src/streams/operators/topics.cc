@@ -231,7 +231,7 @@ void Graph::declare_disorder(NodeId source, Milliseconds disorder) {
   const auto reads_source = [source](const NodeSpec& node) { return std::ranges::count(node.parents, source) > 0; };
   if (std::to_underlying(source) >= body_->nodes.size() || !(*body_)[source].parents.empty() ||
       std::ranges::any_of(body_->nodes, reads_source))
-    return body_->refuse("A disorder can be declared only for a source that is not used yet");
+    return body_->refuse("Out-of-order tolerance can be declared only for a source that no operator reads yet");
   NodeSpec& node = (*body_)[source];
   node.lateness.disorder = node.lateness.window_lifetime = body_->checked(disorder);
   std::int64_t& of_topic = body_->topics[node.topic.value_or(0)].disorder;

@@ -293,8 +293,8 @@ NodeId Graph::aggregate_windows(NodeId stream, Windows windows, Aggregator aggre
   const Milliseconds merging = is_session && !windows.is_final ? windows.size : Milliseconds();
   const Lateness lateness{windows.is_final ? windows.size + windows.grace : input.disorder + merging,
                           lifetime_of(windows) + merging};
-  if (!aggregator.initialize || !aggregator.add) body_->refuse("An aggregate needs initialize and add");
-  if (is_session && !aggregator.merge) body_->refuse("An aggregate of sessions needs a function that merges two");
+  if (!aggregator.initialize || !aggregator.add) body_->refuse("An aggregate needs the functions initialize and add");
+  if (is_session && !aggregator.merge) body_->refuse("A session aggregate needs a merge function");
   store.format.window = is_session ? KeyWindow::session : KeyWindow::time;
   store.format.window_size = windows.size;
   // A record extends a session that ended exactly one gap before it.

@@ -133,7 +133,7 @@ Result<Application> Application::start(const Graph& graph, const Config& config,
   instance.set_writers(instance.options.writers);
   instance.directory = std::move(directory);
   instance.history = std::move(history);
-  if (raises_acks) instance.warn("It uses acks=all instead of acks=1, so that its readers miss no result");
+  if (raises_acks) instance.warn("Using acks=all instead of acks=1, so that consumers miss no results");
   body->start_jobs();
   return Application(std::move(body));
 }

@@ -71,7 +71,7 @@ class GlobalUpdater final : public Job, public TaskHost {
     const std::lock_guard lock(shared_->mutex);
     shared_->role = TaskStatus::Role::standby;
     if (has_gap) shared_->storage->invalidate();
-    return failure(Error::Kind::closed, "The global tables are loaded again: " + event.text);
+    return failure(Error::Kind::closed, "Reloading the global tables: " + event.text);
   }
 
   Result<void> load_offsets() {

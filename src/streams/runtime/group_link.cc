@@ -99,7 +99,7 @@ Result<GroupLink::Tasks> GroupLink::accept(const kafka::Assignor::Assignment& as
     for (const std::size_t store : part->second.stores)
       if (task.partition >= instance_.layout.changelogs[store].partitions)
         return moved_keys("An input of store '" + instance_.plan.graph.stores[store].name +
-                          "' has new partitions. Keys have moved, so it must be built anew");
+                          "' has new partitions. Keys map to different partitions, so the store must be rebuilt");
   }
   if (!unused.empty()) return other_topology;
   tasks_ = self.tasks;

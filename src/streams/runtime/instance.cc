@@ -197,8 +197,8 @@ void Instance::warn(const std::string& text) const {
 
 void Instance::give_up_position_log(const Error& cause) {
   if (!logs_positions.exchange(false)) return;
-  warn("It cannot keep its positions in topic '" + layout.position_log.name +
-       "', so it may repeat records if a source is restored from a backup: " + cause.text);
+  warn("Cannot store input positions in topic '" + layout.position_log.name +
+       "', so records may be processed again if a source is restored from a backup: " + cause.text);
 }
 
 State Instance::state_locked() const {

@@ -79,7 +79,7 @@ void JobRunner::on_error(const Error& error) {
   // Whoever listens for changes reports the errors.
   const bool is_repeated = supervisor_.is_recovering() && error_ && error_->text == error.text;
   if (restarts && !is_repeated && !instance_.options.on_change)
-    instance_.warn("It resumes from its last commit: " + error.text);
+    instance_.warn("Resuming from the last commit: " + error.text);
   error_ = error;
   supervisor_.on_error(read_clocks(), {error.text, restarts});
   publish_health();

@@ -72,13 +72,13 @@ Result<InputStart> choose_start(const InputFacts& input, const api::Continuation
   if (input.committed && !is_stale) return InputStart{input.committed};
   if (was_replaced) return start_after_replacement(input, remembered);
   if (input.remembered)
-    return InputStart{remembered,
-                      fmt::format("The group has lost its offset for {}. It continues at offset {}, {}",
-                                  name_of(input.partition), remembered,
-                                  input.is_stateful ? "where the state ends"
-                                  : input.is_logged ? "that of its last commit"
-                                                    : "the last that this instance has saved; records after "
-                                                      "it may be processed again")};
+    return InputStart{
+        remembered,
+        fmt::format(
+            "The group has lost its offset for {}. It continues at offset {}, {}", name_of(input.partition), remembered,
+            input.is_stateful ? "where the state ends"
+            : input.is_logged ? "the offset of its last commit"
+                              : "the last offset that this instance saved; records after it may be processed again")};
   if (input.has_state_without_positions || (has_group_lost_offsets && !input.is_stateful && !input.is_new))
     return lost_state(
         fmt::format("The group has lost its offset for {}, so records would be processed twice or not at "

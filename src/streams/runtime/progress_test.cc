@@ -355,8 +355,8 @@ TEST_CASE("a wait names its first cause") {
     const Obstacle obstacle = tracker.obstacle("c").value();
     return fmt::format("{} {}: {}", tracker.frontier({"c", 0}).has_value(), obstacle.application, obstacle.text);
   };
-  CHECK(cause(Group()).starts_with("false first: application 'first' has not stated its progress"));
-  CHECK(cause(Group{{{"a", 0}, {5, ""}}}).contains("has not stated its progress"));
+  CHECK(cause(Group()).starts_with("false first: application 'first' has not reported its progress"));
+  CHECK(cause(Group{{{"a", 0}, {5, ""}}}).contains("has not reported its progress"));
   CHECK(cause(failure(Error::Kind::refused, "No right")).ends_with("cannot be observed: No right"));
   CHECK(cause(Group{{{"a", 0}, stated(5, "other")}}).ends_with("is declared as a writer of 'b', but is none"));
   CHECK(cause(Group{{{"a", 0}, stated(3, "b")}}) ==

@@ -96,7 +96,7 @@ void ProgressTracker::set_offsets(const std::string& application, const Result<k
   upstream.problem = offsets ? "" : "cannot be observed: " + offsets.error().text;
   if (offsets && upstream.routes.empty() && application != options_.application)
     upstream.problem =
-        "has not stated its progress: it has not started, has lost its offsets or an input, runs an earlier release, "
+        "has not reported its progress: it has not started, has lost its offsets or an input, runs an earlier release, "
         "or reads topics that this client may not describe";
 }
 
@@ -109,7 +109,8 @@ void ProgressTracker::add_feeds(TopicNode& node, const std::string& application,
     if (!waits_for_reader({application, route.subtopology}))
       node.feeds.push_back({application, topic, add_node(topic, route, index)});
   }
-  if (problem.empty() && !is_writer) problem = fmt::format("is declared as a writer of '{}', but is none", node.topic);
+  if (problem.empty() && !is_writer)
+    problem = fmt::format("is declared as a writer of '{}', but does not write to it", node.topic);
   if (problem.empty()) return;
   node.is_known = false;
   node.obstacle = Obstacle{application, fmt::format("application '{}' {}", application, problem)};
@@ -252,8 +253,8 @@ void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const Topi
     if (task.held >= own.held) continue;
     own.held = task.held;
     node.holder = {feed.application,
-                   fmt::format("task {}_{} of application '{}' has a window open until event time {}. It closes with "
-                               "later input, or with highwater.window.idle.close.ms",
+                   fmt::format("task {}_{} of application '{}' has a window open until event time {}. It closes on "
+                               "later input, or after highwater.window.idle.close.ms",
                                route.subtopology, index, feed.application, task.held + 1),
                    task.held};
   }

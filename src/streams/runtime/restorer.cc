@@ -8,7 +8,7 @@ namespace {
 std::unexpected<Error> discard_state(SharedTask& task, const std::string& topic) {
   const std::lock_guard lock(task.mutex);
   task.storage->invalidate();
-  return failure(Error::Kind::closed, "The local state is ahead of topic '" + topic + "' and is restored again");
+  return failure(Error::Kind::closed, "The local state is ahead of topic '" + topic + "' and will be restored again");
 }
 
 }  // namespace

@@ -45,12 +45,11 @@ Obstacle SubtopologyProgress::explain(const TaskInputs::Block& block) const {
   if (block.need == TaskInputs::Need::closed_window) found = tracker_.holder(input.partition.topic);
   if (found) return *found;
   if (block.need != TaskInputs::Need::records) return {"", delay_ms_ > 0 ? "max.task.idle.ms has not passed" : ""};
-  return {
-      "",
-      fmt::format("partition {} cannot be read beyond offset {} of {}: a transaction is open there, or its broker is "
-                  "away",
-                  input.partition.index, input.fetched, input.end),
-      input.fetched};
+  return {"",
+          fmt::format("partition {} cannot be read beyond offset {} of {}: a transaction is open there, or its broker "
+                      "is unavailable",
+                      input.partition.index, input.fetched, input.end),
+          input.fetched};
 }
 
 bool order_mixed_input(Task& task, TaskInput& input, const Cursors& cursors) {

@@ -71,8 +71,8 @@ Result<void> ensure_topic(kafka::Admin& admin, const Settings& settings, Cluster
   topic.id = facts->id;
   if (std::ssize(facts->partitions) == topic.partitions) return {};
   return moved_keys(
-      fmt::format("Internal topic '{}' has {} partitions, but its inputs now have {}. Keys have moved, so "
-                  "the state must be built anew",
+      fmt::format("Internal topic '{}' has {} partitions, but its inputs now have {}. Keys map to different "
+                  "partitions, so the state must be rebuilt",
                   topic.name, facts->partitions.size(), topic.partitions));
 }
 
@@ -136,8 +136,8 @@ Result<void> count_partitions(kafka::Admin& admin, const Plan& plan, TopicLayout
 // A producer may have created a deleted source with the default count. No state is lost, and a restore ends the error.
 std::unexpected<Error> recreated_source(Error::Kind kind, const std::string& finding) {
   return failure(kind, finding +
-                           ". Restore the source topic, or create it with its earlier partitions. To keep the new "
-                           "count, the state must be built anew");
+                           ". Restore the source topic, or create it with its earlier partition count. To keep the new "
+                           "count, the state must be rebuilt");
 }
 
 Result<void> ensure_changelog(kafka::Admin& admin, const Settings& settings, ClusterTopic& topic, Config defaults) {
@@ -161,7 +161,7 @@ Result<void> check_inputs_of_stores(const Plan& plan, const TopicLayout& before,
       const std::string finding = fmt::format("Topic '{}' now has {} partitions instead of {}", topic.name,
                                               topic.partitions, earlier.partitions);
       if (topic.id != earlier.id) return recreated_source(Error::Kind::closed, finding);
-      return moved_keys(fmt::format("{}. Keys have moved, so store '{}' must be built anew", finding,
+      return moved_keys(fmt::format("{}. Keys map to different partitions, so store '{}' must be rebuilt", finding,
                                     plan.graph.stores[part.stores.front()].name));
     }
   }
@@ -239,8 +239,8 @@ Result<TopicLayout> TopicLayout::refreshed(kafka::Admin& admin, const Plan& plan
     if (topic.id != before.id) return lost_internal_topic(topic.name);
     if (topic.partitions != before.partitions)
       return moved_keys(
-          fmt::format("Internal topic '{}' now has {} partitions instead of {}. Keys have moved, so the "
-                      "state must be built anew",
+          fmt::format("Internal topic '{}' now has {} partitions instead of {}. Keys map to different partitions, so "
+                      "the state must be rebuilt",
                       topic.name, topic.partitions, before.partitions));
   }
   TopicLayout now = *this;
@@ -261,7 +261,7 @@ std::vector<ClusterTopic> TopicLayout::internal_topics(const Plan& plan) const {
 }
 
 std::unexpected<Error> lost_internal_topic(const std::string& name) {
-  return lost_state(fmt::format("Internal topic '{}' was deleted or recreated, so the state must be built anew", name));
+  return lost_state(fmt::format("Internal topic '{}' was deleted or recreated, so the state must be rebuilt", name));
 }
 
 Result<void> delete_internal_topics_and_group(kafka::Admin& admin, const Plan& plan, const Settings& settings) {

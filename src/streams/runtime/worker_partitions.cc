@@ -43,7 +43,8 @@ bool Worker::may_take(const kafka::Records& records) {
   }
   next_poll_ = monotonic_ms() + partition_check_ms;
   if (failed_partition_checks_ == quiet_partition_checks)
-    instance_.warn("It waits until all brokers answer, because a key may have moved. " + grown.error().text);
+    instance_.warn("Waiting for all brokers to respond, because a source topic may have new partitions. " +
+                   grown.error().text);
   return false;
 }
 

@@ -79,8 +79,8 @@ void Worker::expire_future(OwnedTask& owned, std::int64_t now) {
   const std::lock_guard lock(owned.shared->mutex);
   const Task& task = *owned.shared->task;
   if (!owned.inputs.expire_future(task, wall_clock_ms(), now, settings_.order_timeout_ms)) return;
-  instance_.warn(fmt::format("Task {}_{} no longer holds back records from the future. {}", task.options().subtopology,
-                             task.options().partition, late_hint));
+  instance_.warn(fmt::format("Task {}_{} no longer holds back records with future timestamps. {}",
+                             task.options().subtopology, task.options().partition, late_hint));
 }
 
 void Worker::note_activity(OwnedTask& owned, std::int64_t now) const {

@@ -92,8 +92,8 @@ Result<void> Worker::check_topics() {
 
 Result<void> Worker::on_slow_write(Milliseconds waited) {
   if (waited >= slow_write && !obstacle_)
-    runner_.set_obstacle(
-        obstacle_ = Error{.kind = Error::Kind::timed_out, .text = "The brokers do not acknowledge its writes"});
+    runner_.set_obstacle(obstacle_ =
+                             Error{.kind = Error::Kind::timed_out, .text = "The brokers are not acknowledging writes"});
   return check_topics();
 }
 
@@ -177,8 +177,8 @@ void Worker::warn_of_empty_stores(Task& task) const {
     // An auxiliary store may have been added later.
     if (task.store(store).definition().is_auxiliary || std::ranges::any_of(tasks_, has_changelog)) continue;
     instance_.warn(
-        fmt::format("Partition {} of store '{}' starts empty after the group's offsets. If its changelog was "
-                    "deleted, earlier records are missing from it",
+        fmt::format("Partition {} of store '{}' starts empty although the group has committed offsets. If its "
+                    "changelog was deleted, earlier records are missing from it",
                     task.options().partition, task.store(store).definition().name));
   }
 }

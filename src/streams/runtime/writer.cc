@@ -89,8 +89,8 @@ void Writer::check_partition(std::size_t topic, std::string_view key, std::int32
   if (is_expected()) return;
   instance_.warn("A producer now partitions topic '" + instance_.layout.topics[topic].name + "' differently from " +
                  (accepts_others ? "the others" : "Java's") +
-                 ", so a key may have several results, or miss its partners. Give all producers the murmur2 "
-                 "partitioner; in SQL, a query that is created anew repartitions the topic");
+                 ", so a key may have several results, or miss join matches. Use the murmur2 partitioner in all "
+                 "producers; in SQL, a recreated query repartitions the topic");
 }
 
 std::int64_t Writer::latest_timestamp(std::size_t topic) {
@@ -134,7 +134,8 @@ Error Writer::reconsider(Error error) {
   // A timestamp near a limit is judged differently as time passes.
   if (has_changed || (unknown.empty() && code == api::ErrorCode::invalid_timestamp))
     return {.kind = Error::Kind::closed, .text = error.text};
-  if (!unknown.empty()) error.text += ". To skip or name the record, allow DescribeConfigs on topic '" + unknown + "'";
+  if (!unknown.empty())
+    error.text += ". To skip or identify the record, allow DescribeConfigs on topic '" + unknown + "'";
   return error;
 }
 

@@ -107,7 +107,7 @@ class Outliers(TopicsTest):
         query = self.create("CREATE STREAM rated AS SELECT c.k AS k, r.v AS v FROM calls c JOIN rates r ON c.k = r.k;", {"max.task.idle.ms": HOUR})
         eventually("a joined row", lambda: self.insert("calls", [("a", 0)]) or self.insert("rates", [("a", 7)])
                    or self.rows("SELECT v FROM rated LIMIT 1;") == [[7]])
-        self.await_warning(query, "records from the future")
+        self.await_warning(query, "records with future timestamps")
 
     def test_delete_finds_rows_behind_an_open_transaction(self):
         self.topic("--create", "held", "--partitions", "4")

@@ -227,7 +227,7 @@ class WithoutRights(TopicsTest):
         for name in denied:
             self.ksql(stream(name, 1))
             query = self.create(COPY.format(name))
-            self.await_warning(query, "cannot keep its positions")
+            self.await_warning(query, "Cannot store input positions")
             self.produce(name, 2)
             self.assert_rows(f"SELECT v FROM {name}_c;", [[1]] * 2)
 

@@ -210,7 +210,7 @@ TEST_CASE("a join waits for a writer that has not started or is paused, until it
   const auto await_price = [&](const Text& price) { eventually([&] { return read_latest(job)["k"] == price; }); };
   send_both("1", 10);
   Application join = job.start("a", {}, {.writers = {{"waits.right", {"waits-writer"}}}});
-  const Wait wait = await_wait(join, "has not stated its progress");
+  const Wait wait = await_wait(join, "has not reported its progress");
   CHECK((wait.input == "waits.right" && wait.writer == "waits-writer" && !join.status().error));
   Application copy = writer.start("a", {{"processing.guarantee", "at_least_once"}});
   await_price("1");
