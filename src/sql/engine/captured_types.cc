@@ -29,8 +29,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case vector:
       break;
     case unknown:
-      return "no event has shown the database's type yet, so comparisons may differ. Once the topic has one, declare "
-             "the table again with CREATE OR REPLACE.";
+      return "no change event has shown the database type yet, so comparisons may differ. Once the topic has an event, "
+             "declare the table again with CREATE OR REPLACE.";
     case caseless:
       return "the database ignores case or accents, but comparisons, joins and groups here do not. Use LOWER() on both "
              "sides.";
@@ -39,10 +39,10 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case money:
       return "the database rounds products and quotients of money to cents. Use ROUND() here.";
     case interval:
-      return "here an interval has no months, which compare differently. Outside views and PostgreSQL's protocol, it "
-             "is a number of microseconds, or a text.";
+      return "intervals are stored without months, so they may compare differently from the database. Outside views "
+             "and PostgreSQL's protocol, an interval is a number of microseconds or a string.";
     case opaque:
-      return "the database compares what the values mean, but here their text is compared.";
+      return "the database compares these values by their type, but here they are compared as text.";
     case mysql_text:
       return "MySQL's usual collations ignore case, accents and often trailing spaces, and order an ENUM as it was "
              "declared. Comparisons, joins and groups here do not. Use LOWER(RTRIM()) on both sides.";
@@ -129,8 +129,8 @@ std::vector<std::string> captured_input_warnings(const Plan& plan) {
     std::ranges::move(column_warnings(*source, columns), std::back_inserter(warnings));
     if (!source->has_envelope && reads_change_events(plan, *source))
       warnings.push_back(
-          fmt::format("{} has the events' own types, so the padding of a char(n) counts. For the database's, declare "
-                      "it with ENVELOPE='DEBEZIUM'.",
+          fmt::format("{} uses the column types of the change events, so char(n) padding is significant. To use the "
+                      "database's types, declare it with ENVELOPE='DEBEZIUM'.",
                       quote_identifier(source->name)));
   }
   return warnings;

@@ -97,7 +97,7 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
   const Columns keys = existing.columns_of(RecordPart::key);
   if (!std::ranges::equal(keys, replacement.columns_of(RecordPart::key),
                           [&](const Column& a, const Column& b) { return is_same_key(a, b, existing); }))
-    return invalid(fmt::format("its key must stay ({}), which the records in its topic have", schema_text(keys)));
+    return invalid(fmt::format("its key must stay ({}) to match the records in its topic", schema_text(keys)));
   const FormatKind format = existing.value_format.kind;
   const bool may_move = has_field_names(format) && !existing.value_format.unwrapped;
   for (std::size_t i = 0; i < existing.columns.size(); ++i) {

@@ -113,7 +113,7 @@ class SourceBuilder {
   SqlResult<Definition> declared() {
     const SourcePtr existing = context_.catalog.find_source(source_.name);
     if (statement_.read_only && statement_.or_replace && !(existing && existing->read_only))
-      return invalid("A SOURCE stream or table cannot be created with OR REPLACE, unless it exists as one.");
+      return invalid("A SOURCE stream or table can be created with OR REPLACE only if it already exists as a SOURCE.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
     // A custom type may have had the name first.
     Catalog types{.types = context_.catalog.types};
@@ -265,7 +265,7 @@ class SourceBuilder {
     // A compacted topic would refuse truncate events, which have no key.
     if (source_.kind == SourceKind::stream || source_.has_envelope) policy = "delete";
     if (with_.has("CLEANUP_POLICY") && with_.text("CLEANUP_POLICY") != policy) {
-      return invalid(fmt::format("The CLEANUP_POLICY of such a source is always '{}'.", policy),
+      return invalid(fmt::format("The CLEANUP_POLICY of this kind of source must be '{}'.", policy),
                      with_.position("CLEANUP_POLICY"));
     }
     auto described = describe(source_.topic);
@@ -276,8 +276,8 @@ class SourceBuilder {
     if (!inherited && !with_.has("PARTITIONS")) {
       const char* remedy =
           source_.has_envelope
-              ? "A source creates it with the table's first row, or with highwater.copy=true during its snapshot. "
-                "Until then, list the table's columns and set PARTITIONS."
+              ? "A source connector creates it with the table's first row, or with highwater.copy=true during its "
+                "snapshot. Until then, list the table's columns and set PARTITIONS."
               : "To create it, set PARTITIONS.";
       return invalid(fmt::format("Topic '{}' does not exist. {}", source_.topic, remedy),
                      with_.position("KAFKA_TOPIC"));

@@ -83,8 +83,7 @@ SqlResult<void> take_over(const PersistentQuery& running, Command::Format format
 std::string earlier_rows_warning(const PersistentQuery& running, const PersistentQuery& query) {
   const std::string name = quote_identifier(query.target->name);
   if (stores_shorter_rows(*running.plan, *query.plan->analysis.sources[0].source))
-    return fmt::format("{} cannot be computed again, so its earlier rows have NULL for its source's new columns.",
-                       name);
+    return fmt::format("{} cannot be recomputed, so its earlier rows have NULL for its source's new columns.", name);
   if (query.target->is_view && query.target->kind == SourceKind::stream && running.plan->text() != query.plan->text())
     return fmt::format("{} is a stream, so its earlier rows stay as they are.", name);
   return {};
@@ -369,7 +368,7 @@ SqlResult<void> Engine::check_readers(const Source& replacement) const {
       for (const Column& column : columns_read(*plan, replacement.name))
         if (replacement.find(column.name) == nullptr)
           return invalid(
-              fmt::format("Cannot remove {0} from {1} while a query reads it. DESCRIBE {1} EXTENDED lists them.",
+              fmt::format("Cannot remove {0} from {1} while a query reads it. DESCRIBE {1} EXTENDED lists the queries.",
                           quote_identifier(column.name), quote_identifier(replacement.name)));
   }
   return {};
@@ -452,10 +451,10 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     source->is_final = has_final_rows(plan);
     source->has_postgres_types = plan.rules.expressions.postgres_types;
     if (existing && source->is_view && !source->has_postgres_types)
-      applied.warnings.push_back(fmt::format(
-          "{} keeps the rules of the release that created it. For PostgreSQL's types and functions, drop it "
-          "with DELETE TOPIC and create it again.",
-          quote_identifier(source->name)));
+      applied.warnings.push_back(
+          fmt::format("{} keeps the SQL semantics of the release that created it. For PostgreSQL's types and "
+                      "functions, drop it with DELETE TOPIC and create it again.",
+                      quote_identifier(source->name)));
     source->time_columns = plan.time_columns;
     if (existing)
       std::erase_if(source->time_columns,
@@ -514,8 +513,9 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
   Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
   for (std::string& warning : captured_input_warnings(*query.plan)) applied.warnings.push_back(std::move(warning));
   for (const std::string& topic : command.expired)
-    applied.warnings.push_back(fmt::format("{} lacks what has expired or was removed from topic '{}'.",
-                                           quote_identifier(target->name), topic));
+    applied.warnings.push_back(
+        fmt::format("{} does not include the records that expired or were removed from topic '{}'.",
+                    quote_identifier(target->name), topic));
   const auto running = queries_.find(query.id);
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {
@@ -611,7 +611,8 @@ SqlResult<Applied> Engine::change_owner(const Command& command) {
   if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
   PersistentQuery& query = found->second;
   if (query.successor && command.user != query.creator)
-    return invalid(fmt::format("Query {} is being replaced. Hand it over afterwards, or replace it again.", query.id));
+    return invalid(
+        fmt::format("Query {} is being replaced. Change its owner afterwards, or replace it again.", query.id));
   if (query.kind == PersistentQuery::Kind::create_as_select && source_owner(query.target->name) == query.creator)
     source_owners_[query.target->name] = command.user;
   query.creator = command.user;

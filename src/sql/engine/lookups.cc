@@ -110,10 +110,10 @@ class LookupChooser {
             ? fmt::format("or create it again with '{}'='false'", versions_property)
             : fmt::format("read the stream from its end, or accept the gaps with '{}'='true'", versions_property);
     return invalid(fmt::format(
-        "A stream would find wrong versions of {}, which {}. It cannot be computed again: {} Join the SELECT that "
-        "defines it as a subquery, {}.",
+        "A stream would join incorrect versions of {}, which {}. The table cannot be recomputed: {} Join the SELECT "
+        "that defines it as a subquery, {}.",
         quote_identifier(read->name),
-        gap == VersionGap::merged ? "combines delayed rows out of time order" : "has kept only some of them",
+        gap == VersionGap::merged ? "combines delayed rows out of time order" : "has kept only some versions",
         possible.error().text, remedy));
   }
 
@@ -175,7 +175,8 @@ class LookupChooser {
       return invalid(fmt::format("no running query defines {}.", name));
     if (writer->is_replaced || writer->successor || !writer->plan->rules.waits_for_delayed_rows)
       return invalid(fmt::format("the query of {} was replaced, or created by an early release.", name));
-    if (!is_reproducible(*writer)) return invalid(fmt::format("{} depends on the wall clock or on chance.", name));
+    if (!is_reproducible(*writer))
+      return invalid(fmt::format("{} depends on the wall clock or on random values.", name));
     modes[table->name] = LookupMode::recomputed;
     for (const SourcePtr& input : tables_read_by(*writer->plan, TableReads::others)) {
       const VersionGap gap = gap_of(*written_table(input, engine_.catalog()));
@@ -202,7 +203,7 @@ class LookupChooser {
         records += extent.ends[partition] - start;
       }
       if (is_trimmed && (source->kind == SourceKind::stream || source->window))
-        return invalid(fmt::format("topic '{}' no longer has all records that went into it.", source->topic));
+        return invalid(fmt::format("topic '{}' no longer has all of the table's input records.", source->topic));
     }
     if (!is_persistent_ && !reads_history_ && gap != VersionGap::merged && records > max_pushed_history)
       return invalid("it has too many records.");
@@ -251,10 +252,9 @@ SqlResult<void> add_recomputed_tables(Plan& plan, const LookupModes& modes, cons
 SqlResult<void> check_not_recomputed(const std::string& table, const Engine& engine) {
   for (const auto& [id, query] : engine.queries()) {
     if (!query.plan->recomputed.contains(table)) continue;
-    return invalid(
-        fmt::format("Query {} computes {} again to look up its versions, and would not follow the change. "
-                    "Terminate that query first.",
-                    id, quote_identifier(table)));
+    return invalid(fmt::format(
+        "Query {} recomputes {} to look up its versions, and would not reflect the change. Terminate that query first.",
+        id, quote_identifier(table)));
   }
   return {};
 }

@@ -116,9 +116,9 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
 }
 
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
-  if (query.target->kind != SourceKind::table) return invalid("A stream cannot take its earlier results back.");
+  if (query.target->kind != SourceKind::table) return invalid("A stream cannot retract its earlier results.");
   if (query.kind != PersistentQuery::Kind::source_table && !query.plan->rules.allows_for_partitioners)
-    return invalid("An early release created it.");
+    return invalid("The query was created by an early release.");
   bool has_grown = false;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
@@ -227,8 +227,8 @@ SqlResult<void> Engine::check_rebuild(const Plan& plan, Environment& environment
   command.expired = {lost};
   if (accepts_loss(command)) return {};
   return invalid(fmt::format(
-      "{} would have to be computed again, and would lose what has expired or was removed from topic '{}'.{}", name,
-      lost, command.renews ? "" : loss_remedy()));
+      "{} would have to be recomputed, and would lose the records that expired or were removed from topic '{}'.{}",
+      name, lost, command.renews ? "" : loss_remedy()));
 }
 
 // A stream is expected to expire, unless the view has read more of it before. ksqlDB's statements only get a warning.
@@ -252,7 +252,7 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
       command.expired.insert(source.topic);
   }
   if (command.expired.empty() || !target->is_view || accepts_loss(command)) return {};
-  return invalid(fmt::format("{} would lack what has expired or was removed from topic '{}'.{}",
+  return invalid(fmt::format("{} would lack the records that expired or were removed from topic '{}'.{}",
                              quote_identifier(target->name), *command.expired.begin(), loss_remedy()));
 }
 
@@ -293,7 +293,7 @@ SqlResult<Applied> Engine::advance(const Command& command) {
     next_sources_.erase(next.target->name);
     query = std::move(next);
   } else {
-    return invalid(fmt::format("Query {} is at another stage.", query.id));
+    return invalid(fmt::format("Query {} is at a different stage of its replacement.", query.id));
   }
   ++applied_;
   return Applied{.message = fmt::format("Query {} was replaced.", query.id), .topics = query.topics()};

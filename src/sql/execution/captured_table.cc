@@ -89,8 +89,7 @@ class ChangeReader {
     const auto offsets = cdc::truncate_boundary(ends, place);
     if (!offsets) {
       report(
-          "A truncate event does not say where the other partitions ended, so the timestamps decide which rows it "
-          "removes",
+          "A truncate event lacks the end offsets of the other partitions, so timestamps decide which rows it removes",
           *event.origin);
       return {};
     }

@@ -32,7 +32,7 @@ Delay delay_of(const streams::NodeSpec& node, const BuiltStep& step) {
   }
   if (node.kind == "join") {
     return {Delay::Kind::no_partner, step.name, milliseconds,
-            fmt::format("A row without a partner waits for up to {} of event time, until none can come.", span)};
+            fmt::format("An unmatched row waits for up to {} of event time, until no match can arrive.", span)};
   }
   return {Delay::Kind::final_window, step.name, milliseconds,
           fmt::format("A row waits for up to {} of event time, until its window closes.", span)};
@@ -57,7 +57,7 @@ void add_step_delays(const streams::Graph& graph, const BuiltStep& step, std::ve
   if (!has_state || !step.has_delayed_input || step.order.need == OrderNeed::none) return;
   const std::int64_t lead = step.order.max_lead;
   delays.push_back({Delay::Kind::open_windows, step.name, lead,
-                    fmt::format("Rows wait for a window before this step that is {}still open, because {}.",
+                    fmt::format("Rows wait while an upstream window is {}still open, because {}.",
                                 lead > 0 ? fmt::format("{} older and ", span_text(lead)) : "", step.order.cause)});
 }
 
@@ -76,9 +76,8 @@ void add_query_delays(const Plan& plan, QueryUse use, std::vector<Delay>& delays
   if (cause.empty() && is_persistent && std::ranges::any_of(plan.steps, merges_table))
     cause = "the latest row of a table's key may be in any partition";
   if (!cause.empty()) {
-    delays.push_back(
-        {Delay::Kind::writers, "", 0,
-         fmt::format("Rows wait for the earlier ones of other partitions and queries, because {}.", cause)});
+    delays.push_back({Delay::Kind::writers, "", 0,
+                      fmt::format("Rows wait for earlier rows from other partitions and queries, because {}.", cause)});
   }
   if (is_persistent && skips_versions(plan)) {
     delays.push_back({Delay::Kind::commit, "", 0,

@@ -118,7 +118,7 @@ class KeyCondition {
     for (const ExprPtr& expr : values) {
       Value& value = keys.emplace_back(columns_.size())[static_cast<std::size_t>(column - columns_.begin())];
       HW_ASSIGN(value, evaluate_as(*expr, column->type, scope_));
-      if (value.is_null()) return invalid("No key equals NULL.", expr->position);
+      if (value.is_null()) return invalid("A key cannot be compared with NULL.", expr->position);
     }
     return keys;
   }

@@ -267,7 +267,7 @@ NodeId add_result(const Step& step, const StepInput& input, const OperatorContex
         event.key = key.empty() || (key.size() == 1 && key[0].is_null() && !result.keeps_null_key) ? nullptr : &key;
         if (event.key == nullptr && result.is_stored) {
           if (event.value != nullptr)
-            log({.text = "The key of a row is NULL, so only a MATERIALIZED VIEW could have it."});
+            log({.text = "The key of a row is NULL, which only a MATERIALIZED VIEW can store."});
           return out.drop(streams::DropCause::null_key);
         }
         event.window = {};

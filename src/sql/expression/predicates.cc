@@ -10,7 +10,7 @@ namespace {
 // Converts both operands to the type in which they are compared, and returns it.
 SqlResult<Type> make_comparable(NodePtr& left, NodePtr& right) {
   const auto [low, high] = std::minmax({left->type().kind(), right->type().kind()});
-  if (low == TypeKind::null) return invalid("Nothing can be compared with NULL. Use IS NULL or IS NOT NULL.");
+  if (low == TypeKind::null) return invalid("A value cannot be compared with NULL. Use IS NULL or IS NOT NULL.");
   if (low == TypeKind::integer && high == TypeKind::bigint) return Type(high);
   auto type = common_type(left->type(), right->type());
   if (Type(high).is_temporal() && (low == TypeKind::string || low == TypeKind::date)) type = high;

@@ -183,7 +183,9 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     return copy;
   }
   bool replaces_header(std::string_view) const override { return false; }
-  streams::Result<bool> encode(const void*, std::string&) override { return bad_record("SQL writes no change events"); }
+  streams::Result<bool> encode(const void*, std::string&) override {
+    return bad_record("SQL cannot write change events");
+  }
 
   streams::Result<bool> decode(std::string_view bytes, void* object) override {
     const streams::HeaderSpan headers = headers_ != nullptr ? *headers_ : streams::HeaderSpan();
@@ -220,9 +222,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     if (declared == Kind::padded || declared == Kind::unknown) {
       value = std::move(unpadded);
     } else if (part_ == RecordPart::value && unpadded != value) {
-      problem_ =
-          fmt::format("column {}: it is a char(n), whose padding counts until you replace the table and its views",
-                      fields_[column].name);
+      problem_ = fmt::format("column {}: its char(n) padding is significant until you replace the table and its views",
+                             fields_[column].name);
     }
   }
 

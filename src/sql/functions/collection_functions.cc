@@ -103,7 +103,8 @@ Value array_slice(const Call& call) {
 Value generate_series(const Call& call) {
   const __int128_t distance = __int128_t{call.integer(1)} - call.integer(0);
   const std::int64_t step = call.integer_or(2, distance < 0 ? -1 : 1);
-  if (step == 0 || distance * step < 0) return call.fail("The step must lead from the start to the end");
+  if (step == 0 || distance * step < 0)
+    return call.fail("The step must be nonzero and have the sign of end minus start");
   if (distance / step >= max_result_elements) return call.too_large();
   Value series = Value::container(serde::Type::array, static_cast<std::size_t>(distance / step) + 1);
   std::int64_t index = 0;

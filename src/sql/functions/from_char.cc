@@ -147,7 +147,7 @@ Value time_by_pattern(const Call& call) {
   const std::optional<std::int64_t> days = reader.read() ? reader.days() : std::nullopt;
   if (!days)
     return call.fail(
-        "The text is no time of this pattern. A pattern needs YYYY, and can have MM, Mon, Month, DD, HH24, HH12, AM, "
+        "The text does not match the pattern. A pattern needs YYYY, and can have MM, Mon, Month, DD, HH24, HH12, AM, "
         "MI, SS, MS, US, TZH and TZM");
   if (call.match.result.is(TypeKind::date)) return Value::date(*days);
   const std::int64_t local = *days * datetime::ms_per_day + reader.time_of_day();
@@ -163,7 +163,7 @@ Value time_of_parts(const Call& call) {
   const double ms = std::round(call.number(2) * 1e6) / 1000;
   if (call.integer(0) < 0 || call.integer(0) > 23 || call.integer(1) < 0 || call.integer(1) > 59 ||
       !(ms >= 0 && ms < 60'000))
-    return call.fail("There is no such time");
+    return call.fail("The time is not valid");
   return Value::time((call.integer(0) * 60 + call.integer(1)) * 60'000 + static_cast<std::int64_t>(ms));
 }
 

@@ -55,7 +55,7 @@ void visit_fields(std::string_view text, std::string_view delimiter, const Visit
 
 Value numbered_field(const Call& call) {
   std::int64_t number = call.integer(2);
-  if (number == 0) return call.fail("Fields count from 1, or from -1 at the end");
+  if (number == 0) return call.fail("The field position must not be 0; use 1 for the first field or -1 for the last");
   if (number < 0) {
     ++number;
     visit_fields(call.text(0), call.text(1), [&](std::string_view) {
@@ -188,7 +188,8 @@ Value replaced_text(const Call& call) {
 
 Value text_of_code_point(const Call& call) {
   const std::int64_t code = call.integer(0);
-  if (code < 1 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF)) return call.fail("There is no such character");
+  if (code < 1 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF))
+    return call.fail("The character code is not valid");
   std::string out;
   append_utf8(out, static_cast<std::uint32_t>(code));
   return Value::string(out);

@@ -69,7 +69,7 @@ std::string java_replacement(std::string_view text, std::size_t groups, bool kee
 Value replace_by_flags(const Call& call) {
   const bool is_java = !call.has(3) && call.match.parameters[1] == "REGEX";
   const std::string_view flags = call.has(3) ? call.text(3) : is_java ? "g" : "";
-  if (flags.find_first_not_of("gi") != std::string_view::npos) return call.fail("The flags are g and i");
+  if (flags.find_first_not_of("gi") != std::string_view::npos) return call.fail("Only the flags g and i are supported");
   Result<Regex> regex = std::get<Regex>(call.compiled[1]);
   if (flags.contains('i')) {
     const std::string caseless = "(?i)" + std::string(call.text(1));

@@ -122,7 +122,7 @@ Value date_of_parts(const Call& call) {
   const datetime::CivilDate date = datetime::civil_from_days(days);
   if (date.year != call.integer(0) || date.month != call.integer(1) || date.day != call.integer(2) || date.year < 1 ||
       date.year > max_year)
-    return call.fail("There is no such date");
+    return call.fail("The date is not valid");
   return Value::date(days);
 }
 
@@ -207,7 +207,7 @@ Value groups_of_first_match(const Call& call) {
 Value groups_by_flags(const Call& call) {
   const std::string_view flags = call.has(2) ? call.text(2) : "";
   if (flags.empty() || flags == "g") return groups_of_matches(call, flags == "g");
-  return call.fail("The only flag is g. Put others into the pattern, as in (?i)");
+  return call.fail("Only the flag g is supported. Put other flags into the pattern, as in (?i)");
 }
 
 Value decode_utf8(const Call& call) {

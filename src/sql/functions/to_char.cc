@@ -169,7 +169,7 @@ Result<std::string> format_by_digits(const serde::Decimal& number, std::string_v
   const std::string fraction = pattern.substr(std::min(pattern.size(), whole.size() + 1));
   if (pattern.empty() || pattern.ends_with('.') || whole.find_first_not_of("90,") != std::string::npos ||
       fraction.find_first_not_of("90") != std::string::npos)
-    return failure("The pattern of a number can have FM, and then 9, 0, commas and a point");
+    return failure("A number pattern may contain only a leading FM, 9, 0, commas and a decimal point");
   const auto rounded = number.with_scale(static_cast<int>(fraction.size()), serde::Rounding::half_up);
   if (!rounded) return failure("The number has too many digits");
   const std::string text = rounded->abs().to_string();

@@ -116,7 +116,7 @@ class ServerConnection final : public Connection {
 
   void check_timeouts() {
     if ((state() == State::starting || state() == State::awaits_tls) && now_ >= startup_deadline_)
-      close({sqlstate::protocol_violation, "The login arrived too slowly."});
+      close({sqlstate::protocol_violation, "The login timed out."});
     if (transfer_) transfer_->portal->last_read = now_;
     if (transfer_ && now_ >= transfer_->deadline) interrupt("The statement was cancelled after statement_timeout.");
     prepared_.expire_portals(now_, options_.fetch_timeout);
@@ -364,7 +364,8 @@ class ServerConnection final : public Connection {
     if (session_.has_local_settings() && tag == "SET" &&
         (!script_ || first_statement(script_->rest.view()).statement.empty()))
       append_report(reply, Severity::warning,
-                    {sqlstate::no_transaction, "Outside a transaction block, this SET ends with its batch."});
+                    {sqlstate::no_transaction,
+                     "Outside a transaction block, this SET applies only to the current batch of statements."});
     MessageWriter(reply, 'C').text(tag);
     return {};
   }

@@ -124,14 +124,14 @@ TEST_CASE("an error counts the changes that PostgreSQL would roll back") {
   Dialogue talk;
   CHECK(talk.send(Sent().query("insert").parse("insert").bind().execute().bind().execute().parse("listen").sync()) ==
         "C/I12C2C(0A000)/I");
-  CHECK(talk.bytes.contains("Changes that remain: 2."));
+  CHECK(talk.bytes.contains("Changes already applied: 2."));
   CHECK(talk.query("begin; insert; insert; commit; select lost") == "CNCCC(58000)/I");
   CHECK(!talk.bytes.contains("Lost."));
   CHECK(talk.query("insert; rollback") == "C(0A000)/I");
   CHECK(talk.query("begin; insert lost") == "C(58000)/E");
   CHECK(talk.bytes.contains("Lost. The statement may have taken effect."));
   CHECK(talk.query("rollback") == "(0A000)/I");
-  CHECK(talk.bytes.contains("Changes that may remain: 1."));
+  CHECK(talk.bytes.contains("Changes possibly applied: 1."));
 }
 
 TEST_CASE("a cancel during a change or between statements ends the rest of the batch") {

@@ -203,8 +203,8 @@ PgResult<void> SessionState::refuse_to_undo(Changes earlier) {
 
 std::string SessionState::Changes::text_since(Changes earlier) const {
   std::string counts;
-  if (done > earlier.done) counts += fmt::format(" Changes that remain: {}.", done - earlier.done);
-  if (unknown > earlier.unknown) counts += fmt::format(" Changes that may remain: {}.", unknown - earlier.unknown);
+  if (done > earlier.done) counts += fmt::format(" Changes already applied: {}.", done - earlier.done);
+  if (unknown > earlier.unknown) counts += fmt::format(" Changes possibly applied: {}.", unknown - earlier.unknown);
   return counts.empty() ? "" : "Earlier statements cannot be rolled back." + counts;
 }
 

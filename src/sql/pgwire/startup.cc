@@ -35,7 +35,7 @@ PgResult<bool> Startup::read_startup() {
     state_ = State::closed;
   } else if (code == tls_request && options_.needs_tls) {
     if (!input_.view().empty())
-      return pg_error(sqlstate::protocol_violation, "Plain text follows the request for TLS.");
+      return pg_error(sqlstate::protocol_violation, "Received unencrypted data after the TLS request.");
     out_ += 'S';
     state_ = State::awaits_tls;
   } else if (code == tls_request || code == gss_request) {

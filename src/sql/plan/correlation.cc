@@ -42,8 +42,8 @@ SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std
                              !find_all(expressions, is_over).empty();
   if (result.inner.empty() || !combines_rows) return result;
   return invalid(
-      "A subquery that reads the enclosing query cannot aggregate or unite rows. Group by the compared "
-      "columns, and join that.",
+      "A subquery that reads the enclosing query cannot aggregate rows or use UNION. Group by the compared columns, "
+      "and join the result.",
       result.outer[0]->position);
 }
 

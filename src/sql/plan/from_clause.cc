@@ -74,8 +74,8 @@ bool writes_stream(const RelationContext& context) {
 SqlResult<void> FromClause::add_inputs() {
   if (query_.is_union && !context_.rules.has_postgres_clauses)
     return invalid(
-        "UNION without ALL needs a new materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * FROM (... "
-        "UNION ALL ...).",
+        "UNION without ALL needs a newly created materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * "
+        "FROM (... UNION ALL ...).",
         query_.from.position);
   if (context_.rules.has_postgres_clauses) HW_TRY(check_joins_after_comma(query_));
   HW_TRY(add_input(query_.from));
@@ -92,7 +92,7 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
   const Position at = join.right.position;
   if (join.using_columns.empty()) return {};
   if (!context_.rules.has_postgres_clauses)
-    return invalid("USING needs a new materialized view or PostgreSQL's protocol. Write ON a.x = b.x.", at);
+    return invalid("USING needs a newly created materialized view or PostgreSQL's protocol. Write ON a.x = b.x.", at);
   if (join.using_columns.size() > max_key_terms)
     return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);
   Exprs terms;

@@ -137,8 +137,8 @@ std::vector<std::string> Plan::warnings() const {
   std::vector<std::string> texts;
   if (std::ranges::any_of(analysis.joins, is_eager))
     texts.emplace_back(
-        "Without GRACE PERIOD, an outer join of streams emits a row without its partner at once, even if the partner "
-        "follows, as in ksqlDB. To emit only rows that stay without one, add GRACE PERIOD 0 SECONDS after WITHIN.");
+        "Without GRACE PERIOD, an outer join of streams emits an unmatched row at once, even if a match arrives later, "
+        "as in ksqlDB. To emit only rows that stay unmatched, add GRACE PERIOD 0 SECONDS after WITHIN.");
   if (has_unlimited_order(analysis.query))
     texts.emplace_back(
         "ORDER BY without LIMIT has no effect here, because rows are written as they arrive. To read them in order, "

@@ -24,8 +24,8 @@ SqlResult<RelationPtr> over_relation(const RelationPtr& input, const Exprs& call
   if (context.use == QueryUse::pull) return share(std::move(node));
   if (context.needs_stream && !input->changes && !appends) {
     return invalid(
-        "In a stream, OVER must be in the rising order of event time, and cannot read later rows. Order by "
-        "ROWTIME or the column that WITH (TIMESTAMP=...) names, or create a table.",
+        "In a stream, OVER must be in ascending order of event time, and cannot read later rows. Order by ROWTIME or "
+        "the column that WITH (TIMESTAMP=...) names, or create a table.",
         calls[0]->position);
   }
   // A table can correct its rows, so it is right in any order of arrival.

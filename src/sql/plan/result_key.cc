@@ -107,8 +107,8 @@ class ResultKeyChooser {
     }
     if (first_error) return std::unexpected(*first_error);
     return invalid(
-        "The rows of the result change, so it must be a table. An outer join of streams needs WITHIN, or only time "
-        "bounds that include equal times, to be a stream.",
+        "The result has updates, so it must be a table. To produce a stream, an outer join of streams needs WITHIN, or "
+        "only time bounds that include equal times.",
         position());
   }
 

@@ -208,7 +208,7 @@ Rules choose_rules(const Query& query, const Catalog& catalog, const Properties&
   Dialect dialect{.ksql = cause.empty(), .extended = !cause.empty(), .postgres = !query.session_zone.empty()};
   if (query.had_subquery && cause.empty()) cause = "it has a subquery";
   if (use == QueryUse::pull && cause.empty() && reads_view(query, catalog)) cause = "it reads a view";
-  if (dialect.postgres) cause = "it came over PostgreSQL's protocol";
+  if (dialect.postgres) cause = "it was sent over PostgreSQL's protocol";
   dialect.standard = !cause.empty();
   Rules rules = rules_of(dialect, version, cause.empty() ? "ksqlDB can run it" : cause);
   rules.session_zone = query.session_zone;

@@ -45,15 +45,14 @@ struct OwnNeed {
   const Step& input() const { return plan.steps[step.inputs[0]]; }
 
   StepOrder until_expiry(std::int64_t lifetime) const {
-    return {OrderNeed::bounded, "its state of a window expires",
-            std::max<std::int64_t>(lifetime - largest_window(plan), 0)};
+    return {OrderNeed::bounded, "its window state expires", std::max<std::int64_t>(lifetime - largest_window(plan), 0)};
   }
   StepOrder until_expiry(const std::optional<Expiry>& expiry) const {
     return expiry ? until_expiry(expiry->lifetime) : StepOrder();
   }
   StepOrder of_window(const WindowClause& window) const {
     if (is_final_window(step) || window.kind == WindowKind::session) return {OrderNeed::time, "it closes windows"};
-    return {OrderNeed::bounded, "its windows take rows only during their grace period",
+    return {OrderNeed::bounded, "its windows accept rows only during their grace period",
             grace_of(window, Emit::changes)};
   }
   bool is_sorted_for_result() const {
@@ -61,7 +60,7 @@ struct OwnNeed {
     return exchange != nullptr && !exchange->sorting_store.empty() && !exchange->sorts_for_lookups;
   }
   StepOrder of_join(bool combines_tables) const {
-    if (is_lookup(step)) return {OrderNeed::time, "each row meets the table as it was at the row's time"};
+    if (is_lookup(step)) return {OrderNeed::time, "each row is joined with the table as of the row's time"};
     return combines_tables ? StepOrder() : StepOrder{OrderNeed::time, "it joins streams by their time"};
   }
 

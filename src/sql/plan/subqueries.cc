@@ -179,7 +179,9 @@ SqlResult<Membership> SubqueryPlanner::decorrelate(const Expr& written, Membersh
     return join_subquery(rows_, written, {values}, fmt::format("$SUB{}", ++count_), use, context_);
   }
   if (!context_.rules.has_subqueries_as_values)
-    return invalid("This query is too old for such a subquery. Drop it and create it again.", written.position);
+    return invalid(
+        "This query was created by a release that does not support such a subquery. Drop it and create it again.",
+        written.position);
   HW_ASSIGN(const KeyedSubquery subquery, resolve(written.kind, *references, outer_columns, inner));
   return join_subquery(rows_, written, subquery, fmt::format("$SUB{}", ++count_), use, context_);
 }

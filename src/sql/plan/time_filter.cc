@@ -140,8 +140,8 @@ SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catal
   if (const auto* join = std::get_if<RelationNode::Join>(&node.operation)) condition = join->condition;
   if (reads_clock(condition, catalog)) {
     return invalid(
-        "Rows cannot leave the table by this condition. Write terms such as time > NOW() - INTERVAL '1' HOUR, "
-        "joined by AND. To test each row only once, use UNIX_TIMESTAMP().",
+        "This condition on the current time cannot expire rows from the table. Write terms such as time > NOW() - "
+        "INTERVAL '1' HOUR, joined by AND. To test each row only once, use UNIX_TIMESTAMP().",
         condition->position);
   }
   for (const RelationPtr& input : node.inputs) HW_TRY(check_clock_terms(*input, catalog));

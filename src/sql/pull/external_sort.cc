@@ -48,7 +48,7 @@ SqlResult<void> ExternalSort::write_run() {
 SqlResult<std::string_view> ExternalSort::take(Run& run, std::size_t size) {
   if (const std::size_t kept = run.buffer.size() - run.position; kept < size) {
     const std::uint64_t more = std::min<std::uint64_t>(std::max(size - kept, buffer_bytes()), run.end - run.offset);
-    if (kept + more < size) return unavailable("The file of a sort is damaged.");
+    if (kept + more < size) return unavailable("A temporary sort file is corrupt.");
     run.buffer.erase(0, std::exchange(run.position, 0)).resize(kept + more);
     HW_TRY(file_->read(run.offset, std::span(run.buffer).subspan(kept)));
     run.offset += more;
@@ -63,7 +63,7 @@ SqlResult<bool> ExternalSort::advance(Run& run) {
   HW_ASSIGN(const std::string_view header, take(run, sizeof size));
   std::memcpy(&size, header.data(), sizeof size);
   HW_ASSIGN(const std::string_view bytes, take(run, size));
-  if (!decode_internal(bytes, width_, run.row)) return unavailable("The file of a sort is damaged.");
+  if (!decode_internal(bytes, width_, run.row)) return unavailable("A temporary sort file is corrupt.");
   return true;
 }
 

@@ -274,8 +274,8 @@ bool PullState::tick() { return is_ok() && (host_.tick() || fail(invalid("The qu
 bool PullState::step(std::uint64_t count) {
   steps_ += count;
   if (steps_ <= max_steps_) return steps_ % steps_per_tick < count ? tick() : is_ok();
-  return fail(invalid(fmt::format("A pull query may make or compare at most {} rows. Join on equal columns, or select "
-                                  "fewer rows with WHERE.",
+  return fail(invalid(fmt::format("A pull query may produce or compare at most {} rows. Join on equal columns, or "
+                                  "select fewer rows with WHERE.",
                                   max_steps_))
                   .error());
 }

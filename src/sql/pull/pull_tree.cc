@@ -177,7 +177,9 @@ class PullTreeBuilder {
   // A table's row has a timestamp, but one that combines rows has none.
   SqlResult<ExprPtr> rowtime_of(const Layout& row) const {
     if (row.count_columns("ROWTIME") != 1)
-      return invalid("A subquery that groups or joins has no ROWTIME in a pull query. Select one.", position_);
+      return invalid(
+          "A subquery that groups or joins has no ROWTIME in a pull query. Select a ROWTIME column in the subquery.",
+          position_);
     const Exprs all = row.expressions();
     return *std::ranges::find_if(
         all, [](const ExprPtr& expr) { return expr->kind == ExprKind::column && expr->text == "ROWTIME"; });

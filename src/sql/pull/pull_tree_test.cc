@@ -229,9 +229,9 @@ TEST_CASE("a pull query computes nothing from a table that it has not read compl
 TEST_CASE("a pull query ends at its limit of work, and at an expression that fails") {
   MemoryHost host;
   host.max_steps = 10'000;
-  CHECK(host.run("SELECT COUNT(*) FROM large a JOIN large b ON a.k < b.k").starts_with("A pull query may make or"));
+  CHECK(host.run("SELECT COUNT(*) FROM large a JOIN large b ON a.k < b.k").starts_with("A pull query may produce or"));
   CHECK(host.run("SELECT MAX(k) OVER (ORDER BY k ROWS BETWEEN 9 PRECEDING AND CURRENT ROW) FROM large")
-            .starts_with("A pull query may make or"));
+            .starts_with("A pull query may produce or"));
   CHECK(host.run("SELECT SUM(6 / k) FROM small") == "Division by zero.");
   CHECK(host.run("SELECT SUM(COALESCE(k, 6 / k)) FROM small") == "6;");
 }

@@ -46,7 +46,7 @@ SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Wri
   streams::observe(clients.admin(), *tracker_, ++epoch_);
   const auto offsets =
       clients.admin().group_offsets_with_metadata(application_id(settings, query), kafka::Admin::Pending::ignore);
-  if (!offsets) return cluster_error("Cannot read its offsets", offsets.error());
+  if (!offsets) return cluster_error("Cannot read the query's offsets", offsets.error());
   bool is_done = true;
   std::int64_t unread = 0;
   for (const kafka::Partition& input : inputs_) {
@@ -66,7 +66,7 @@ SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Wri
     const std::optional<std::int64_t> before = std::exchange(last_round_ms_, round_ms);
     if (round_ms <= short_round_ms || (before && round_ms >= *before)) return "";
   }
-  if (unread == 0 && !is_done && !writers_.empty()) return "It waits for the queries that write its sources.";
+  if (unread == 0 && !is_done && !writers_.empty()) return "It is waiting for the queries that write its sources.";
   return fmt::format("It has {} records to read.", unread);
 }
 

@@ -86,7 +86,7 @@ void CommandLog::adopt_key(const CommandKey& key) {
   if (trust_.key) return;
   trust_.key = key;
   if (!key.adopts && state_.sequence >= 0 && unreadable_.empty())
-    unreadable_ = "An unsigned command was applied while another server turned signatures on. Restart this server.";
+    unreadable_ = "An unsigned command was applied while another server enabled command signing. Restart this server.";
 }
 
 // Blocks the log while the cluster is down: without the key, no record can be judged.
@@ -101,7 +101,7 @@ SqlResult<void> CommandLog::load_key(std::string_view signature) {
     const auto key = read_command_key(settings_, logger_);
     if (key && *key) adopt_key(**key);
     if (key && (*key || !is_needed)) return {};
-    if (key && io::has_passed(deadline)) return invalid(context + ": there is none. Restore that topic.");
+    if (key && io::has_passed(deadline)) return invalid(context + ": no key was found. Restore that topic.");
     if (key || key.error().is_transient()) continue;
     // A server that never signs may have no right on that topic.
     if (!is_needed && !settings_.signs_commands) return {};
@@ -143,7 +143,7 @@ void CommandLog::read(const kafka::Received& record) {
   if (!is_signed && !signature.empty())
     return halt(record, "It was signed with another key. Restore " + settings_.command_key_topic() + ".");
   if (const std::string& before = json["previous"].text(); is_signed && before != previous) {
-    if (earlier_signatures_.contains(before)) return skip("it is a copy of a command");
+    if (earlier_signatures_.contains(before)) return skip("it duplicates an earlier command");
     return halt(record, "Commands before it are missing. Restore the topic.");
   }
   if (is_signed) earlier_signatures_.insert(previous);
@@ -298,7 +298,7 @@ Milliseconds CommandLog::seal() {
   if (!replayed() || !log_->exists()) return retry_interval;
   const kafka::BlockingScope blocking;
   const auto sealed = submit([this](const Engine&) -> SqlResult<Submission> {
-    if (!trust().signature.empty()) return invalid("A signed command came first.");
+    if (!trust().signature.empty()) return invalid("A signed command was already written.");
     return Submission{std::string(seal_id)};
   });
   if (!trust().signature.empty() || stop_.stop_requested()) return kafka::Task::until_woken;

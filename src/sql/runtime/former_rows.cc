@@ -36,7 +36,7 @@ class FormerRowDeleter {
   SqlResult<std::size_t> run() {
     const auto facts = clients_.admin().describe_topic(topic_);
     if (!facts && is_unknown_topic(facts.error())) return 0;
-    if (!facts) return cluster_error("Cannot describe it", facts.error());
+    if (!facts) return cluster_error("Cannot describe the topic", facts.error());
     HW_ASSIGN(writer_, former_writer());
     HW_ASSIGN(const kafka::Offsets ends, find_ends(all_partitions(topic_, std::ssize(facts->partitions))));
     if (ends.empty()) return 0;
@@ -49,7 +49,9 @@ class FormerRowDeleter {
   }
 
  private:
-  static std::unexpected<Error> not_own() { return invalid("They are not known to come only from its earlier query"); }
+  static std::unexpected<Error> not_own() {
+    return invalid("The records may not all come from the table's earlier query");
+  }
 
   // Without a group if there is none, or if a query still writes the topic.
   SqlResult<TableWriter> former_writer() {
@@ -62,9 +64,9 @@ class FormerRowDeleter {
   SqlResult<kafka::Offsets> find_ends(const kafka::Partitions& partitions) {
     HW_ASSIGN(kafka::Consumer consumer, clients_.open_consumer({{"isolation.level", "read_uncommitted"}}));
     auto starts = consumer.offsets_for(partitions, kafka::earliest);
-    if (!starts) return cluster_error("Cannot read it", starts.error());
+    if (!starts) return cluster_error("Cannot read the topic", starts.error());
     auto ends = consumer.offsets_for(partitions, kafka::latest);
-    if (!ends) return cluster_error("Cannot read it", ends.error());
+    if (!ends) return cluster_error("Cannot read the topic", ends.error());
     std::erase_if(*ends, [&](const auto& end) { return end.second <= (*starts)[end.first]; });
     return std::move(*ends);
   }
@@ -74,19 +76,19 @@ class FormerRowDeleter {
     kafka::Partitions unread;
     for (const auto& [partition, end] : ends) unread.insert(partition);
     if (const auto assigned = consumer.assign(unread); !assigned)
-      return cluster_error("Cannot read it", assigned.error());
+      return cluster_error("Cannot read the topic", assigned.error());
     const Instant deadline = io::deadline_after(phase_limit);
     while (!unread.empty()) {
       if (io::has_passed(deadline))
-        return invalid(fmt::format("Reading it took over {} s", phase_limit.count() / 1000));
+        return invalid(fmt::format("Reading the topic took over {} s", phase_limit.count() / 1000));
       const auto records = consumer.poll(phase_poll);
-      if (!records) return cluster_error("Cannot read it", records.error());
+      if (!records) return cluster_error("Cannot read the topic", records.error());
       for (const kafka::Received& record : *records) {
         if (record.value && record.offset >= writer_.ends[static_cast<std::size_t>(record.partition)]) return not_own();
         visit(record);
       }
       if (bytes_ > max_former_key_bytes)
-        return invalid(fmt::format("Their keys need over {} MiB", max_former_key_bytes >> 20));
+        return invalid(fmt::format("The keys of the records need over {} MiB", max_former_key_bytes >> 20));
       std::erase_if(unread, [&](const kafka::Partition& partition) {
         return consumer.position(partition).value_or(-1) >= ends.at(partition);
       });
@@ -121,10 +123,11 @@ class FormerRowDeleter {
       auto producer = kafka::Producer::open(config, settings_.runtime);
       written = producer ? producer->init_transactions() : std::unexpected(producer.error());
       HW_ASSIGN(const TableWriter current, former_writer());
-      if (current.group != writer_.group) return unavailable("Another statement has used it meanwhile");
+      if (current.group != writer_.group) return unavailable("Another statement has used the topic in the meantime");
       if (written) written = write_tombstones_with(*producer);
       if (written) return {};
-      if (written.error().kind != kafka::Error::Kind::fenced) return cluster_error("Cannot write it", written.error());
+      if (written.error().kind != kafka::Error::Kind::fenced)
+        return cluster_error("Cannot write to the topic", written.error());
     }
     return unavailable("Other statements kept interrupting the deletion");
   }
@@ -164,8 +167,8 @@ SqlResult<void> await_stop(const std::string& group, kafka::Admin& admin, Instan
     const auto facts = admin.describe_group(group);
     if (facts ? facts->members.empty() : facts.error().code == api::wire_code(api::ErrorCode::group_id_not_found))
       return {};
-    if (!facts) return cluster_error("Cannot describe its group", facts.error());
-    if (io::has_passed(deadline)) return unavailable("A server is still in its group");
+    if (!facts) return cluster_error("Cannot describe the earlier query's group", facts.error());
+    if (io::has_passed(deadline)) return unavailable("A server is still a member of the earlier query's group");
   }
 }
 
@@ -189,8 +192,8 @@ std::string stream_warning(const Source& stream, const LogState& state, Clients&
   const auto extent = ClusterEnvironment(clients, nullptr).describe_extent(stream.topic, 0).value_or(std::nullopt);
   if (!extent || extent->starts == extent->ends) return {};
   return fmt::format(
-      "Topic '{}' has the rows of an earlier query, which the readers of {} get too. To start empty, drop it with "
-      "DELETE TOPIC, or choose another KAFKA_TOPIC.",
+      "Topic '{}' has the rows of an earlier query, which the readers of {} will also see. To start empty, drop it "
+      "with DELETE TOPIC, or choose another KAFKA_TOPIC.",
       stream.topic, quote_identifier(stream.name));
 }
 

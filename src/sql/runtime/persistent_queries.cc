@@ -239,19 +239,21 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
     ++counts[state_name(query, found)];
     out.counter("highwater_sql_query_consumed_total", "Records that a query has read.").add(labels, status.consumed);
     out.counter("highwater_sql_query_produced_total", "Records that a query has written.").add(labels, status.produced);
-    out.counter("highwater_sql_query_dropped_total", "Records that were late or had no key.")
+    out.counter("highwater_sql_query_dropped_total", "Records that were dropped because they were late or had no key.")
         .add(labels, status.dropped);
     for (const DropKind& kind : drop_kinds)
       out.counter("highwater_sql_query_drops_total", "Records that a query has dropped, by cause.")
           .add({{"query", id}, {"cause", std::string(kind.label)}}, found.counts.drops.*kind.count);
     std::int64_t waited_ms = 0;
     for (const streams::Wait& wait : status.waits) waited_ms = std::max(waited_ms, io::read_wall().ms - wait.since);
-    out.gauge("highwater_sql_query_wait_seconds", "For how long a query has waited for another one or a transaction.")
+    out.gauge("highwater_sql_query_wait_seconds",
+              "How long a query has been waiting for another query or for a transaction.")
         .add(labels, waited_ms / 1000);
     out.counter("highwater_sql_query_late_total",
                 "Records that came too late for their window or for a stream-table join.")
         .add(labels, found.counts.late);
-    out.counter("highwater_sql_query_out_of_order_total", "Records that changed a row of a table after a later record.")
+    out.counter("highwater_sql_query_out_of_order_total",
+                "Records that updated a table row after a record with a later timestamp.")
         .add(labels, found.counts.out_of_order);
     out.counter("highwater_sql_query_missed_lookups_total", "Records of a stream that found no row in a joined table.")
         .add(labels, found.counts.missed_lookups);
@@ -259,18 +261,20 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
         .add(labels, found.counts.outliers);
     std::uint64_t held = status.waiting;
     for (const streams::Held& each : status.held) held += each.rows;
-    out.gauge("highwater_sql_query_held_rows", "Rows that wait for a window to close, or for another query.")
+    out.gauge("highwater_sql_query_held_rows", "Rows that are waiting for a window to close or for another query.")
         .add(labels, held);
     out.counter("highwater_sql_query_errors_total", "Records that could not be read or written.")
         .add(labels, status.errors);
     out.counter("highwater_sql_query_restored_total", "Changelog records that were replayed.")
         .add(labels, status.restored);
     out.counter("highwater_sql_query_restarts_total", "Restarts after a failure.").add(labels, found.life.retries);
-    out.counter("highwater_sql_query_warnings_total", "Changes of topics or offsets that a query has continued after.")
+    out.counter("highwater_sql_query_warnings_total",
+                "Unexpected topic or offset changes after which a query continued with a warning.")
         .add(labels, found.warning_count);
     out.gauge("highwater_sql_query_lag", "Input records that this server has yet to process.").add(labels, status.lag);
-    out.gauge("highwater_sql_query_tasks", "Tasks on this server, with standbys.").add(labels, status.tasks.size());
-    out.gauge("highwater_sql_query_cache_bytes", "State in the write cache.").add(labels, status.cache_bytes);
+    out.gauge("highwater_sql_query_tasks", "Tasks on this server, including standby tasks.")
+        .add(labels, status.tasks.size());
+    out.gauge("highwater_sql_query_cache_bytes", "Bytes of state in the write cache.").add(labels, status.cache_bytes);
   }
   for (const auto& [name, count] : counts)
     out.gauge("highwater_sql_persistent_queries", "Persistent queries by state.").add({{"state", name}}, count);

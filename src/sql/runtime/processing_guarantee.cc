@@ -81,9 +81,8 @@ std::string repeats_warning(const PersistentQuery& query, const Engine& engine, 
         if (guarantee_of(writer, settings) != exactly_once && std::ranges::any_of(reads, is_stream)) {
           return fmt::format(
               "This query is exactly-once, but {} comes from a query that is at_least_once, so a crash may still "
-              "repeat "
-              "rows or raise totals. Create that query after SET 'processing.guarantee' = 'exactly_once_v2', or as a "
-              "materialized view.",
+              "repeat rows or inflate totals. Create that query after SET 'processing.guarantee' = 'exactly_once_v2', "
+              "or as a materialized view.",
               quote_identifier(input.source->name));
         }
         for (const AliasedSource& read : reads) topics.push_back(read.source->topic);

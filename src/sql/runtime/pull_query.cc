@@ -132,8 +132,8 @@ class PullRun {
     for (const streams::TaskStatus& task : running_->application.status().tasks) {
       if (task.partition != partition || task.role == streams::TaskStatus::Role::active) continue;
       if (task.changelog_lag > *query_.max_lag)
-        return unavailable(fmt::format("A copy of partition {} is {} records behind, which exceeds {}.", partition,
-                                       task.changelog_lag, max_lag_property));
+        return unavailable(fmt::format("A standby replica of partition {} is {} records behind, which exceeds {}.",
+                                       partition, task.changelog_lag, max_lag_property));
     }
     return {};
   }
@@ -200,7 +200,7 @@ class PullRun {
 
   SqlResult<void> forward(const Forwarding& forwarding, const std::string& server, const PartitionSet& partitions) {
     if (is_over()) return {};
-    if (server.empty()) return unavailable("A partition has no owner now.");
+    if (server.empty()) return unavailable("A partition is currently not assigned to any server.");
     Json body = forwarding.body;
     Json& list = body.add(std::string(partitions_member(search_)), Json::array());
     for (const std::int32_t partition : partitions) list.push(partition);

@@ -125,7 +125,8 @@ SqlResult<const PropertyRule*> find_property(std::string_view name) {
 
 SqlResult<void> set_property(Properties& properties, std::string_view name, std::string_view value) {
   HW_ASSIGN(const PropertyRule* rule, find_property(name));
-  if (!rule->is_per_query) return invalid(fmt::format("Only the server's file or ALTER SYSTEM can set {}.", name));
+  if (!rule->is_per_query)
+    return invalid(fmt::format("Only the server's properties file or ALTER SYSTEM can set {}.", name));
   HW_ASSIGN(std::string checked, rule->check(value));
   properties[std::string(rule->name)] = std::move(checked);
   return {};

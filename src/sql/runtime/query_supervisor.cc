@@ -350,10 +350,10 @@ void QuerySupervisor::on_error(const kafka::Error& error) {
   std::string text = error.text;
   if (streams::has_moved_keys(error)) {
     text +=
-        ". The query has stopped. If a warning says that it cannot go on, drop it, and create it again with "
+        ". The query has stopped. If a warning says that it cannot continue, drop it, and create it again with "
         "auto.offset.reset set to earliest";
   } else if (!restarts) {
-    text += ". The query has stopped: repair this and RESUME it, or create it again";
+    text += ". The query has stopped: fix the cause and RESUME it, or create it again";
   }
   supervisor_.on_error(now, {text, restarts});
   add_message(errors_, text);

@@ -105,7 +105,7 @@ bool Replacements::follow_sources(const PersistentQuery& query, const LogState& 
   SqlResult<void> renewed = has_moved_keys ? follow_partitions(query) : follow_columns(query, state.engine);
   if (renewed || renewed.error().kind == ErrorKind::unavailable) return renewed.has_value();
   std::string& text = renewed.error().text;
-  if (has_moved_keys) text = "It cannot go on with the new partitions. " + text;
+  if (has_moved_keys) text = "The query cannot continue with the new partitions. " + text;
   if (std::exchange(watches_[query.id].refusal, text) != text) queries_.warn(query, text);
   return true;
 }
@@ -146,7 +146,7 @@ SqlResult<void> Replacements::renew(const PersistentQuery& query, RenewalCause c
   };
   HW_TRY(prepare(commands_.state()->engine, Effects::skip));  // a refusal must not fence another server's writer
   HW_TRY(commands_.submit([&](const Engine& engine) { return prepare(engine, Effects::perform); }));
-  log_.info("Query {} follows the new {} of its source", query.id,
+  log_.info("Query {} now uses the new {} of its source", query.id,
             cause == RenewalCause::added_partitions ? "partitions" : "columns");
   return {};
 }
@@ -164,7 +164,7 @@ SqlResult<std::string> Replacements::build(const PersistentQuery& query, const L
     const PersistentQuery* writer = source->derived ? state.engine.query_of(source->name) : nullptr;
     if (writer == nullptr || !writer->is_being_replaced()) continue;
     watch.catch_up = {};
-    return fmt::format("It waits for the replacement of {}.", quote_identifier(source->name));
+    return fmt::format("It is waiting for the replacement of {}.", quote_identifier(source->name));
   }
   streams::Writers writers = TopicWriters(settings_, state, queries_.stopped()).upstream_of(*successor.plan);
   HW_ASSIGN(std::string remaining, watch.catch_up.check(successor, std::move(writers), settings_, *clients_));
@@ -184,7 +184,7 @@ SqlResult<bool> Replacements::has_switched_everywhere(const PersistentQuery& que
   if (earlier && !earlier->members.empty()) return false;
   const auto offsets =
       admin.group_offsets_with_metadata(application_id(settings_, query), kafka::Admin::Pending::ignore);
-  if (!offsets) return cluster_error("Cannot read its offsets", offsets.error());
+  if (!offsets) return cluster_error("Cannot read the query's offsets", offsets.error());
   const std::string staging = staging_topic(settings_, query);
   return std::ranges::all_of(*offsets, [&](const auto& entry) {
     const auto stated = streams::Statement::decode(entry.second.metadata);
@@ -195,7 +195,8 @@ SqlResult<bool> Replacements::has_switched_everywhere(const PersistentQuery& que
 SqlResult<std::string> Replacements::publish(const PersistentQuery& query) {
   if (!queries_.report(query).hold_reason.empty()) return "The query is paused.";
   HW_ASSIGN(const bool has_switched, has_switched_everywhere(query));
-  if (!has_switched) return "It waits until every server has switched. One of an earlier release must be upgraded.";
+  if (!has_switched)
+    return "It is waiting for all servers to switch to the new query. Servers of an earlier release must be upgraded.";
   const std::string writing = "Its rows are being written to the topic.";
   if (!is_leader()) return writing;
   {
@@ -204,7 +205,7 @@ SqlResult<std::string> Replacements::publish(const PersistentQuery& query) {
   }
   HW_ASSIGN(const std::size_t changed, publish_staged_rows(query, settings_, commands_, *clients_, stop_.get_token()));
   HW_TRY(advance(query, QueryStage::live));
-  log_.info("Replaced query {}, which has changed {} rows", query.id, changed);
+  log_.info("Replaced query {}; {} rows changed", query.id, changed);
   return writing;
 }
 

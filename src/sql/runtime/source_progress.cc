@@ -55,8 +55,9 @@ SqlResult<void> SourceProgress::wait_for(const kafka::Partition& partition, Caus
   if (const auto& tracker = tracker_of(partition.topic); tracker && cause != Cause::unread_records)
     found = cause == Cause::writer ? tracker->obstacle(partition.topic) : tracker->holder(partition.topic);
   const streams::Obstacle obstacle = found.value_or(streams::Obstacle{
-      "", fmt::format("partition {} cannot be read to its end: a transaction is open there, or its broker is away",
-                      partition.index)});
+      "",
+      fmt::format("partition {} cannot be read to its end: a transaction is open there, or its broker is unavailable",
+                  partition.index)});
   std::string text = fmt::format("Waiting for topic '{}': {}", partition.topic, obstacle.text);
   const std::int64_t now = io::read_wall().ms;
   if (!wait_ || wait_->text != text) stalled_at_ms_ = now;
@@ -64,7 +65,7 @@ SqlResult<void> SourceProgress::wait_for(const kafka::Partition& partition, Caus
   if (!options_.timeout || now - stalled_at_ms_ < options_.timeout->count()) return {};
   // A result has no place for the warning that a persistent query gives.
   return unavailable(
-      fmt::format("Topic '{}' has stayed incomplete for highwater.time.order.timeout.ms.", partition.topic));
+      fmt::format("Topic '{}' could not be read to its end within highwater.time.order.timeout.ms.", partition.topic));
 }
 
 }  // namespace highwater::sql

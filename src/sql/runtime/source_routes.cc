@@ -96,10 +96,10 @@ SqlResult<std::string_view> partitioner_of_state(const PersistentQuery& query, c
   // Keys with windows come from Kafka Streams, unless they show otherwise.
   if (matching.size() == 1 || (!matching.empty() && (reads_state || (source.window && matching[0].name == java))))
     return matching[0].name;
-  return invalid(fmt::format("It cannot be rebuilt, and the keys of topic '{}' {}", source.topic,
+  return invalid(fmt::format("The query cannot be rebuilt, and the keys of topic '{}' {}", source.topic,
                              matching.empty()
-                                 ? "were not placed by one client's default partitioner."
-                                 : "are too few to show their partitioner. RESUME it when there are more."));
+                                 ? "do not match the default partitioner of any one client."
+                                 : "are too few to identify their partitioner. RESUME the query when there are more."));
 }
 
 }  // namespace
@@ -126,7 +126,7 @@ SqlResult<Properties> choose_routes(const PersistentQuery& query, const ServerSe
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     if (with_state.erase(source->topic) == 0 || query.plan->routes.contains(source->topic)) continue;
     const auto facts = clients.admin().describe_topic(source->topic);
-    if (!facts) return cluster_error("Cannot describe its source", facts.error());
+    if (!facts) return cluster_error("Cannot describe the query's source topic", facts.error());
     if (std::ssize(facts->partitions) <= source->partitions) continue;
     HW_ASSIGN(routes[source->topic], partitioner_of_state(query, *source, settings, clients));
   }

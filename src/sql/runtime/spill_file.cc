@@ -16,8 +16,8 @@ namespace highwater::sql {
 namespace {
 
 std::unexpected<Error> spill_error(int code) {
-  return unavailable(
-      fmt::format("Cannot sort with a file in ksql.streams.state.dir: {}.", std::generic_category().message(code)));
+  return unavailable(fmt::format("Cannot use a temporary sort file in ksql.streams.state.dir: {}.",
+                                 std::generic_category().message(code)));
 }
 
 class UnnamedFile final : public SpillFile {

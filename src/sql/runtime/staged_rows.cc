@@ -166,7 +166,8 @@ class RowPublisher {
     if (const auto assigned = consumer.assign({partition}); !assigned) return cluster_error(context, assigned.error());
     for (Instant deadline = io::deadline_after(staged_read_limit); consumer.position(partition).value_or(-1) < end;) {
       if (stop_.stop_requested()) return unavailable("The server is stopping.");
-      if (io::has_passed(deadline)) return unavailable(context + ": a transaction is open, or its broker is away.");
+      if (io::has_passed(deadline))
+        return unavailable(context + ": a transaction is open, or its broker is unavailable.");
       const auto records = consumer.poll(staged_poll);
       if (!records) return cluster_error(context, records.error());
       for (const kafka::Received& record : *records)

@@ -67,7 +67,7 @@ SqlResult<Json> assert_topic(Session& session, const Statement& statement) {
 
 SqlResult<Json> assert_schema(Session& session, const Statement& statement) {
   const RegistryPtr& registry = session.registry;
-  if (!registry) return invalid("ASSERT SCHEMA needs ksql.schema.registry.url in the server's file.");
+  if (!registry) return invalid("ASSERT SCHEMA needs ksql.schema.registry.url in the server's properties file.");
   if (statement.schema_id > INT32_MAX) return invalid("The schema id is too large.", statement.position);
   HW_TRY(wait_for(session, statement, [&]() -> SqlResult<std::string> {
     HW_ASSIGN(const bool exists, schema_exists(*registry, statement));

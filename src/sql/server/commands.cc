@@ -70,7 +70,7 @@ SqlResult<void> check_not_held(const Session& session, const Statement& statemen
   HW_TRY(session.backend.settings.check_not_read_only(query->second.target->topic));
   HW_ASSIGN(const std::string loss, session.backend.owners.find_loss(query->second));
   if (loss.empty()) return {};
-  return denied(loss + " The query resumes when its owner has the rights, or when it is handed over.");
+  return denied(loss + " The query resumes when its owner has the permissions, or when it gets a new owner.");
 }
 
 // Sets Command::user to the owner of what the command creates or replaces, and returns that owner. A group keeps its
@@ -149,7 +149,7 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
   HW_TRY(check_server_wide(session, statement, engine));
   if (statement.kind == Kind::alter_system) {
     HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
-    if (rule->name == owner_property) return invalid("Only a request or SET can name an owner.");
+    if (rule->name == owner_property) return invalid("An owner can be set only in a request or with SET.");
     HW_TRY(rule->check(statement.value));
   }
   HW_ASSIGN(Command command, prepare_command(session, statement, engine, environment, Effects::skip));
@@ -190,7 +190,7 @@ std::string skipped_start_warning(const PersistentQuery& query) {
     if (source->kind == SourceKind::stream &&
         std::ranges::count(query.plan->starts, source->topic, &ReadStart::topic) > 0)
       return fmt::format(
-          "{} leaves out the records that {} has already. To include them, create it after SET 'auto.offset.reset' = "
+          "{} omits the records that are already in {}. To include them, create it after SET 'auto.offset.reset' = "
           "'earliest'; or as a materialized view.",
           quote_identifier(query.target->name), quote_identifier(source->name));
   return "";
@@ -219,9 +219,9 @@ void renew_readers(Session& session, const Statement& statement, Applied& applie
 void await_replacement(Session& session, const PersistentQuery& query, Applied& applied) {
   const std::string name = quote_identifier(query.target->name);
   if (query.target->derived && !session.state->table_writers.contains(query.target->topic))
-    applied.warnings.push_back(
-        fmt::format("Topic '{}' may have rows of other writers, so it keeps those that {} no longer has.",
-                    query.target->topic, name));
+    applied.warnings.push_back(fmt::format(
+        "Topic '{}' may have rows from other producers, so rows that {} no longer has are not deleted from it.",
+        query.target->topic, name));
   // `apply` does not wait for each of its views in turn.
   if (session.replaced_query || !session.backend.replacements.await(query.id))
     applied.warnings.push_back(

@@ -27,20 +27,20 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
   const Backend& backend = session.backend;
   const QueryHealth health = backend.queries.health(query);
   if (health.is_held) {
-    found.push_back({stopped, &query, "is held", "SHOW QUERIES names the reason."});
+    found.push_back({stopped, &query, "is held", "SHOW QUERIES shows the reason."});
   } else if (query.paused) {
     found.push_back({stopped, &query, "is paused"});
   } else if (health.has_failed) {
-    found.push_back({stopped, &query, "has failed", "SHOW QUERIES names the cause."});
+    found.push_back({stopped, &query, "has failed", "SHOW QUERIES shows the cause."});
   } else if (std::string progress = backend.answers.fill_progress(query); !progress.empty()) {
     found.push_back({filling, &query, "is still reading its input", std::move(progress)});
   }
   const auto& noted = session.state->record_errors;
   if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query))))
-    found.push_back({incomplete, &query, "has skipped records or values", "SHOW QUERIES names the last cause."});
+    found.push_back({incomplete, &query, "has skipped records or values", "SHOW QUERIES shows the last cause."});
   if (!query.expired.empty())
     found.push_back({incomplete, &query, "lacks input that had expired when it started",
-                     fmt::format("That was in topic '{}'.", *query.expired.begin())});
+                     fmt::format("The input was in topic '{}'.", *query.expired.begin())});
 }
 
 // Follows topics, because INSERT INTO and a second declaration also connect queries.
@@ -83,7 +83,7 @@ std::string condition_text(const Session& session, std::span<const PersistentQue
     if (it.query != nullptr && session.rights().to_describe(*it.query)) {
       text += fmt::format(" Query {} {}.{}{}", it.query->id, it.predicate, it.detail.empty() ? "" : " ", it.detail);
     } else {
-      text += fmt::format(" A query that it comes from {}.", it.predicate);
+      text += fmt::format(" An upstream query {}.", it.predicate);
     }
   }
   if (all.size() > max_shown_conditions) text += fmt::format(" There are {} more.", all.size() - max_shown_conditions);

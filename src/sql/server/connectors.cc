@@ -10,7 +10,7 @@ namespace {
 SqlResult<http::Response> send(const Session& session, const char* method, const std::string& path,
                                const Json& body = {}) {
   const std::string& url = session.backend.settings.connect_url;
-  if (url.empty()) return invalid("Connector statements need ksql.connect.url in the server's file.");
+  if (url.empty()) return invalid("Connector statements need ksql.connect.url in the server's properties file.");
   const std::string text = body.is_null() ? "" : body.dump();
   auto response = session.backend.connect.send({method, url + path, session.forwarded_headers(), text});
   if (!response) return unavailable("Cannot reach Connect: " + response.error().text);

@@ -108,8 +108,8 @@ class DefinitionComparer {
     const auto extent = environment_.describe_extent(target->topic, 0).value_or(std::nullopt);
     if (extent && extent->starts != extent->ends)
       change.warnings.push_back(
-          fmt::format("This new query writes to topic {}, which has records already. It takes over no other query's "
-                      "state or position, so results may repeat.",
+          fmt::format("This new query writes to topic {}, which already has records. It does not inherit another "
+                      "query's state or offsets, so results may repeat.",
                       target->topic));
     return change;
   }
@@ -241,7 +241,7 @@ class DefinitionPlanner {
     for (const StatementText& text : split_statements(script)) {
       line_ = text.start.line;
       // A file that was cut short must not run half a statement.
-      if (!text.terminated) return invalid("This statement has no final semicolon, or an open quote.");
+      if (!text.terminated) return invalid("This statement has no final semicolon, or has an unclosed quote.");
       HW_ASSIGN(Statement statement, session_.parse(text));
       if (changes_session(statement.kind)) {
         HW_TRY(apply_to_session(statement, session_.overrides, session_.variables));
@@ -287,10 +287,11 @@ class DefinitionPlanner {
       locate(declared);
       declared.query_id = candidates[0]->id;
       if (request_["prunes"] != Json(true) || candidates.size() > 1 || !continued.insert(declared.query_id).second)
-        return invalid(fmt::format(
-            "Query {} has the same source and target, but another statement. To continue it with this one, change one "
-            "such statement at a time, with --prune sql. To run both, give this one a QUERY_ID.",
-            declared.query_id));
+        return invalid(
+            fmt::format("Query {} has the same source and target, but a different statement. To continue that query "
+                        "with this statement, change one such statement at a time, with --prune sql. To run both, give "
+                        "this statement a QUERY_ID.",
+                        declared.query_id));
     }
     return {};
   }

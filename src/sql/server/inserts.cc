@@ -154,7 +154,7 @@ SqlResult<SourcePtr> insert_target(const Session& session, const Statement& stat
   HW_ASSIGN(SourcePtr target, session.rights().require_source(statement.name, statement.position));
   const std::string& topic = target->topic;
   if (!is_enabled(session.properties(), "ksql.insert.into.values.enabled"))
-    return invalid("This server takes no inserts or deletions: ksql.insert.into.values.enabled is false.");
+    return invalid("This server does not accept inserts or deletions: ksql.insert.into.values.enabled is false.");
   HW_TRY(session.backend.settings.check_writable(topic));
   HW_TRY(require(*session.user, api::AclOperation::write, topic));
   if (statement.kind != StatementKind::delete_rows) HW_TRY(note_inserted_rows(topic, session.backend.commands));

@@ -68,7 +68,9 @@ void OpenQueries::write_metrics(metrics::TextWriter& out) const {
     const metrics::Labels labels{{"type", kind == 0 ? "push" : "pull"}};
     out.gauge("highwater_sql_open_queries", "Queries that are sending rows to a client.").add(labels, open_.at(kind));
     out.counter("highwater_sql_queries_total", "Queries that clients have started.").add(labels, started_.at(kind));
-    out.counter("highwater_sql_queries_refused_total", "Queries beyond the limit.").add(labels, refused_.at(kind));
+    out.counter("highwater_sql_queries_refused_total",
+                "Queries that were rejected because a limit on open queries was reached.")
+        .add(labels, refused_.at(kind));
   }
 }
 

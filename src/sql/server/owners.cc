@@ -131,7 +131,7 @@ Json Owners::work_warning(const PersistentQuery& query) {
 
 SqlResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& principal,
                                                 const PersistentQuery* present) {
-  if (caller->is_anonymous()) return invalid("Queries have owners only on a server with login.");
+  if (caller->is_anonymous()) return invalid("Queries have owners only on a server with authentication.");
   const auto found = rights_.find_owner(caller, principal,
                                         present != nullptr ? OwnerGrants::from_json(present->grants) : OwnerGrants());
   if (found) {
@@ -147,7 +147,7 @@ SqlResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller,
 
 SqlResult<std::string> Owners::hand_over(const services::UserPtr& caller, const std::string& query_id,
                                          const std::string& principal) {
-  if (caller->is_anonymous()) return invalid("Queries have owners only on a server with login.");
+  if (caller->is_anonymous()) return invalid("Queries have owners only on a server with authentication.");
   HW_TRY(require(*caller, settings_.command_permission, settings_.command_topic()));
   HW_ASSIGN(const LogStatePtr state, commands_.latest_state());
   HW_TRY(Rights(*caller, state->engine).check_names({.kind = StatementKind::explain, .name = query_id}));
@@ -177,7 +177,7 @@ SqlResult<void> Owners::store(const PersistentQuery& seen, const services::Owner
     const auto found = engine.queries().find(seen.id);
     if (found == engine.queries().end() || found->second.grants != seen.grants ||
         found->second.creator != seen.creator || found->second.plan != seen.plan)
-      return invalid("It has changed.");
+      return invalid("The query has changed.");
     return owner_change(seen.id, seen.creator,
                         review.updated(OwnerGrants::from_json(seen.grants, seen.creator)).to_json());
   }));

@@ -195,7 +195,8 @@ class PostgresCall {
     if (session_.system || !session_.backend.servers.has_untyped_server()) set_session_zone(statement, zone);
     if (zone != "UTC" && computes_instants_in_utc(statement, catalog()))
       reply_->zone_warning = fmt::format(
-          "This query takes the dates and hours of instants in UTC. For the session's, write AT TIME ZONE {}.",
+          "This query computes the dates and hours of timestamps in UTC. To use the session's time zone, write AT TIME "
+          "ZONE {}.",
           quote_string(zone));
     if (statement.kind != StatementKind::select) return run_other(statement);
     reply_->query = statement.query;

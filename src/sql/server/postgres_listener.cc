@@ -33,7 +33,7 @@ class StreamReply final : public pg::Reply {
     if (status.phase == aborted || (status.phase == finished && status.queued == 0))
       return pg::pg_error(
           pg::sqlstate::system_error,
-          "The server has ended the query: it was terminated, the login has expired, or memory is short.");
+          "The server has ended the query: it was terminated, the login has expired, or the server is low on memory.");
     if (!std::exchange(has_begun_, true)) dispatcher_.begin_response(*stream_, status);  // for the metrics
     http::ByteQueue bytes;
     stream_->take_output(std::min(status.queued, http::output_bytes_high), bytes);
@@ -174,7 +174,8 @@ Result<void> listen_for_postgres(Backend& backend) {
   if (!url || !url->target.empty() || !url->user_info.empty() || !written.ends_with(fmt::format(":{}", url->port)))
     return failure(fmt::format("{}: expected HOST:PORT, such as localhost:5488", postgres_listener_key));
   if (!context.settings().text("ksql.queries.file").empty())
-    return failure(fmt::format("{}: a server with ksql.queries.file takes no statements", postgres_listener_key));
+    return failure(
+        fmt::format("{}: a server with ksql.queries.file does not accept statements", postgres_listener_key));
   const bool has_tls =
       std::ranges::any_of(context.urls(), [](const std::string& it) { return it.starts_with("https:"); });
   const auto sessions = std::make_shared<PostgresSessions>(has_tls, context.requires_login(), context.login_methods());

@@ -111,7 +111,7 @@ class QueryRequest {
     if (!plain && reads_only_tables_and_views(query)) return pull_combined(query);
     HW_ASSIGN(query_, std::move(plain));
     const std::vector<Relation> named = named_sources(query_);
-    if (named.empty()) return invalid("Only a pull query can lack FROM.", statement_.position);
+    if (named.empty()) return invalid("Only a pull query can omit FROM.", statement_.position);
     HW_ASSIGN(const SourcePtr source, catalog().require_source(named[0].name, named[0].position));
     HW_TRY(require(*session_.user, Operation::read, source->topic));
     if (open_->is_pull) HW_TRY(check_pull(source->kind));
@@ -255,11 +255,10 @@ class QueryRequest {
     if (const PersistentQuery* source = session_.engine().query_of(table.name)) return source;
     const std::vector<Relation> named = named_sources(*statement_.query);
     const auto found = std::ranges::find(named, table.name, &Relation::name);
-    return invalid(
-        fmt::format("No query maintains table {0}, so it cannot be pulled. Use CREATE SOURCE TABLE, or CREATE "
-                    "TABLE ... AS SELECT * FROM {0}, or add EMIT CHANGES.",
-                    quote_identifier(table.name)),
-        found == named.end() ? statement_.position : found->position);
+    return invalid(fmt::format("No query maintains table {0}, so a pull query cannot read it. Use CREATE SOURCE TABLE, "
+                               "or CREATE TABLE ... AS SELECT * FROM {0}, or add EMIT CHANGES.",
+                               quote_identifier(table.name)),
+                   found == named.end() ? statement_.position : found->position);
   }
 
   PullQuery pull_query(const PullPlan& plan, const PersistentQuery& source) const {
@@ -331,7 +330,7 @@ class QueryRequest {
     if (only_describes()) return describe(tree.columns);
     const auto asked = static_cast<std::size_t>(body_["scan"].as_int().value_or(-1));
     if (is_forwarded() && (asked >= sources.size() || sources[asked] == nullptr))
-      return invalid("The query has no such scan.");
+      return invalid("The forwarded query refers to an unknown table scan.");
     const ScanReader read = [&](std::size_t scan, RowSink& sink) {
       if (tree.scans[scan].table->is_system)
         return session_.system->scan(tree.scans[scan], [&](RowView row) { return sink.add({row}); });
@@ -365,7 +364,7 @@ class QueryRequest {
 
   SqlResult<void> read_table(const PullQuery& query, RowSink& sink, std::optional<std::size_t> scan = {}) const {
     if (is_forwarded() && body_.contains("scan") != scan.has_value())
-      return unavailable("This server plans the query in another way.");
+      return unavailable("This server has a different plan for the query.");
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
@@ -433,7 +432,9 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
       request.path() == forwarded_pull_path
           ? ResultFormat{ResultFormat::Items::internal, false, "application/octet-stream"}
           : ResultFormat::of(request);
-  if (!format) return exchange->respond(generic_error(406, fmt::format("Accept {} or {}.", json_type, delimited_type)));
+  if (!format)
+    return exchange->respond(
+        generic_error(406, fmt::format("The Accept header must allow {} or {}.", json_type, delimited_type)));
   const SqlResult<Json> body = parse_body(request);
   const auto texts = body ? statements_of(request, *body) : std::unexpected(body.error());
   if (!texts) return exchange->respond(generic_error(texts.error()));

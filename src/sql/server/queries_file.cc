@@ -253,13 +253,15 @@ SqlResult<std::vector<FileStatement>> parse_queries_file(std::string_view script
   FileNames names;
   for (const StatementText& text : split_statements(script)) {
     // A file that was cut short must not run half a statement.
-    if (!text.terminated) return invalid("This statement has no final semicolon, or an open quote.", text.start);
+    if (!text.terminated)
+      return invalid("This statement has no final semicolon, or has an unclosed quote.", text.start);
     const bool substitutes = is_enabled(with_defaults(overrides, {}, settings), "ksql.variable.substitution.enable");
     HW_ASSIGN(Statement statement, parse_statement(text, substitutes ? &variables : nullptr));
     if (changes_session(statement.kind)) {
       if (const auto set = apply_to_session(statement, overrides, variables); !set)
         return invalid(set.error().text, text.start);
-      if (overrides.contains(owner_property)) return invalid("The queries of a file have no owner.", text.start);
+      if (overrides.contains(owner_property))
+        return invalid("Queries in a queries file cannot have an owner.", text.start);
       continue;
     }
     HW_TRY(check_file_statement(statement));

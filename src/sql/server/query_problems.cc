@@ -18,10 +18,11 @@ Json stall_problem(const PersistentQuery& query, const QueryStatus& status) {
   if (wait == status.waits.end())
     return services::work_problem("stalled", fmt::format("{}, in the phase {}.", cause, status.phase),
                                   fmt::format("Check the cluster, the servers' logs and EXPLAIN {};", query.id));
-  return services::work_problem("stalled", fmt::format("{}. {}.", cause, wait->text),
-                                wait->query_id.empty()
-                                    ? "End the open transaction, or repair the writer or the broker that it waits for."
-                                    : fmt::format("Resume, repair or terminate query {}.", wait->query_id));
+  return services::work_problem(
+      "stalled", fmt::format("{}. {}.", cause, wait->text),
+      wait->query_id.empty()
+          ? "End the open transaction, or repair the writer or the broker that the query is waiting for."
+          : fmt::format("Resume, repair or terminate query {}.", wait->query_id));
 }
 
 }  // namespace

@@ -30,8 +30,8 @@ struct HeldCause {
 };
 // As streams::Held::Cause.
 constexpr std::array<HeldCause, 3> held_causes{{{"FINAL_WINDOW", "windows are open"},
-                                                {"NO_PARTNER", "rows have no partner yet"},
-                                                {"SORTING", "rows wait to be sorted"}}};
+                                                {"NO_PARTNER", "rows have no join match yet"},
+                                                {"SORTING", "rows are waiting to be sorted"}}};
 
 std::string host_of(const std::string& url) {
   const std::size_t scheme_end = url.find("://");
@@ -52,7 +52,7 @@ Json wait_json(const Session& session, const streams::Wait& wait) {
       queries, wait.writer, [&](const auto& entry) { return application_id(session.backend.settings, entry.second); });
   if (writer == queries.end()) {
     if (!session.user->is_anonymous())
-      json.set("text", fmt::format("It waits for a transaction or a broker before topic '{}'", wait.input));
+      json.set("text", fmt::format("It is waiting for a transaction or a broker upstream of topic '{}'", wait.input));
   } else if (session.rights().to_describe(writer->second)) {
     std::string text = wait.text;
     const std::string name = fmt::format("application '{}'", wait.writer);
@@ -61,7 +61,7 @@ Json wait_json(const Session& session, const streams::Wait& wait) {
     json.set("text", text);
     json.add("queryId", writer->first);
   } else {
-    json.set("text", fmt::format("It waits for a query before topic '{}' that you may not see", wait.input));
+    json.set("text", fmt::format("It is waiting for a query that you may not see, upstream of topic '{}'", wait.input));
   }
   return json;
 }
@@ -315,7 +315,7 @@ void add_counts(const QueryStatus& status, Json& json) {
   std::uint64_t rows = status.waiting;
   for (const streams::Held& each : status.held) rows += each.rows;
   if (status.waiting > 0) {
-    const std::string text = fmt::format("{} input records are behind a wait", status.waiting);
+    const std::string text = fmt::format("{} input records are waiting for other input", status.waiting);
     held.push(Json::object({{"cause", "WAIT"}, {"rows", status.waiting}, {"until", Json()}, {"message", text}}));
   }
   add("heldRows", rows);

@@ -75,7 +75,8 @@ class SqlService final : public services::Service {
     backend_.processing_log.write_metrics(out);
     out.counter("highwater_sql_stray_records_total", "Records in the command topic that no server wrote.")
         .add(backend_.commands.stray_records());
-    out.gauge("highwater_sql_push_state_bytes", "State of all push queries.").add(backend_.push_state.used.load());
+    out.gauge("highwater_sql_push_state_bytes", "Memory used by the state of all push queries.")
+        .add(backend_.push_state.used.load());
   }
 
   void stop() override {
@@ -109,7 +110,7 @@ class SqlService final : public services::Service {
     if (!headless_) return add_statement_routes(router);
     for (const char* path : {"/ksql", "/query", "/query-stream", "/inserts-stream"})
       router.add("POST", path, [](const Request&) {
-        return generic_error(403, "This server runs a queries file, and takes no statements.");
+        return generic_error(403, "This server runs a queries file and does not accept statements.");
       });
   }
 

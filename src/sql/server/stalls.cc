@@ -34,12 +34,13 @@ void Stalls::write_metrics(metrics::TextWriter& out) {
   for (const auto& [id, query] : state->engine.queries()) {
     const QueryReport report = queries_.report(query);
     const metrics::Labels labels{{"query", id}, {"owner", query.creator}};
-    out.gauge("highwater_sql_query_held", "1 while its owner has left or lacks a right, or its result is read-only.")
+    out.gauge("highwater_sql_query_held",
+              "1 while a query is held: its owner was removed or lacks a permission, or its result topic is read-only.")
         .add(labels, report.hold_reason.empty() ? 0 : 1);
     out.gauge("highwater_sql_query_failed", "1 while a query has failed, or retries after an error.")
         .add(labels, state_name(query, report) == "ERROR" ? 1 : 0);
     out.gauge("highwater_sql_query_stalled_seconds",
-              "For how long input has waited without progress; 0 if idle or paused.")
+              "How long a query's input has waited without progress; 0 if idle or paused.")
         .add(labels, duration(query, report).ms() / 1000);
   }
 }

@@ -125,11 +125,11 @@ int run_shell_command(std::vector<std::string> words) {
           {"--file", "-f", Takes::text, Need::at_most_one_of,
            "Run the statements of a file and exit; - is standard input."},
           {"--define", "-d", Takes::text, Need::none, "NAME=VALUE of a variable. May be repeated."},
-          {"--output", "-o", Takes::text, Need::none, "tabular, or json for one object per line."},
+          {"--output", "-o", Takes::text, Need::none, "The output format: tabular, or json for one object per line."},
           {"--query-row-limit", "", Takes::long_integer, Need::none, "Stop each query after this many rows."},
           {"--query-timeout", "", Takes::integer, Need::none, "Stop each query after this many milliseconds."},
       },
-      "The SQL server (HIGHWATER_SQL_URL, or localhost:8088).");
+      "URL of the SQL server (default: HIGHWATER_SQL_URL, or localhost:8088).");
   const tools::ProgramRule program{"highwater sql",
                                    "Run SQL statements on a SQL server, in a shell or from a file. 'highwater sql test "
                                    "FILE...' tests queries without one. 'highwater sql owners' and 'highwater sql "

@@ -47,24 +47,25 @@ int owner_command(std::span<const std::string> words) {
   using tools::Need;
   using tools::Takes;
   const auto rules_with = [](std::initializer_list<tools::ArgumentRule> own) {
-    return services::with_endpoint_rules(own, "The SQL server (HIGHWATER_SQL_URL, or localhost:8088).");
+    return services::with_endpoint_rules(own, "URL of the SQL server (default: HIGHWATER_SQL_URL, or localhost:8088).");
   };
   const auto plain_rules = rules_with({});
   const auto list_rules =
-      rules_with({{"--orphaned", "", Takes::nothing, Need::none, "Only queries whose owner has left."},
+      rules_with({{"--orphaned", "", Takes::nothing, Need::none, "List only queries whose owner was removed."},
                   services::output_format_rule});
   const auto owner_rules =
       rules_with({{"query", "", Takes::text, Need::required, "The id of the query, as SHOW QUERIES prints it."},
-                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."},
+                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME (default: you)."},
                   services::output_format_rule});
-  const tools::CommandRule commands[] = {{"owners",
-                                          "List the owners of the persistent queries, and why any does not work.\n"
-                                          "highwater sql owners --orphaned",
-                                          list_rules},
-                                         {"hand-over",
-                                          "Give a query another owner. Its offsets and state remain.\n"
-                                          "highwater sql hand-over CSAS_ORDERS_3 --to User:bob",
-                                          owner_rules}};
+  const tools::CommandRule commands[] = {
+      {"owners",
+       "List the owners of the persistent queries, with the reason if a query cannot run.\n"
+       "highwater sql owners --orphaned",
+       list_rules},
+      {"hand-over",
+       "Change the owner of a query. Its offsets and state remain.\n"
+       "highwater sql hand-over CSAS_ORDERS_3 --to User:bob",
+       owner_rules}};
   const tools::ProgramRule program{"highwater sql", "Manage the owners of queries.", plain_rules, commands};
   const auto arguments = tools::Arguments::read(program, words);
   if (!arguments) return services::report(program, arguments.error());

@@ -93,7 +93,7 @@ class ExpressionParser {
   // After the opening parenthesis.
   ExprPtr subquery(Expr expr) {
     if (!query_.read_subquery || !lambda_variables_.empty()) {
-      in_.fail("A subquery can stand only in a query, outside lambdas.", expr.position);
+      in_.fail("A subquery can appear only in a query, outside lambdas.", expr.position);
       return make_expr({});
     }
     expr.query = query_.read_subquery();

@@ -260,7 +260,7 @@ class QueryParser {
     for (; at_parenthesized_join(); ++open) in_.take();
     query.from = relation();
     if (query.from.as_of || query.from.is_lateral)
-      in_.fail("FOR SYSTEM_TIME and LATERAL can stand only on the right of a join.", query.from.position);
+      in_.fail("FOR SYSTEM_TIME and LATERAL can appear only on the right side of a join.", query.from.position);
     if (query.from.unnest) pull_only_ = {"UNNEST or another function at the start of FROM", query.from.position};
     for (;; --open) {
       while (read_join(query)) {
@@ -437,7 +437,7 @@ class QueryParser {
     } else if (name == "GENERATE_SUBSCRIPTS" && call->kind == ExprKind::call) {
       call = make_call("SUBSCRIPT_ARRAY", call->args, at);
     } else if (name == "REGEXP_MATCHES") {
-      in_.fail("REGEXP_MATCHES cannot stand in FROM. Write UNNEST(REGEXP_MATCHES(...)).", at);
+      in_.fail("REGEXP_MATCHES cannot appear in FROM. Write UNNEST(REGEXP_MATCHES(...)).", at);
     } else {
       call = make_operator(ExprKind::make_array, {call});
     }

@@ -121,7 +121,8 @@ TypeName read_element_type(TokenCursor& in) {
     for (const std::string_view word : {"WITHOUT", "TIME", "ZONE"}) in.expect(word);
   if (!type.name.starts_with("TIMESTAMP")) return type;
   if (in.accept("(")) {
-    if (in.integer() < 3) in.fail("A TIMESTAMP has milliseconds. To cut them off, use DATE_TRUNC.", type.position);
+    if (in.integer() < 3)
+      in.fail("A TIMESTAMP has millisecond precision. To truncate it, use DATE_TRUNC.", type.position);
     in.expect(")");
   }
   const bool has_zone = in.peek().is("WITH");

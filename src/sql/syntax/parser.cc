@@ -47,7 +47,7 @@ class StatementParser {
   using Kind = StatementKind;
 
   Kind statement() {
-    if (in_.peek().is("REFRESH")) in_.fail("A view follows its input, and needs no REFRESH.", in_.position());
+    if (in_.peek().is("REFRESH")) in_.fail("A view is updated continuously and needs no REFRESH.", in_.position());
     if (in_.accept("CREATE")) return create();
     if (in_.accept("INSERT", "INTO")) return insert();
     if (in_.accept("DELETE", "FROM")) return delete_rows();

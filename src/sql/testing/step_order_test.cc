@@ -213,7 +213,7 @@ TEST_CASE("a table that depends on chance is not computed again") {
     fixture.create(fmt::format("CREATE TABLE n AS SELECT id, COUNT(*) AS n FROM {} GROUP BY id;", input));
     fixture.cluster.extents["o"] = {.starts = {0}, .ends = {9}};
     const std::string_view lookup = "CREATE STREAM a AS SELECT * FROM asks JOIN n ON asks.id = n.id;";
-    CHECK(fixture.run(lookup).contains("on chance"));
+    CHECK(fixture.run(lookup).contains("on random values"));
     CHECK(fixture.run(lookup, {{"auto.offset.reset", "earliest"}, {"highwater.cache.skips.versions", "true"}}) == "ok");
   }
 }

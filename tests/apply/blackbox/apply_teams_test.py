@@ -176,7 +176,7 @@ acls:
             return {json.loads(line)["N"] for line in site.platform.committed("a.out").splitlines()}
 
         until(PATIENCE, "the results of earlier records", lambda: results() == {2, 101})
-        self.assertIn("warning: This new query writes to topic a.out, which has records", site.apply(first.replace("a_out", "a_renamed"), "--dry-run"))
+        self.assertIn("warning: This new query writes to topic a.out, which already has records", site.apply(first.replace("a_out", "a_renamed"), "--dry-run"))
         edited = first.replace("n * 2", "n * 3").replace("n > 100", "n > 50")
         self.assertIn("with --prune sql", site.apply(edited, status=1))
         changes = signs(site.apply(edited, "--prune", "sql"))

@@ -218,7 +218,7 @@ SQL = [
     listing("POST /highwater/postgres", READ, body=postgres_call("SELECT * FROM b_data LIMIT 1")),
     listing("POST /highwater/queries", SEE, "b_query", body={}),
     sql("print", READ, "PRINT 'b.data' FROM BEGINNING LIMIT 1;", "POST /query", shows="hush"),
-    Call("POST /renew-query", OWNER, {"queryId": "{push}"}, status=(400,), refusal=(400,), shows="began with a token"),
+    Call("POST /renew-query", OWNER, {"queryId": "{push}"}, status=(400,), refusal=(400,), shows="started with a bearer token"),
     Call("POST /close-query", OWNER, {"queryId": "{push}"}, refusal=(400,)),
     Call("POST /inserts-stream", WRITE, '{"target": "b_data"} {"k": "1"}'),
     sql("insert_values", WRITE, "INSERT INTO b_data (k) VALUES ('2');"),

@@ -83,7 +83,7 @@ class OutdatedMetadata(GrowthTest):
             self.assertEqual(len(placements_on(outdated, "late")), 2)
             keys = [key for key, in self.rows("SELECT k FROM late_s;") or []]
             self.assertEqual(len(keys), len(set(keys)), "two tasks have a sum of one key")
-            return "a key may have moved" in str(self.explain(query)["queryWarnings"])
+            return "may have new partitions" in str(self.explain(query)["queryWarnings"])
 
         eventually("the wait", waits)
         to_current.refusing = False
@@ -186,8 +186,8 @@ class AddedPartitions(GrowthTest):
         self.assert_rows("SELECT k, v FROM custom_s;", each(1))
         self.remove_records("custom", 1)
         self.grow("custom")
-        self.await_warning(query, "not placed by one client's default partitioner")
-        self.await_error(query, "Keys have moved", "FAILED")
+        self.await_warning(query, "do not match the default partitioner")
+        self.await_error(query, "Keys map to different partitions", "FAILED")
 
 
 if __name__ == "__main__":

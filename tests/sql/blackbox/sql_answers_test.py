@@ -208,7 +208,7 @@ class Rules(AnswersTest):
         self.assertEqual(Wire(self, self.port).run("SELECT v * 1000000000 FROM kept"), ["22000"])
         self.assertEqual(self.explain(view)["rules"], "PostgreSQL's, because it is a materialized view (plan version 5)")
         self.assertIn("ksqlDB's, because", self.explain("SELECT * FROM kept EMIT CHANGES")["rules"])
-        self.assertIn("because it came over PostgreSQL's protocol", str(self.read("EXPLAIN SELECT * FROM kept")[0]))
+        self.assertIn("because it was sent over PostgreSQL's protocol", str(self.read("EXPLAIN SELECT * FROM kept")[0]))
 
     def test_union_using_cross_join_and_grouping_by_a_key(self) -> None:
         self.start()

@@ -176,7 +176,7 @@ class Events(ResultsTest):
         stated = {"__highwater.types": "types: id=char(3) note=char(3)"}
         table = ("CREATE OR REPLACE TABLE {0} (id STRING PRIMARY KEY, note STRING) WITH (kafka_topic='{1}', format='JSON', partitions=1, envelope='debezium');"
                  "CREATE OR REPLACE MATERIALIZED VIEW {0}_v AS SELECT * FROM {0};")
-        self.assertIn("no event has shown", str(self.ksql(table.format("early", "early"))[0]["warnings"]))
+        self.assertIn("no change event has shown", str(self.ksql(table.format("early", "early"))[0]["warnings"]))
         self.send("early", 0, "a  ", "c", {"note": "x  "}, **stated)
         self.assert_rows("SELECT * FROM early_v;", [["a", "x"]])
         self.platform.tool("topics", "--create", "--topic", "mixed")

@@ -41,7 +41,7 @@ class Delays(ResultsTest):
         self.assertEqual((self.causes(count), self.causes(both)), ({"COMMIT"}, {"NO_PARTNER", "WRITERS", "COMMIT"}))
         self.await_member(join, "heldRows", 1)
         shown = self.platform.command("sql", "--url", self.sql.url, "-e", f"EXPLAIN {join};").stdout
-        self.assertRegex(shown, "1 rows have no partner(.|\n)*without a partner waits for up to 1 h 1 min")
+        self.assertRegex(shown, "1 rows have no join match(.|\n)*unmatched row waits for up to 1 h 1 min")
 
         self.load("asks1", [("a", {"v": n}, START + n * MINUTE) for n in (-1, 1, 62)], 2)
         for topic in ("o1", "asks1"):

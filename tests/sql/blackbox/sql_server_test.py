@@ -137,7 +137,7 @@ class Statements(SqlTest):
         self.assertEqual(results[-1]["sourceDescription"]["fields"][0]["schema"]["fields"][1]["schema"]["type"], "MAP")
         self.assertIn("PARTITIONS=3, not 2", self.refusal("ASSERT TOPIC defined WITH (PARTITIONS=2) TIMEOUT 1 MILLISECONDS;"))
         self.ksql("ALTER SYSTEM 'ksql.insert.into.values.enabled' = 'false';")
-        self.assertIn("takes no inserts", self.refusal("INSERT INTO s VALUES (NULL);"))
+        self.assertIn("does not accept inserts", self.refusal("INSERT INTO s VALUES (NULL);"))
 
     def test_connector_statements_call_connect(self):
         calls = []

@@ -69,7 +69,7 @@ class Views(TopicsTest):
         eventually("the new row in the topic", lambda: self.written("OLD_V")[-1:] == [{"TWICE": 20, "TOTAL": 10}])
         self.assertEqual(self.explain(query)["queryWarnings"], [])
         counting = view("old", "SUM(v) AS total, COUNT(*) AS n")
-        self.assertIn("would lose what has expired", self.refusal(counting, streamsProperties=EARLIEST))
+        self.assertIn("would lose the records that expired", self.refusal(counting, streamsProperties=EARLIEST))
         self.ksql("SET 'highwater.accept.loss' = 'true';" + counting)
         self.await_replaced(query)
         self.assertEqual(self.rows("SELECT * FROM old_v;"), [["a", 2, 2]])

@@ -80,7 +80,7 @@ template <Oid type>
 Value object_if_known(const sql::Call& call) {
   const SqlResult<Value> oid = catalog_of(call).find_object(type, call.text(0));
   if (oid || oid.error().kind != ErrorKind::syntax)
-    return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : oid.value_or(Value());
+    return whole_number<Oid>(call.text(0)) ? call.fail("The argument must be a name") : oid.value_or(Value());
   return fail_with(call, oid.error().text);
 }
 
@@ -106,14 +106,15 @@ constexpr auto session_table = std::to_array<ScalarFunction>({
      }},
     {"PG_ENCODING_TO_CHAR(INTEGER) STRING",
      [](const sql::Call& call) {
-       return call.integer(0) == 6 ? Value::string("UTF8") : call.fail("Only UTF8 is known");
+       return call.integer(0) == 6 ? Value::string("UTF8") : call.fail("Only UTF8 is supported");
      },
      Evaluation::strict, gives<oids::name>},
     {"PG_IS_IN_RECOVERY() BOOLEAN", always_false},
     {"SESSION_USER() STRING", user_name, Evaluation::strict, gives<oids::name>},
     {"SET_CONFIG(STRING, STRING, BOOLEAN) STRING",
      [](const sql::Call& call) {
-       return call[0].is_null() || call[1].is_null() ? call.fail("It needs a name and a value") : change_setting(call);
+       return call[0].is_null() || call[1].is_null() ? call.fail("The name and the value must not be NULL")
+                                                     : change_setting(call);
      },
      Evaluation::varying},
     {"TO_REGNAMESPACE(STRING) BIGINT", object_if_known<oids::regnamespace>, Evaluation::strict,
@@ -201,7 +202,7 @@ constexpr auto relation_table = std::to_array<ScalarFunction>({
     {"PG_GET_RULEDEF(BIGINT, [BOOLEAN]) STRING", no_value},
     {"PG_GET_SERIAL_SEQUENCE(STRING, STRING) STRING",
      [](const sql::Call& call) {
-       return whole_number<Oid>(call.text(0)) ? call.fail("It needs a name") : no_value_of_relation(call);
+       return whole_number<Oid>(call.text(0)) ? call.fail("The argument must be a name") : no_value_of_relation(call);
      }},
     {"PG_GET_STATISTICSOBJDEF_COLUMNS(BIGINT) STRING", no_value},
     {"PG_GET_TRIGGERDEF(BIGINT, [BOOLEAN]) STRING", no_value},
@@ -233,7 +234,7 @@ Value is_granted(const sql::Call& call, Grants grants) {
   const std::string user = snapshot_of(call).setting("session_authorization");
   if (call.has(2) && (call[0].type() == serde::Type::string ? std::string(call.text(0))
                                                             : std::string(role_name(call).as_string())) != user)
-    return call.fail("Only the privileges of the session's user are known");
+    return call.fail("Only the privileges of the session's user can be checked");
   const std::vector<std::string> wanted = list_items(lower_case(call.text(call.args.size() - 1)));
   bool has_any = false;
   for (const std::string& privilege : wanted) {

@@ -53,7 +53,7 @@ Value build_json_object(const sql::Call& call) {
   std::string out = "{";
   for (std::size_t i = 0; i < call.args.size(); i += 2) {
     if (!call.has(i + 1) || call[i].type() != serde::Type::string)
-      return call.fail("It needs pairs of a text and a value");
+      return call.fail("The arguments must be pairs of a text key and a value");
     if (out.size() > max_result_bytes) return call.too_large();
     append_json_string(out.append(i > 0 ? ", " : ""), call.text(i));
     out += " : ";
