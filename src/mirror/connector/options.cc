@@ -18,7 +18,8 @@
   {prefix "bearer.auth.client.id", KeyType::string, unset, "The OAuth client id."},                                    \
   {prefix "bearer.auth.client.secret", KeyType::password, unset, "The OAuth client secret."},                          \
   {prefix "bearer.auth.scope", KeyType::string, unset, "The OAuth scope to request."},                                 \
-  {prefix "bearer.auth.cache.expiry.buffer.seconds", KeyType::int32, unset, "Seconds before expiry to refresh a token."}, \
+  {prefix "bearer.auth.cache.expiry.buffer.seconds", KeyType::int32, unset,                                            \
+   "Seconds before expiry to refresh a token."},                                                                       \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
   {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."},      \
