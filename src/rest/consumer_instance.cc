@@ -240,8 +240,9 @@ Outcome<void> ConsumerInstance::append_record(const kafka::Received& record, con
     const std::string_view name = part == serde::RecordPart::key ? "key" : "value";
     out += fmt::format(R"(,"{}":)", name);
     if (const auto appended = append_data(record, part, out, scratch); !appended)
-      return refuse(appended.error().at(fmt::format("Cannot read the {} of {}-{} at offset {} (seek past it to go on)",
-                                                    name, record.topic, record.partition, record.offset)));
+      return refuse(
+          appended.error().at(fmt::format("Cannot read the {} of {}-{} at offset {} (seek past it to continue)", name,
+                                          record.topic, record.partition, record.offset)));
   }
   out += fmt::format(R"(,"partition":{},"offset":{})", record.partition, record.offset);
   if (wanted.with_timestamps)

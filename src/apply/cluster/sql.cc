@@ -119,9 +119,9 @@ class SqlPlanner {
                                                              (action == "none" || action == "replace") &&
                                                              definition["queryId"].text().empty())
       planner_.findings.note(
-          place,
-          fmt::format("{} stays with {}: only queries can change their owner, and this object has no running query",
-                      object, old));
+          place, fmt::format(
+                     "{} stays with {}: only the owner of a query can be changed, and this object has no running query",
+                     object, old));
     if (action != "none") return plan_statement(definition, object, place, owner);
     for (const Json& warning : definition["warnings"].items()) planner_.findings.note(place, warning.text());
     const auto query = queries_.find(definition["queryId"].text());

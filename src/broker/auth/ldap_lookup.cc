@@ -197,7 +197,7 @@ struct MemberSearch {
                                                        user_attributes(settings), members_max + 1));
       add_users(users);
     }
-    if (group.is_partial) return sasl::reject("the directory returned an incomplete list of groups");
+    if (group.is_partial) return sasl::reject("the directory returned an incomplete list of members");
     return {};
   }
 
@@ -215,7 +215,7 @@ struct MemberSearch {
                                                 {settings.groups->member_attribute, "objectSid"}));
       for (const io::LdapEntry& group : groups) HW_TRY(add_group(group, pending));
     }
-    if (!pending.empty() || names.size() > members_max) return sasl::reject("there are too many groups");
+    if (!pending.empty() || names.size() > members_max) return sasl::reject("there are too many members to list");
     return {};
   }
 };

@@ -140,7 +140,7 @@ void name_unavailable(const balance::Replicas& unavailable, balance::Replicas& n
   for (const NodeId id : unavailable)
     if (!balance::names(named, id))
       complain(
-          "Waiting for broker {0}, which is down or whose new replicas are offline. To go on without it, interrupt "
+          "Waiting for broker {0}, which is down or whose new replicas are offline. To continue without it, interrupt "
           "this and run it again with --drain {0} --execute.\n",
           id);
   named = unavailable;

@@ -44,7 +44,7 @@ constexpr auto acl_creation_rules = acl_rules_with(
                  "The operations that a consumer of --topic in --group needs."});
 constexpr auto acl_deletion_rules =
     acl_rules_with(ArgumentRule{"--deny", "", Takes::nothing, Need::none, "Delete Deny ACLs instead of Allow ACLs."},
-                   ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Show the ACLs without changing them."},
+                   ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Show the ACLs without deleting them."},
                    no_question_rule);
 
 bool names_resource(const Arguments& arguments) {

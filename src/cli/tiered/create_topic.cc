@@ -108,8 +108,8 @@ class TopicRestore {
   Result<void> note_loss(RestoredPartition& report, const std::string& loss) const {
     report.notes.push_back(loss);
     if (options_.accepts_loss) return {};
-    return failure(
-        fmt::format("{}: {}. Put the objects back, or restore the rest with --accept-loss", report.name.text(), loss));
+    return failure(fmt::format("{}: {}. Restore the objects, or add --accept-loss to continue without them",
+                               report.name.text(), loss));
   }
 
   Result<void> plan() {

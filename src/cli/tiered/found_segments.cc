@@ -89,8 +89,8 @@ Result<FoundSegments> describe_partition(Bucket& bucket, const std::string& pref
   HW_ASSIGN(const Conflicts conflicts, find_conflicts(bucket, name, found.usable, 0));
   if (conflicts.empty()) return found;
   return failure(fmt::format(
-      "{} and {} have different records at the same offsets, so two clusters have written to this folder. Move the "
-      "segments of one of them away",
+      "{} and {} have different records at the same offsets, so two clusters have written under this prefix. Move the "
+      "segments of one of them out of the store",
       bucket.storage().object_name(key_of(name, found.usable[conflicts.front().first]), SegmentObject::log),
       bucket.storage().object_name(key_of(name, found.usable[conflicts.front().second]), SegmentObject::log)));
 }

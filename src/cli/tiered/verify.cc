@@ -309,7 +309,7 @@ class Verification {
     if (own_manifest.has_value() && sizes.archived == SegmentObject::manifest) sizes.archived.reset();
     if (const auto archived = own_sizes.archived.has_value() ? own_sizes.archived : sizes.archived)
       return SegmentFinding{segment.id, Access::archived,
-                            bucket_.storage().object_name(key, *archived) + " is in an archive class"};
+                            bucket_.storage().object_name(key, *archived) + " is in an archive storage class"};
     const engine::SegmentObjectSizes listed{*sizes.bytes[0], *sizes.bytes[1], *sizes.bytes[2]};
     const bool is_expected = bucket_.storage().judge_sizes(key, static_cast<std::uint64_t>(segment.size_bytes),
                                                            listed) != engine::RemoteStorage::Sizes::unexpected;

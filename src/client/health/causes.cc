@@ -31,8 +31,8 @@ CauseText text_of(Cause cause) {
     case Cause::disk_full:
       return {"disk_full", "The disk is full, or has only its reserve left",
               "To keep all records, remove other files such as backups from the disk, add space, move partitions, or "
-              "fix the uploads of tiered topics. Otherwise delete a topic, or lower a retention or delete records, "
-              "which frees whole segments only."};
+              "fix the uploads of tiered topics. Otherwise delete a topic, lower retention or delete records; the last "
+              "two free whole segments only."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:

@@ -69,7 +69,7 @@ constexpr Rule restore_unfinished{
     "Unless it is still running, repeat highwater tiered restore or highwater topic restore with the same options."};
 constexpr Rule tls_stores_refused{
     Status::degraded, "tls_stores_refused", "Listeners that rejected new TLS stores, so their node may fail to restart",
-    "The node's log says why. Correct the key store or trust store, or put the previous one back."};
+    "The node's log says why. Correct the key store or trust store, or restore the previous one."};
 constexpr Rule state_unknown{Status::degraded, "state_unknown", "Checks that failed, so the state is unknown",
                              "Run the command again. If this persists, read the brokers' logs."};
 

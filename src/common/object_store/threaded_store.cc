@@ -68,7 +68,7 @@ class Backend {
     const bool is_repeated = error.subject == key || (error.subject && !key.empty() && error.subject->ends_with(key));
     using Cause = io::ObjectError::Cause;
     const std::string text = name_of(key) + ": " + std::string(is_repeated ? error.reason() : error.text);
-    if (error.is_archived()) return {Kind::refused, text + "; it is in an archive class", Cause::archived};
+    if (error.is_archived()) return {Kind::refused, text + "; it is in an archive storage class", Cause::archived};
     if (error.is_locked()) return {Kind::refused, text + "; the bucket protects it from changes", Cause::locked};
     return {error.is_retriable() ? Kind::unavailable : Kind::refused,
             text + (options_.advise ? options_.advise(error) : ""),

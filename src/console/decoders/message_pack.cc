@@ -62,7 +62,7 @@ class MessagePackPrinter {
 
  private:
   Result<std::string_view> take(std::uint64_t size) {
-    if (size > rest_.size()) return failure("the value is cut off");
+    if (size > rest_.size()) return failure("the value is truncated");
     const std::string_view bytes = rest_.substr(0, size);
     rest_.remove_prefix(size);
     return bytes;

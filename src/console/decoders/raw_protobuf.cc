@@ -85,7 +85,7 @@ bool skip_confluent_prefix(std::string_view& bytes) {
 
 Result<std::string> raw_protobuf_json(std::string_view bytes) {
   auto fields = skip_confluent_prefix(bytes) ? read_fields(bytes) : std::nullopt;
-  if (!fields) return failure("a field is malformed or cut off");
+  if (!fields) return failure("a field is malformed or truncated");
   std::string json;
   print_message(std::move(*fields), 0, json);
   return json;

@@ -84,7 +84,7 @@ TEST_CASE("binary formats are detected, and a committed offset is decoded") {
   CHECK(plain_decoder().decode({.value = "\x81\xa1k\x01"}).value->text == R"({"k":1})");
   CHECK(plain_decoder().decode({.value = "\x08\x96\x01"}).value->text == R"({"1":150})");
   CHECK(plain_decoder().decode({.value = "\x81\xa1k"}).value->format == "hex");
-  CHECK(RecordDecoder(nullptr, "auto", "msgpack").decode({.value = "\x81"}).value->problem.contains("cut off"));
+  CHECK(RecordDecoder(nullptr, "auto", "msgpack").decode({.value = "\x81"}).value->problem.contains("truncated"));
 
   const std::string key = encode_plain("hex", "0001 000167 000174 00000002").value();
   const std::string value = encode_plain("hex", "0003 000000000000002a ffffffff 0000 0000000000000001").value();

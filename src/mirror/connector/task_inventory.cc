@@ -203,7 +203,7 @@ void MirrorTask::advance_cuts() {
     is_cut_stopped_ = topic != progress.end() && index < topic->second.size() && topic->second[index].fault;
     is_cut_overdue_ = is_cut_stopped_ || io::read_monotonic() > obstacle->since + usual_cut_time;
     cut_obstacle_ =
-        fmt::format("{}-{}{}", obstacle->partition.topic, index, is_cut_stopped_ ? ", which has stopped" : "");
+        fmt::format("{}-{}{}", obstacle->partition.topic, index, is_cut_stopped_ ? ", whose copying has stopped" : "");
   }
   std::erase_if(reached.groups, [&](const auto& group) {
     return is_before_purge(group.first, group.second, progress, items_of(inventory_.inventory(), ItemKind::group));

@@ -193,7 +193,8 @@ TEST_CASE("An error names the logical type and a valid form") {
   const std::string date = "{'type':'int','logicalType':'date'}";
   for (const std::string& type : {date, "['null'," + date + "]", "['boolean'," + date + "]"}) {
     CHECK(bytes_of(parsed(type), "'04.03.2024'") ==
-          "error: expected date (such as 2024-03-04, or a number of days since 1970) but found another string");
+          "error: expected date (such as 2024-03-04, or a number of days since 1970) but found a string in another "
+          "format");
   }
   CHECK(bytes_of(parsed("{'type':'long','logicalType':'time-micros'}"), "'12:30:00'", JsonStyle::standard) ==
         "error: expected time-micros (a number of microseconds since midnight) but found string");

@@ -142,7 +142,7 @@ Result<void, OwnerRefusal> check_may_name(const User& caller, const std::string&
   std::string text = denial_message(caller, needed);
   if (is_group(principal))
     text = fmt::format("{} is not in {}, {}.{}", caller.principal(), printable(principal),
-                       is_owner ? "which is the owner" : "and has no ALTER on the cluster",
+                       is_owner ? "the current owner" : "and has no ALTER on the cluster",
                        is_owner ? take_over_first : "");
   return refused(OwnerRefusal::Kind::denied, std::move(text));
 }

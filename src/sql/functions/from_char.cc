@@ -147,8 +147,8 @@ Value time_by_pattern(const Call& call) {
   const std::optional<std::int64_t> days = reader.read() ? reader.days() : std::nullopt;
   if (!days)
     return call.fail(
-        "The text does not match the pattern. A pattern needs YYYY, and can have MM, Mon, Month, DD, HH24, HH12, AM, "
-        "MI, SS, MS, US, TZH and TZM");
+        "The text is not a valid time in this pattern. A pattern needs YYYY, and can have MM, Mon, Month, DD, HH24, "
+        "HH12, AM, MI, SS, MS, US, TZH and TZM");
   if (call.match.result.is(TypeKind::date)) return Value::date(*days);
   const std::int64_t local = *days * datetime::ms_per_day + reader.time_of_day();
   return Value::timestamp(reader.offset() ? local - *reader.offset() : instant_of(local, call.match.zone));

@@ -110,8 +110,8 @@ std::string absent_columns_warning(Clients& clients, const Source& source, const
   for (std::size_t named = 0; const auto& [upper, name] : fields)
     if (source.find(upper) == nullptr && ++named <= max_named_columns)
       undeclared += (undeclared.empty() ? " Their other fields: " : ", ") + printable(name.substr(0, 80));
-  return fmt::format("None of the last records of topic '{}' has {}{}, so the value will be NULL.{}{}", source.topic,
-                     absent, count > max_named_columns ? " and more" : "", undeclared, undeclared.empty() ? "" : ".");
+  return fmt::format("None of the last records of topic '{}' has {}{}, which will be NULL.{}{}", source.topic, absent,
+                     count > max_named_columns ? " and more" : "", undeclared, undeclared.empty() ? "" : ".");
 }
 
 }  // namespace highwater::sql

@@ -358,7 +358,8 @@ TEST_CASE("a wait names its first cause") {
   CHECK(cause(Group()).starts_with("false first: application 'first' has not reported its progress"));
   CHECK(cause(Group{{{"a", 0}, {5, ""}}}).contains("has not reported its progress"));
   CHECK(cause(failure(Error::Kind::refused, "No right")).ends_with("cannot be observed: No right"));
-  CHECK(cause(Group{{{"a", 0}, stated(5, "other")}}).ends_with("is declared as a writer of 'b', but is none"));
+  CHECK(cause(Group{{{"a", 0}, stated(5, "other")}})
+            .ends_with("is declared as a writer of 'b', but does not write to it"));
   CHECK(cause(Group{{{"a", 0}, stated(3, "b")}}) ==
         "true first: application 'first' has committed a-0 up to offset 3 of 5");
   CHECK(cause(Group{{{"a", 0}, stated(5, "b")}}).starts_with("true second:"));

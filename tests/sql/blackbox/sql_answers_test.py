@@ -125,7 +125,7 @@ class Conditions(AnswersTest):
         self.platform.tool("console-producer", "--topic", "spelt", input='{"userId":1,"n":2}\n')
         declare = "CREATE OR REPLACE STREAM spelt (n INT, {} INT) WITH (kafka_topic='spelt', value_format='JSON');"
         [warning] = self.ksql(declare.format("user_id"))[0]["warnings"]
-        self.assertRegex(warning["message"], "has USER_ID, which is then NULL. Their other fields: userId")
+        self.assertRegex(warning["message"], "has USER_ID, which will be NULL. Their other fields: userId")
         self.assertEqual(self.ksql("DROP STREAM spelt;" + declare.format("userId"))[1]["warnings"], [])
 
     def test_a_view_of_expired_rows_is_refused_or_warns(self) -> None:

@@ -35,7 +35,7 @@ std::string_view access_text(Access access) {
     case Access::unknown:
       return "could not be checked";
     case Access::archived:
-      return "are in an archive class";
+      return "are in an archive storage class";
     case Access::no_key:
       return "cannot be decrypted with this node's keys";
     case Access::suspect:

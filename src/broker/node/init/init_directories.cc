@@ -54,10 +54,10 @@ DirectoryVerdict judge_unformatted(const std::string& path,
   if (!listed) return {path, DirectoryFate::refused, std::string(io::io_error_text(listed.error()))};
   const std::size_t partitions = count_partitions(*listed);
   if (partitions > 0)
-    return {
-        path, DirectoryFate::refused,
-        fmt::format("has no meta.properties, but {} folders: it is not a Kafka log directory, or has lost that file",
-                    partitions)};
+    return {path, DirectoryFate::refused,
+            fmt::format(
+                "has no meta.properties, but {} subdirectories: it is not a Kafka log directory, or has lost that file",
+                partitions)};
   return {path, DirectoryFate::to_format, "empty"};
 }
 

@@ -47,7 +47,7 @@ class BackupRefill final : public LogRefill {
     std::vector<restore::Extent> refilled;
     for (const Patch& patch : patches_) {
       refilled.push_back({patch.pieces.front().begin, patch.pieces.back().end});
-      fmt::print("{}: offsets {} to {} are put back from a backup\n", log.name, refilled.back().begin,
+      fmt::print("{}: offsets {} to {} are restored from a backup\n", log.name, refilled.back().begin,
                  refilled.back().end - 1);
     }
     return refilled;
@@ -185,7 +185,7 @@ class BackupRefill final : public LogRefill {
       whole_ = other;
     }
     for (const std::string& path : damaged_segments_)
-      remarks_.push_back(path + " is damaged; its records are lost unless another backup has them");
+      remarks_.push_back(path + " is damaged; its records can be restored only from another backup");
     choose_files(sources_[*whole_]);
     const restore::Copy& found = sources_[*whole_].found.copy;
     patches_.push_back({{}, {{std::max(found.log_start, found.extents.front().begin), found.extents.back().end}}});

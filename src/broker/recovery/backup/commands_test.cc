@@ -22,7 +22,7 @@ TEST_CASE("the scrubber, a verify and accept-loss agree on the damage of a node'
     const bool has_backup = seed % 2 == 0;
     const std::string plan = node.accept_after_dry_run(std::vector<std::string>(has_backup ? 1 : 0, "/monday"));
     const bool is_put_back = has_backup && (node.kind != LogKind::compacted || lost.past == node.log_end);
-    CHECK_MESSAGE(plan.contains(lost.line(is_put_back ? "put back" : "lost")), plan);
+    CHECK_MESSAGE(plan.contains(lost.line(is_put_back ? "restored" : "lost")), plan);
     node.check_starts_without(is_put_back ? LostOffsets() : lost);
   }
 }

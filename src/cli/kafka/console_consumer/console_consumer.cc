@@ -36,7 +36,7 @@ constexpr std::array option_rules = {
                "A formatter property: print.timestamp, print.key, print.offset, print.partition, print.headers, "
                "print.value (default: true), key.separator, line.separator, headers.separator, null.literal, "
                "key.deserializer, value.deserializer, headers.deserializer. May be repeated."},
-    OptionRule{"formatter-config", Takes::text, "file", "A consumer properties file."},
+    OptionRule{"formatter-config", Takes::text, "file", "A file of formatter properties."},
     OptionRule{"from-beginning", Takes::nothing, "", "Start at the earliest offset if there is no committed offset."},
     OptionRule{"max-messages", Takes::integer, "number", "Exit after this many records."},
     OptionRule{"timeout-ms", Takes::long_integer, "ms", "Exit if no record arrives for this many ms."},

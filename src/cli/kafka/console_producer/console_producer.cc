@@ -56,7 +56,7 @@ constexpr std::array option_rules = {
     OptionRule{"producer-property", Takes::text, "a=b", "The former name of --command-property."},
     OptionRule{"command-property", Takes::text, "a=b", "A producer property. May be repeated."},
     OptionRule{"producer.config", Takes::text, "file", "The former name of --command-config."},
-    OptionRule{"command-config", Takes::text, "file", "A file of line reader properties."},
+    OptionRule{"command-config", Takes::text, "file", "A producer properties file."},
 };
 
 constexpr std::string_view purpose_text = "This tool helps to read data from standard input and publish it to Kafka.";

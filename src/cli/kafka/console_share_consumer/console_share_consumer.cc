@@ -33,10 +33,10 @@ constexpr std::array option_rules = {
     OptionRule{"consumer-config", Takes::text, "file", "The former name of --command-config."},
     OptionRule{"formatter", Takes::text, "class", "How records are printed, as for kafka-console-consumer."},
     OptionRule{"formatter-property", Takes::text, "a=b",
-               "A formatter property: print.delivery for the delivery count, or one of kafka-console-consumer. May be "
-               "repeated."},
+               "A formatter property: print.delivery for the delivery count, or any that kafka-console-consumer "
+               "accepts. May be repeated."},
     OptionRule{"property", Takes::text, "a=b", "The former name of --formatter-property."},
-    OptionRule{"formatter-config", Takes::text, "file", "A consumer properties file."},
+    OptionRule{"formatter-config", Takes::text, "file", "A file of formatter properties."},
     OptionRule{"key-deserializer", Takes::text, "class", "The deserializer of keys, as for key.deserializer."},
     OptionRule{"value-deserializer", Takes::text, "class", "The deserializer of values, as for value.deserializer."},
     OptionRule{"max-messages", Takes::integer, "number", "Exit after this many records."},

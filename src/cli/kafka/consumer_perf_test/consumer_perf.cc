@@ -36,7 +36,8 @@ constexpr std::array option_rules = {
     OptionRule{"timeout", Takes::long_integer, "ms", "Exit if no record arrives for this many ms (default: 10000)."},
     OptionRule{"messages", Takes::long_integer, "number", "The former name of --num-records."},
     OptionRule{"num-records", Takes::long_integer, "number", "REQUIRED: how many records to read."},
-    OptionRule{"reporting-interval", Takes::long_integer, "ms", "With --show-detailed-stats (5000)."},
+    OptionRule{"reporting-interval", Takes::long_integer, "ms",
+               "The interval of --show-detailed-stats, in ms (default: 5000)."},
     OptionRule{"date-format", Takes::text, "pattern", "The format of times (default: yyyy-MM-dd HH:mm:ss:SSS)."},
     OptionRule{"hide-header", Takes::nothing, "", "Do not print the column headers."},
 };

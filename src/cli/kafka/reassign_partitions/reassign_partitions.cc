@@ -32,7 +32,8 @@ constexpr std::array option_rules = {
     OptionRule{"reassignment-json-file", Takes::text, "file",
                "A JSON file with the assignments: {\"version\": 1, \"partitions\": [{\"topic\": \"a\", \"partition\": "
                "0, \"replicas\": [1, 2], \"log_dirs\": [\"any\", \"/data\"]}]}; log_dirs is optional."},
-    OptionRule{"topics-to-move-json-file", Takes::text, "file", "{\"version\": 1, \"topics\": [{\"topic\": \"a\"}]}"},
+    OptionRule{"topics-to-move-json-file", Takes::text, "file",
+               "A JSON file with the topics: {\"version\": 1, \"topics\": [{\"topic\": \"a\"}]}"},
     OptionRule{"broker-list", Takes::text, "0,1", "The brokers that --generate may choose from."},
     OptionRule{"disable-rack-aware", Takes::nothing, "", "Ignore the racks of brokers."},
     OptionRule{"throttle", Takes::long_integer, "bytes/s",

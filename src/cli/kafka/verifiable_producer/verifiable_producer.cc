@@ -23,7 +23,7 @@ constexpr std::array option_rules = {
                  "How many messages to write (default: -1, no limit)."},
     ArgumentRule{"--throughput", "", Takes::integer, Need::none,
                  "Maximum messages per second (default: -1, no limit)."},
-    ArgumentRule{"--acks", "", Takes::integer, Need::none, "0, 1 or -1 (default)."},
+    ArgumentRule{"--acks", "", Takes::integer, Need::none, "The producer's acks: 0, 1 or -1 (default: -1)."},
     ArgumentRule{"--producer.config", "", Takes::text, Need::none, "The former name of --command-config."},
     ArgumentRule{"--message-create-time", "", Takes::long_integer, Need::none,
                  "The time of the first message, in ms since 1970."},

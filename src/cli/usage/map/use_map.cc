@@ -275,7 +275,7 @@ TopicOwner UseMap::owner_of(std::string_view topic) const {
       owner.reason = fmt::format("owns {}, which {} it", label_of(*use.dependent), name_of(use.role));
     principals.insert(use.dependent->owner);
   }
-  if (principals.size() > 1) owner.reason = "they own connectors or queries that use it";
+  if (principals.size() > 1) owner.reason = "own the connectors, mirrors or queries that write or need it";
   if (principals.empty()) {
     std::size_t narrowest = 0;
     for (const DeleteRight& right : delete_rights_) {

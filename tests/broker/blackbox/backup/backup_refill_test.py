@@ -75,7 +75,7 @@ class BackupRefill(NodeTest):
 
     def test_the_gaps_of_a_compacted_log_are_no_loss(self):
         for output in self.refill("table", self.backup):
-            self.assertIn("offsets 0 to 25 are put back", output)
+            self.assertIn("offsets 0 to 25 are restored", output)
             self.assertNotRegex(output, "lost|damaged|assigned again")
         self.assert_healthy_with("table", KEPT)
 
@@ -121,7 +121,7 @@ class BackupRefill(NodeTest):
         first, second, *_ = self.segments("table")
         first.unlink()
         dry_run, output = self.refill("table", self.backup)
-        self.assertIn(f"{first} is damaged; its records are lost unless another backup has them", dry_run)
+        self.assertIn(f"{first} is damaged; its records can be restored only from another backup", dry_run)
         self.assertIn(f"offsets 0 to {int(second.stem) - 1} are lost", output)
         self.assert_healthy_with("table", [offset for offset in KEPT if offset >= int(second.stem)])
 
@@ -137,7 +137,7 @@ class BackupRefill(NodeTest):
         self.remove_segment(segments[-1])
         for options in (["--dry-run"], []):
             done = run("accept-loss", "-c", self.node.config, "table-0", "--backup", self.backup, *options)
-            self.assertRegex(done.stdout, f"(?s)offsets {begin} to {end - 1} stay in the backup.*to 25 are put back.*offsets {begin} to {end - 1} are lost")
+            self.assertRegex(done.stdout, f"(?s)offsets {begin} to {end - 1} stay in the backup.*to 25 are restored.*offsets {begin} to {end - 1} are lost")
         self.node.start()
         self.assert_healthy_with("table", [offset for offset in KEPT if not begin <= offset < end])
 

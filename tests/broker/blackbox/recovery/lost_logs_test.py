@@ -258,7 +258,7 @@ class OneReplica(NodeTest):
             self.assertEqual(self.tree(), before)
             done = self.accept("--backup", backup, "t-0", "t-1", *options)
             for offsets in ("t-0: offsets 0 to 11", "t-1: offsets 1 to 1", "t-1: offsets 4 to 7", "t-1: offsets 11 to 11"):
-                self.assertIn(f"{offsets} are put back from a backup", done.stdout, done.stderr)
+                self.assertIn(f"{offsets} are restored from a backup", done.stdout, done.stderr)
             self.assertNotIn("are lost", done.stdout)
         with self.server(self.properties).connect() as client:
             for partition in (0, 1):
@@ -278,9 +278,9 @@ class OneReplica(NodeTest):
                     file.write(b"damage")
         for options in (["--dry-run"], []):
             done = self.accept("--backup", linked, "t-0", *options)
-            self.assertEqual([done.returncode, "put back" in done.stdout, "t-0: offsets 1 to 1 are lost" in done.stdout], [0, False, True], done)
+            self.assertEqual([done.returncode, "are restored" in done.stdout, "t-0: offsets 1 to 1 are lost" in done.stdout], [0, False, True], done)
         done = self.accept("--backup", linked, "--backup", copied, "t-1")
-        self.assertEqual([done.returncode, "offsets 1 to 1 are put back" in done.stdout, "are lost" in done.stdout], [0, True, False], done)
+        self.assertEqual([done.returncode, "offsets 1 to 1 are restored" in done.stdout, "are lost" in done.stdout], [0, True, False], done)
 
     def test_a_backup_of_another_topic_id_gives_nothing_back(self):
         self.stop_cleanly()

@@ -89,9 +89,9 @@ class InCloud(GuardTest):
         self.bucket.archived = {self.bucket.keys(".log")[1]}
         done = tiered(self.node, "verify")
         self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stdout, r"offsets 6 to 11: .*\.log is in an archive class")
+        self.assertRegex(done.stdout, r"offsets 6 to 11: .*\.log is in an archive storage class")
         self.wait_status(3, {"remote_read_fails"})
-        self.node.process.wait_for(".log is in an archive class")
+        self.node.process.wait_for(".log is in an archive storage class")
         self.bucket.archived = set()
         self.wait_status(0, set())
         self.assertEqual(tiered(self.node, "verify").returncode, 0)

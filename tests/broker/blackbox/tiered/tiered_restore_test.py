@@ -526,7 +526,7 @@ class Restore(StoreTest):
         self.assertEqual(saved_objects(self.root, "topics"), saved)
         original.kill()
         self.new_cluster()
-        self.not_restored("two clusters have written to this folder", "--accept-loss")
+        self.not_restored("two clusters have written under this prefix", "--accept-loss")
 
 
 class Mistakes(StoreTest):

@@ -82,9 +82,9 @@ void LeaseRenewer::log_change() {
     if (std::exchange(expired_ticks_, 0) >= expired_ticks_logged) deps_.log.info("The leader lease is renewed");
   } else if (++expired_ticks_ == expired_ticks_logged) {
     deps_.log.warn(
-        "The leader lease has expired: neither the controller nor a majority of the brokers has renewed it. Until "
-        "then, the partitions that this broker leads serve no consumers and acknowledge only replicated writes. Check "
-        "its network");
+        "The leader lease has expired: neither the controller nor a majority of the brokers has renewed it. Until it "
+        "is renewed, the partitions that this broker leads serve no consumers and acknowledge only replicated writes. "
+        "Check its network");
   }
 }
 

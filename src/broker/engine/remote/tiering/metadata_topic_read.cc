@@ -101,7 +101,8 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
   } else if (cursor == Cursor::tail && fetched.log_start > readers_[index].log_start) {
     // Not counted as a loss: retention may have removed only the records of deleted segments.
     deps_.logger.warn(
-        "{}-{} was truncated to offset {}. It is read again, and the segments that it lacks are recorded again",
+        "The log start offset of {}-{} has advanced to {}. The partition is read again, and the segments that it lacks "
+        "are recorded again",
         tiering::metadata_topic, index, fetched.log_start);
     read_again(index, fetched.log_start);
     readers_[index].reported_start = fetched.log_start;

@@ -75,7 +75,7 @@ class ResumeAttempt {
     HostedPartition* const hosted = find_elected(shared_, name_.id);
     return hosted != nullptr && hosted->partition->leader_epoch() == epoch_ ? hosted : nullptr;
   }
-  static std::unexpected<Failure> changed() { return failure("its leader has changed"); }
+  static std::unexpected<Failure> changed() { return failure("its leader epoch has changed"); }
   std::unexpected<Failure> wait_for_operator(std::string text) {
     needs_operator_ = true;
     return failure(std::move(text));
@@ -239,9 +239,8 @@ class ResumeAttempt {
       if (!differ) co_return std::unexpected(differ.error());
       if (*differ)
         co_return wait_for_operator(
-            fmt::format("{} and {} have different records at the same offsets, so two clusters have written to this "
-                        "folder. Move the "
-                        "segments of one of them away",
+            fmt::format("{} and {} have different records at the same offsets, so two clusters have written under this "
+                        "prefix. Move the segments of one of them out of the store",
                         shared_.storage.object_name(key(segments_[one]), SegmentObject::log),
                         shared_.storage.object_name(key(segments_[other]), SegmentObject::log)));
     }

@@ -280,7 +280,7 @@ bool TieredPartition::compare(const Uuid& id, const Folder::Listed& listed, Comp
     const auto object = static_cast<SegmentObject>(std::countr_zero(listed.archived));
     found.inaccessible_example = listed.refusal.has_value()
                                      ? listed.refusal->text
-                                     : shared_.storage.object_name(key, object) + " is in an archive class";
+                                     : shared_.storage.object_name(key, object) + " is in an archive storage class";
     return true;
   }
   const std::optional<Leading> leader = leading();
@@ -355,10 +355,8 @@ void TieredPartition::note_missing(const Comparison& found) {
   } else if (findings_.sees_no_segment) {
     shared_.logger.error(
         "This broker sees none of the remote segments of {}: {}. If the cluster was restored from a backup, the topic "
-        "or "
-        "these records were deleted after it: put the objects back from the bucket's older versions, or delete the "
-        "topic "
-        "again. Otherwise check that this is the store to which they were uploaded",
+        "or these records were deleted after it: restore the objects from the bucket's older versions, or delete the "
+        "topic again. Otherwise check that this is the store to which they were uploaded",
         label_, found.example);
   } else {
     shared_.logger.error("The store lacks objects of {} remote segment(s) of {}, and {} of them are not local here: {}",

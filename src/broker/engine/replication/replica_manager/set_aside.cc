@@ -227,7 +227,8 @@ io::Task<Result<std::uint64_t>> SetAside::write_batches(HostedPartition& hosted,
     DiskBudget* const budget = store.disk().budget;
     const bool takes_reserve = budget != nullptr && !budget->has_room_for(needed);
     if (takes_reserve || needed > room_for(copy.reason, copy.is_optional, *space, written))
-      co_return failure(fmt::format("not enough disk space for {} bytes or more", written + needed));
+      co_return failure(
+          fmt::format("{} bytes or more exceed the space available for set-aside files", written + needed));
     if (budget != nullptr) budget->charge(read->bytes);
     const auto status = co_await file.write(written, std::move(read->slices));
     if (!status) co_return io_failure("writing to " + root, status.error());
