@@ -25,6 +25,7 @@ class SharePartitions;
 }  // namespace highwater::engine
 namespace highwater::server {
 class FetchSessions;
+class ProcessSource;
 class Server;
 }  // namespace highwater::server
 
@@ -62,6 +63,7 @@ struct Components {
   engine::MetadataPublisher* publisher = nullptr;
   const engine::LogDirs* directories = nullptr;  // null on a node that is no broker
   const DiskReserves* reserves = nullptr;        // null without NodeDeps::volume_calls
+  server::ProcessSource* process = nullptr;      // null in the simulator
 };
 
 }  // namespace highwater::node

@@ -706,6 +706,7 @@ Components Node::components() {
   Body& body = *body_;
   Components all{
       body.identity.cluster_id, {}, &*body.quorum, &body.publisher(), body.directories ? &*body.directories : nullptr};
+  all.process = body.diagnostics.process;
   if (body.reserves) all.reserves = &*body.reserves;
   for (const auto& core : body.rooms) all.cores.push_back(core->components());
   if (all.cores.empty()) all.cores.emplace_back().reactor = &body.reactor();

@@ -21,6 +21,7 @@
 #include "broker/recovery/repair/disk_monitor.h"
 #include "broker/recovery/repair/repairer.h"
 #include "broker/server/handlers/fetch_sessions.h"
+#include "broker/server/network/process_source.h"
 #include "broker/server/network/server.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/metrics/process.h"
@@ -249,6 +250,7 @@ void Collector::copy_node(Snapshot& out) const {
   out.image = node_.publisher->image();
   out.quorum = node_.quorum->metrics();
   out.memory["metadata_tail"].bytes = out.quorum.tail_bytes;
+  if (node_.process != nullptr) out.memory["recent_log"].bytes = node_.process->recent_log_bytes();
   out.changes = changes_;
   out.late_transaction_before =
       node_.cores.front().reactor->wall_now().ms - settings_.transaction_max_timeout_ms - late_transaction_margin_ms;

@@ -22,6 +22,7 @@ class ProcessReporter final : public server::ProcessSource {
 
   std::string release() const override;
   std::string recent_log() override { return log_.recent_lines(); }
+  std::size_t recent_log_bytes() override { return log_.recent_bytes(); }
   std::shared_ptr<const Scrape> scrape() override;
 
  private:

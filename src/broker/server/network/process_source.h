@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <memory>
 #include <string>
 
@@ -16,6 +17,7 @@ class ProcessSource {
 
   virtual std::string release() const = 0;
   virtual std::string recent_log() = 0;
+  virtual std::size_t recent_log_bytes() = 0;
   // Starts a scrape of the metrics, or returns the one that is running.
   virtual std::shared_ptr<const Scrape> scrape() = 0;
 

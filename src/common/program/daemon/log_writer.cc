@@ -83,6 +83,11 @@ std::string LogWriter::recent_lines() {
   return recent_.text();
 }
 
+std::size_t LogWriter::recent_bytes() {
+  const std::lock_guard lock(mutex_);
+  return recent_.bytes();
+}
+
 void LogWriter::write(const LogLine& line) {
   {
     const std::lock_guard lock(mutex_);

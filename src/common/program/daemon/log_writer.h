@@ -35,6 +35,7 @@ class LogWriter final : public LogSink {
   void flush();
   // The RecentLog of the lines at INFO or above, also of those that stdout has not taken.
   std::string recent_lines();
+  std::size_t recent_bytes();
 
  private:
   struct Thread;

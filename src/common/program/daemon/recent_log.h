@@ -20,6 +20,7 @@ class RecentLog {
   void add_warning(std::string_view line);
   // Oldest first: the warnings that have left the buffer of all lines, and then that buffer.
   std::string text() const;
+  std::size_t bytes() const { return lines_.size() + warning_bytes_; }
 
  private:
   struct Warning {

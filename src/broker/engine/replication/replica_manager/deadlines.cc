@@ -20,8 +20,12 @@ void Deadlines::set(Instant at, Deadline& deadline) {
   deadline.next_ = nullptr;
   (bucket.last == nullptr ? bucket.first : bucket.last->next_) = &deadline;
   bucket.last = &deadline;
-  if (at >= armed_) return;
-  armed_ = at;
+  arm(at);
+}
+
+void Deadlines::arm(Instant at) {
+  if (!armed_.empty() && armed_.back() <= at) return;
+  armed_.push_back(at);
   tasks_.spawn(wait_until(at));
 }
 
@@ -41,11 +45,8 @@ io::Task<void> Deadlines::wait_until(Instant deadline) {
     passed.withdraw();
     passed.on_deadline();
   }
-  if (armed_ > deadline) co_return;
-  armed_ = Instant::never();
-  if (waiting_.empty()) co_return;
-  armed_ = waiting_.begin()->first;
-  tasks_.spawn(wait_until(armed_));
+  std::erase(armed_, deadline);
+  if (!waiting_.empty()) arm(waiting_.begin()->first);
 }
 
 }  // namespace highwater::engine

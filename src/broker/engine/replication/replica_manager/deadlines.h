@@ -2,7 +2,9 @@
 // the same loop iteration usually share a deadline, so setting or withdrawing one is a linked-list operation.
 #pragma once
 
+#include <cstddef>
 #include <map>
+#include <vector>
 
 #include "common/foundation/base/time.h"
 #include "common/io/reactor.h"
@@ -44,16 +46,18 @@ class Deadlines {
 
   // Calls deadline.on_deadline() once, when it has passed.
   void set(Instant at, Deadline& deadline);
+  std::size_t timers() const { return tasks_.size(); }
 
  private:
   friend class Deadline;
   void remove(Deadline& deadline);
+  void arm(Instant at);
   io::Task<void> wait_until(Instant deadline);
 
   io::Reactor& reactor_;
   std::map<Instant, Deadline::Bucket> waiting_;
   Deadline* newest_ = nullptr;  // the most recent one, unless it was withdrawn
-  Instant armed_ = Instant::never();
+  std::vector<Instant> armed_;  // of the running timers, the earliest last
   io::TaskGroup tasks_;
 };
 

@@ -19,7 +19,9 @@ constexpr std::size_t spare_chunks_max = 32;
 
 }  // namespace
 
-std::size_t TailMemory::held() const { return used_ + spare_.size() * largest_chunk; }
+std::size_t TailMemory::held() const {
+  return used_ + (spare_.size() * largest_chunk) + (batches_ * sizeof(Tail::Batch));
+}
 
 Slice TailMemory::take(std::size_t capacity) {
   used_ += capacity;
@@ -86,6 +88,7 @@ Tail::Place Tail::append(ByteView batch, Offset base, Offset last) {
   std::memcpy(chunk.block.writable().data() + start, batch.data(), batch.size());
   chunk.used += batch.size();
   ++chunk.batches;
+  ++memory_.batches_;
   batches_.push_back({base, last, first_chunk_ + chunks_.size() - 1, static_cast<std::uint32_t>(start),
                       static_cast<std::uint32_t>(batch.size())});
   memory_.appended(*this);
@@ -126,6 +129,7 @@ bool Tail::drop_oldest_written() {
   HW_CHECK(oldest.batches != 0 && batches_.size() >= oldest.batches);
   if (batches_[oldest.batches - 1].last >= written_) return false;
   batches_.erase(batches_.begin(), batches_.begin() + static_cast<std::ptrdiff_t>(oldest.batches));
+  memory_.batches_ -= oldest.batches;
   bytes_ -= oldest.block.size();
   memory_.give(std::move(chunks_.front().block));
   chunks_.pop_front();
@@ -137,6 +141,7 @@ void Tail::truncate_to(Offset end) {
   // Bytes that readers may still hold are never written again: the rest of the chunk is given up with them.
   while (!batches_.empty() && batches_.back().last >= end) {
     batches_.pop_back();
+    --memory_.batches_;
     Chunk& chunk = chunks_.back();
     chunk.used = chunk.block.size();
     if (--chunk.batches != 0) continue;
@@ -150,6 +155,7 @@ void Tail::truncate_to(Offset end) {
 void Tail::forget_below(Offset offset) {
   while (!batches_.empty() && batches_.front().base < offset && batches_.front().last < written_) {
     batches_.pop_front();
+    --memory_.batches_;
     if (--chunks_.front().batches != 0) continue;
     bytes_ -= chunks_.front().block.size();
     memory_.give(std::move(chunks_.front().block));
@@ -162,6 +168,7 @@ void Tail::clear() {
   for (Chunk& chunk : chunks_) memory_.give(std::move(chunk.block));
   first_chunk_ += chunks_.size();
   chunks_.clear();
+  memory_.batches_ -= batches_.size();
   batches_.clear();
   bytes_ = 0;
   written_ = 0;

@@ -27,7 +27,7 @@ class TailMemory {
   TailMemory(std::size_t limit, std::size_t per_log) : limit_(limit), per_log_(per_log) {}
 
   std::size_t used() const { return used_; }
-  // With the chunks that it keeps for reuse.
+  // With the chunks that it keeps for reuse, and the lists of batches.
   std::size_t held() const;
 
  private:
@@ -41,6 +41,7 @@ class TailMemory {
   std::size_t limit_;
   std::size_t per_log_;
   std::size_t used_ = 0;
+  std::size_t batches_ = 0;
   std::vector<Slice> spare_;
   Tail* oldest_ = nullptr;  // of the tails that may have something to give up
   Tail* newest_ = nullptr;

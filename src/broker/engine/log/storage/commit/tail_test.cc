@@ -35,6 +35,17 @@ TEST_CASE("the tails of many logs stay within the budget of their core") {
   CHECK(!reaches_back_to(tails.front(), 2));
 }
 
+TEST_CASE("the memory of a tail includes its list of batches") {
+  TailMemory memory(48 << 10, 48 << 10);
+  Tail tail(memory);
+  append_written(tail, 0, 10);
+  CHECK(memory.held() > memory.used());
+  tail.truncate_to(9);
+  tail.forget_below(9);
+  tail.clear();
+  CHECK(memory.held() == 0);
+}
+
 TEST_CASE("unwritten batches stay in the tail beyond the budget, and go once they are written") {
   TailMemory memory(4096, 4096);
   Tail tail(memory);
