@@ -35,6 +35,7 @@ highwater_module(connect/connectors/capture
   DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc
   COLD_FILES options signal_topic signals stored_filters)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)
+highwater_module(connect/connectors/table_copy DEPS connect/api connect/connectors/origins serde/cdc)
 highwater_module(connect/connectors/iceberg/table PARSER
   DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/cdc serde/datetime serde/parquet serde/plain
   COLD_FILES evolution manifest_list metadata name_mapping)
@@ -47,7 +48,7 @@ highwater_module(connect/connectors/web/client DEPS common/http common/http/clie
 highwater_module(connect/connectors/iceberg/sink CONNECTORS iceberg
   DEPS common/foundation/compress common/foundation/crypto common/foundation/json common/foundation/regex common/http common/io/linux
     common/object_store connect/api connect/connectors/iceberg/scan connect/connectors/iceberg/table connect/connectors/origins
-    connect/connectors/web/client serde/cdc serde/parquet
+    connect/connectors/table_copy connect/connectors/web/client serde/cdc serde/parquet
   COLD_FILES append cloud_options connector history options request_signer rest_.* row_remover schema_changes storage)
 highwater_module(connect/connectors/mysql/client
   DEPS common/http common/io/tls connect/api
@@ -59,7 +60,7 @@ highwater_module(connect/connectors/jdbc/database PARSER
 highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
   DEPS common/foundation/crypto common/http common/io/linux connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
     connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc
-    serde/datetime
+    connect/connectors/table_copy serde/datetime
   TEST_DEPS common/foundation/regex
   COLD_FILES connector evolution options row_remover side_tables .*_sql)
 highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
@@ -86,8 +87,8 @@ highwater_module(connect/verify COLD
   DEPS common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
-    connect/connectors/postgres/source connect/runtime/cluster connect/runtime/config connect/runtime/tasks connect/verify/comparison
-    connect/verify/repair serde/cdc
+    connect/connectors/postgres/source connect/connectors/table_copy connect/runtime/cluster connect/runtime/config connect/runtime/tasks
+    connect/verify/comparison connect/verify/repair serde/cdc
   HOT_FILES .*database iceberg_target probe record_keys survey table_route)
 highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
 highwater_module(connect/migration/command ADMIN
@@ -107,7 +108,8 @@ highwater_module(connect/connectors/files/hdfs CONNECTORS hdfs
 highwater_module(connect/connectors/files/s3 CONNECTORS s3
   DEPS common/foundation/crypto common/http common/object_store connect/api connect/connectors/files/writer connect/connectors/web/client)
 highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
-  DEPS common/foundation/json common/http connect/api connect/connectors/origins connect/connectors/web/client serde/cdc)
+  DEPS common/foundation/json common/http connect/api connect/connectors/origins connect/connectors/table_copy connect/connectors/web/client
+    serde/cdc)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
 highwater_module(connect/cli ADMIN DEPS cli/commands cli/comparison cli/service_client common/http common/program connect/api

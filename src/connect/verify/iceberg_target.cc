@@ -222,8 +222,8 @@ class IcebergTarget final : public Target {
     Landing landing;
     TypedValue row = record.value;
     if (appends.empty()) {
-      const auto change = iceberg::read_change(record, iceberg::ChangeOptions::of(config_));
-      if (!change) return failure(change.error().text);
+      const auto change = table_copy::read_event(record, iceberg::record_format(config_));
+      if (!change) return failure(change.error().reason);
       landing.removes = change->operation != iceberg::Operation::upsert;
       row = change->row;
     }

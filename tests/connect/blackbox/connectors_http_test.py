@@ -53,6 +53,14 @@ class Sinks(unittest.TestCase):
             self.assertEqual(self.lab.errors(config | {"topics": "t"}), {})
             self.assertEqual(list(self.lab.errors(config | {"topics": "t", key: value})), [key])
 
+    def test_a_write_method_that_aivens_class_does_not_have_is_a_warning(self) -> None:
+        confluent = elasticsearch(self.mock((200, "")).url) | {"name": "checked", "topics": "t", "write.method": "index"}
+        aiven = confluent | {"connector.class": "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector"}
+        self.assertEqual((list(self.lab.errors(confluent)), self.lab.errors(aiven)), (["write.method"], {}))
+        response = self.lab.worker.put(f"/connector-plugins/{aiven['connector.class']}/config/validate", {key: str(value) for key, value in aiven.items()})
+        self.assertIn("this class has index.write.method", response.text)
+        self.assertEqual(list(self.lab.errors(aiven | {"write.method": "UPSERT", "external.version.header": "v"})), ["external.version.header"])
+
     def test_the_documented_connectors_are_valid(self):
         pages = "".join(page.read_text(encoding="utf-8") for page in ROOT.glob("docs/connect/connectors*.md"))
         examples = re.findall(r"```json\n(.*?)```", pages, re.DOTALL)

@@ -91,7 +91,7 @@ class Jdbc(unittest.TestCase):
 
     def test_offsets_stay_before_an_update_that_waits_for_its_delete(self):
         self.database.run("CREATE TABLE held (id int PRIMARY KEY, body text)")
-        self.feed("held", [keyed(1, body="a"), keyed(2, body=PLACEHOLDER), keyed(3, body="c")], **{"highwater.missing.row.timeout.ms": 600_000})
+        self.feed("held", [keyed(1, body="a"), keyed(2, body=PLACEHOLDER), keyed(3, body="c")])
         self.lab.wait("the first offset", lambda: offsets(self.lab.worker, "held") == [{"kafka_offset": 1}])
         self.lab.produce("held", [keyed(2)])
         self.lab.wait("the last offset", lambda: offsets(self.lab.worker, "held") == [{"kafka_offset": 4}])

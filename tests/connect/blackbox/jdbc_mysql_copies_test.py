@@ -19,12 +19,13 @@ PLACEHOLDER = "__debezium_unavailable_value"
 INT, TEXT = {"type": "int32"}, {"type": "string"}
 
 
-def event(key, op="u", **fields):
+def event(key, op=None, **fields):
     """Each field is its schema and its value, or a plain value. Without fields it is a delete."""
     fields = {name: field if isinstance(field, tuple) else (TEXT if isinstance(field, str) else INT, field) for name, field in fields.items()}
     row = {"type": "struct", "name": "t.Value", "optional": True, "fields": [{"field": name} | kind for name, (kind, _) in fields.items()]}
     schema = {"type": "struct", "name": "t.Envelope", "fields": [row | {"field": "after"}, TEXT | {"field": "op"}]}
-    return with_schema({"id": key}), {"schema": schema, "payload": {"after": {name: value for name, (_, value) in fields.items()} or None, "op": op}}
+    return with_schema({"id": key}), {"schema": schema, "payload": {"after": {name: value for name, (_, value) in fields.items()} or None,
+                                                                    "op": op or ("u" if fields else "d")}}
 
 
 def named(kind, name, **more):
@@ -162,6 +163,12 @@ class Copies:
         self.assertEqual([json.loads(key)["payload"] for key in self.lab.refused_keys(self.prefix + "odd", 1)], [{"id": 1}])
         self.expect("SELECT id FROM odd", [(2,)])
 
+    def test_an_update_without_a_new_row_deletes_nothing_and_leaves_a_gap(self) -> None:
+        self.copy("hollow", [event(1, n=1), event(1, op="u"), event(2, n=2)])
+        self.assertEqual([json.loads(key)["payload"] for key in self.lab.refused_keys(self.prefix + "hollow", 1)], [{"id": 1}])
+        self.expect("SELECT id FROM hollow ORDER BY id", [(1,), (2,)])
+        self.lab.wait_for_trouble(self.prefix + "hollow", "skipped bad records")
+
     def test_generated_columns_are_left_to_the_server(self):
         self.run_sql("CREATE TABLE computed (id int PRIMARY KEY, g int GENERATED ALWAYS AS (a * 2) STORED, a int UNIQUE, body text)")
         self.copy("computed", [event(1, g=2, a=1, body="x"), event(1, g=4, a=2, body="y"), event(1, g=6, a=3, body=PLACEHOLDER)])
@@ -233,7 +240,7 @@ class InPostgres(Copies, unittest.TestCase):
 
     def test_rows_that_reference_each_other_are_written_together(self):
         self.run_sql("CREATE TABLE ring (id int PRIMARY KEY, next int REFERENCES ring DEFERRABLE INITIALLY DEFERRED)")
-        self.copy("ring", [event(n, next=(n + 1) % 30) for n in range(30)], **{"batch.size": 5, "highwater.missing.row.timeout.ms": 3_600_000})
+        self.copy("ring", [event(n, next=(n + 1) % 30) for n in range(30)], **{"batch.size": 5})
         self.expect_all_written("ring", 30)
 
     def test_a_pause_before_the_deletes_of_orphans_ends_with_advice(self):

@@ -8,7 +8,6 @@ from tests.connect.support.copy_oracle import RETRIES, TOPICS, Oracle, Table, ma
 from tests.connect.support.postgres_values import DECLARATIONS, STRING_VALUES, TEXT_VALUES, VALUES
 from tests.harness.databases.pgbouncer import PgBouncer
 from tests.harness.databases.postgres import Postgres, literal
-from tests.harness.waiting import PATIENCE
 
 COPIES = ("direct", "pooled")
 # A schema of the database, the settings of its source, and the values beyond VALUES that those can carry.
@@ -118,8 +117,6 @@ class PostgresOracle(Oracle):
         for name, copy, share in [("direct", "direct", topics), *((f"pooled{n}", "pooled", topics[n::3]) for n in range(3))]:
             self.lab.create(name, self.database.change_event_sink("${source.schema}.${source.table}") | RETRIES | {
                 "connection.url": urls[copy], "topics": ",".join(share), "truncate.enabled": "true", "batch.size": self.rng.choice([7, 3000]),
-                # A source's replay can be slow. A record that waits for good still fails has_committed_all.
-                "highwater.missing.row.timeout.ms": 1000 * PATIENCE,
                 "consumer.override.group.instance.id": name})
 
     @staticmethod

@@ -53,11 +53,7 @@ class RemovalTarget {
     std::string reason;         // of the last two
   };
 
-  enum class Effect : std::uint8_t { none, row, truncate };
-
   virtual ~RemovalTarget() = default;
-  // On this table. A delete has none.
-  virtual Effect effect_of(const Record& record) = 0;
   // Begins an attempt, without marks.
   virtual TaskResult<Facts> inspect() = 0;
   // A cheap way to remove all rows, also those after the truncate event. Returns false if there is none.
@@ -69,11 +65,15 @@ class RemovalTarget {
   virtual TaskResult<Outcome> remove(const Scope& scope, const std::function<TaskResult<>()>& catch_up) = 0;
 };
 
+// Of a record on a table. A delete has none.
+enum class Effect : std::uint8_t { none, row, truncate };
+
 // The tables of a sink's task.
 class RemovalTargets {
  public:
   // Those from which a truncate event, whose re-read has ended, removes rows.
   virtual std::vector<std::string> tables_of(const Record& truncate) = 0;
+  virtual Effect effect_of(const Record& record, const std::string& table) = 0;
   // The event outlives the result. `boundary` has the first offset after it for each partition of its topic.
   virtual std::unique_ptr<RemovalTarget> open_target(const std::string& table, const Record& truncate,
                                                      std::span<const std::int64_t> boundary) = 0;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
@@ -17,31 +18,34 @@ constexpr std::int64_t longest_commit_pause_ms = 2000;
 constexpr std::int64_t longest_refusal_pause_ms = 30'000;
 constexpr std::int64_t first_search_offsets = 1000;
 
-std::int64_t steady_time_ms() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
-}
-
-kafka::Partition partition_with(const Record& record) {
-  return {std::string(record.origin->topic), record.origin->partition};
-}
-
-// The original would keep its whole fetch response in memory.
-Record without_bytes(Record record) {
-  struct Place {
-    std::string topic;
-    kafka::Received received;
-  };
-  const kafka::Received& origin = *record.origin;
-  const auto place = std::make_shared<Place>(std::string(origin.topic));
-  place->received = {place->topic, origin.partition, origin.offset, origin.timestamp};
-  record.origin = {place, &place->received};
+Record detached(Record record) {
+  detach(record);
   return record;
 }
 
 }  // namespace
 
-Removals::Removals(TableSinkContext& context, RemovalTargets& targets, Clock clock)
-    : context_(context), targets_(targets), clock_(clock ? std::move(clock) : Clock(steady_time_ms)) {}
+std::size_t detach(Record& record) {
+  struct Bytes {
+    std::deque<std::string> texts;
+    std::vector<kafka::Header> headers;
+    kafka::Received received;
+  };
+  const auto own = std::make_shared<Bytes>();
+  std::size_t size = 0;
+  const auto keep = [&](std::optional<std::string_view> text) {
+    size += text.value_or("").size();
+    return text ? std::optional<std::string_view>(own->texts.emplace_back(*text)) : std::nullopt;
+  };
+  kafka::Received& copy = own->received = *record.origin;
+  for (const kafka::Header& header : copy.headers) own->headers.push_back({*keep(header.key), keep(header.value)});
+  copy.topic = *keep(copy.topic);
+  copy.key = keep(copy.key);
+  copy.value = keep(copy.value);
+  copy.headers = own->headers;
+  record.origin = {own, &copy};
+  return size;
+}
 
 TaskResult<TopicReader*> Removals::reader() {
   if (context_.is_cancelled()) return retriable("The task is stopping");
@@ -77,9 +81,9 @@ TaskResult<> Removals::add_truncate(const Record& event, const std::string& tabl
                     place.topic, place.partition, place.offset, table, count, remedy));
   }
   const bool is_next = timing != Timing::later && boundary->size() == 1;
-  add({.partition = partition_with(event),
+  add({.partition = partition_of(event),
        .offset = place.offset,
-       .truncation = {table, without_bytes(event), std::move(*boundary), is_next},
+       .truncation = {table, detached(event), std::move(*boundary), is_next},
        .may_wait = timing != Timing::now});
   return {};
 }
@@ -87,7 +91,7 @@ TaskResult<> Removals::add_truncate(const Record& event, const std::string& tabl
 bool Removals::add_reread_end(const Record& record) {
   const std::string_view id = header_text(record, reread_end_header);
   if (id.empty()) return false;
-  const kafka::Partition partition = partition_with(record);
+  const kafka::Partition partition = partition_of(record);
   const auto is_known = [&](const Entry& entry) {
     return entry.partition == partition && entry.offset == record.origin->offset && entry.search;
   };
@@ -102,7 +106,7 @@ void Removals::add(Entry entry) {
   const std::string origin = origin_of(entry.truncation.event).name;
   const auto known = std::ranges::find_if(entries_, [&](const Entry& other) {
     return !other.search && other.truncation.table == entry.truncation.table &&
-           partition_with(other.truncation.event) == partition_with(entry.truncation.event) &&
+           partition_of(other.truncation.event) == partition_of(entry.truncation.event) &&
            origin_of(other.truncation.event).name == origin;
   });
   if (known != entries_.end() && offset_of(*known) >= offset_of(entry)) return;
@@ -178,7 +182,7 @@ TaskResult<bool> Removals::on_begin_found(const Entry& entry, const Record& even
     }
     add({.partition = entry.partition,
          .offset = entry.offset,
-         .truncation = {table, without_bytes(event), std::move(*boundary)}});
+         .truncation = {table, detached(event), std::move(*boundary)}});
   }
   return true;
 }
@@ -202,9 +206,8 @@ TaskResult<bool> Removals::sweep(Entry& entry) {
       pause(entry, longest_commit_pause_ms);
       return false;
     }
-    auto target = targets_.open_target(entry.truncation.table, entry.truncation.event, entry.truncation.boundary);
-    entry.sweep = std::make_unique<Sweep>(
-        entry.truncation, std::move(target), [this] { return reader(); }, context_.task_count());
+    entry.sweep =
+        std::make_unique<Sweep>(entry.truncation, targets_, [this] { return reader(); }, context_.task_count());
   }
   HW_ASSIGN(const std::optional<Sweep::Result> result, entry.sweep->step());
   if (!result) return false;

@@ -3,6 +3,7 @@
 // at the event until then, so nothing of this is stored.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -15,12 +16,19 @@
 
 namespace highwater::connect::origins {
 
+inline kafka::Partition partition_of(const Record& record) {
+  return {std::string(record.origin->topic), record.origin->partition};
+}
+// Gives the record a copy of its bytes, so that it no longer keeps a fetch response in memory. Returns their number.
+std::size_t detach(Record& record);
+
 class Removals {
  public:
   using Clock = std::function<std::int64_t()>;  // steady, in milliseconds
 
   // Both outlive it.
-  Removals(TableSinkContext& context, RemovalTargets& targets, Clock clock = {});
+  Removals(TableSinkContext& context, RemovalTargets& targets, Clock clock)
+      : context_(context), targets_(targets), clock_(std::move(clock)) {}
 
   enum class Timing : std::uint8_t {
     next,   // the table has no later record of the partition, and gets none before run() has succeeded

@@ -46,9 +46,6 @@ class CopyTarget final : public RemovalTarget {
  public:
   explicit CopyTarget(Copy& copy) : copy_(copy) {}
 
-  Effect effect_of(const Record& record) override {
-    return operation_of(record) == 't' ? Effect::truncate : operation_of(record) == 'd' ? Effect::none : Effect::row;
-  }
   TaskResult<Facts> inspect() override {
     marks_.clear();
     seen_ = copy_.origins;
@@ -84,25 +81,15 @@ class CopyTarget final : public RemovalTarget {
   std::map<std::int64_t, unsigned> marks_;
 };
 
-struct Scene {
-  TestTopics topics;
+struct Scene : TestCluster {
   Copy copy;
-  kafka::Offsets committed;
   std::int64_t now_ms = 0;
   std::int64_t ms_per_reading = 0;  // of the clock, so that work is interrupted
-  std::vector<TableGap> gaps;
-
-  kafka::Partitions partitions() const {
-    kafka::Partitions all;
-    for (const auto& [topic, logs] : topics.logs)
-      for (std::int32_t index = 0; index < std::ssize(logs); ++index) all.insert({topic, index});
-    return all;
-  }
 };
 
-class CopyTask final : public TableSinkContext, private RemovalTargets {
+class CopyTask final : public TestContext, private RemovalTargets {
  public:
-  CopyTask(Scene& scene, const kafka::Partitions& partitions) : scene_(scene) {
+  CopyTask(Scene& scene, const kafka::Partitions& partitions) : TestContext(scene), scene_(scene) {
     for (const kafka::Partition& partition : partitions) next_[partition] = scene.committed[partition];
   }
 
@@ -135,52 +122,13 @@ class CopyTask final : public TableSinkContext, private RemovalTargets {
     for (int round = 0; step(); commit()) REQUIRE(++round < 10'000);
   }
 
-  const std::string& connector_name() const override { return name_; }
-  int task_index() const override { return 0; }
-  int task_count() const override { return 2; }
-  const Logger& log() const override { return log_; }
-  const AllowedPaths& files() const override { return paths_; }
-  bool is_cancelled() const override { return false; }
-  TaskResult<> back_off(std::string_view /*reason*/, Milliseconds /*at_least*/) override { return fatal("not used"); }
-  TaskResult<> set_gap(const std::string& table, std::string_view /*cause*/, const std::string& reason) override {
-    if (!reason.empty()) scene_.gaps.push_back({table, reason});
-    return {};
-  }
-  TaskResult<bool> show_gaps() override { return false; }
-  void request_commit() override {}
-  TaskResult<> reject(const Record& /*record*/, std::string_view /*reason*/) override { return fatal("not used"); }
-  TaskResult<> discard(const Record& /*record*/, std::string_view /*reason*/) override { return fatal("not used"); }
-  void seek(const kafka::Partition& /*partition*/, const kafka::Position& /*position*/) override {}
-  void read_again(const kafka::Partition& /*partition*/, const kafka::Position& /*position*/) override {}
-  std::string topic_id(const kafka::Partition& partition) const override { return partition.topic; }
-  TaskResult<SinkMark> stored_mark(const kafka::Partition& /*partition*/) override { return SinkMark(); }
-  bool is_restricted() const override { return false; }
-  void report_warning(std::string_view /*text*/) override {}
-  TaskResult<std::int32_t> partition_count(const std::string& topic) override {
-    return static_cast<std::int32_t>(scene_.topics.logs[topic].size());
-  }
-  TaskResult<std::unique_ptr<TopicReader>> open_reader() override { return scene_.topics.reader(); }
-  TaskResult<kafka::Offsets> committed_offsets(const kafka::Partitions& /*partitions*/) override {
-    return scene_.committed;
-  }
-  std::span<const Record> dropped_events() const override { return {}; }
-  TaskResult<std::int64_t> exchange_appended(const kafka::Partition& /*partition*/, std::int64_t /*offset*/) override {
-    return -1;
-  }
-  TaskResult<> note_table(const kafka::Partition& /*partition*/, const std::string& /*table*/) override { return {}; }
-  TaskResult<bool> has_written(const std::string& /*table*/) override { return false; }
-  std::map<std::string, Properties> connector_configs() const override { return {}; }
-  TaskResult<> note_key_schema(const std::string& /*stream*/, const Record& /*record*/,
-                               const OnOtherKeys& /*on_other*/) override {
-    return {};
-  }
-  void stop_before(const Record& /*record*/) override {}
-  std::unexpected<TaskError> yield() override { return repeatable("later"); }
-
   Removals removals{*this, *this, [this] { return scene_.now_ms += scene_.ms_per_reading; }};
 
  private:
   std::vector<std::string> tables_of(const Record& /*truncate*/) override { return {"copy"}; }
+  Effect effect_of(const Record& record, const std::string& /*table*/) override {
+    return operation_of(record) == 't' ? Effect::truncate : operation_of(record) == 'd' ? Effect::none : Effect::row;
+  }
   std::unique_ptr<RemovalTarget> open_target(const std::string& /*table*/, const Record& /*truncate*/,
                                              std::span<const std::int64_t> /*boundary*/) override {
     return std::make_unique<CopyTarget>(scene_.copy);
@@ -188,9 +136,6 @@ class CopyTask final : public TableSinkContext, private RemovalTargets {
 
   Scene& scene_;
   kafka::Offsets next_;
-  std::string name_ = "c";
-  Logger log_{silent_log_sink(), "test"};
-  AllowedPaths paths_;
 };
 
 void copy_all(Scene& scene) { CopyTask(scene, scene.partitions()).finish(); }
@@ -199,7 +144,8 @@ TEST_CASE("a copy ends equal, with any origins, topics, partitions and restarts"
   for (std::uint64_t seed = 0; seed < 120; ++seed) {
     CAPTURE(seed);
     Random random(seed);
-    Scene scene{.ms_per_reading = 300};
+    Scene scene;
+    scene.ms_per_reading = 300;
     const bool has_one_topic = seed % 2 == 0;
     for (const char* topic : {"p.db.t0", "p.db.t1", "p.db.t2"}) scene.topics.logs[topic].resize(1 + (seed % 3));
     TestShards source(random, seed % 5 == 0 ? 1 : 3, [&](const std::string& table, Record record) {

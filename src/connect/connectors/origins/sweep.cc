@@ -11,7 +11,6 @@
 namespace highwater::connect::origins {
 namespace {
 
-using Effect = RemovalTarget::Effect;
 using Writers = RemovalTarget::Writers;
 
 constexpr int max_sweep_attempts = 1000;
@@ -33,9 +32,10 @@ std::optional<Whose> rest_of(const RemovalTarget::Facts& facts, const Origin& tr
 
 }  // namespace
 
-Sweep::Sweep(const Truncation& truncation, std::unique_ptr<RemovalTarget> target, OpenReader reader, int task_count)
+Sweep::Sweep(const Truncation& truncation, RemovalTargets& targets, OpenReader reader, int task_count)
     : truncation_(truncation),
-      target_(std::move(target)),
+      targets_(targets),
+      target_(targets.open_target(truncation.table, truncation.event, truncation.boundary)),
       reader_(std::move(reader)),
       origin_(origin_of(truncation.event)),
       scope_{.origin = origin_.name, .has_other_tasks = task_count > 1 && truncation.boundary.size() > 1} {}
@@ -98,7 +98,7 @@ TaskResult<> Sweep::sample_topic(const std::string& name) {
       HW_ASSIGN(const auto slice, reader->read({name, static_cast<std::int32_t>(index)}, next, end, {}));
       next = slice.next;
       for (const Record& record : slice.records) {
-        if (target_->effect_of(record) != Effect::row) continue;
+        if (targets_.effect_of(record, truncation_.table) != Effect::row) continue;
         note_origin(record);
         has_rows = true;
         is_mixed = is_mixed || origin_of(record).name != name;
@@ -189,7 +189,7 @@ TaskResult<> Sweep::read_slice() {
   if ((range.next = slice.next) >= range.end) ranges_.pop_front();
   std::vector<MarkedRow> rows;
   for (const Record& record : slice.records) {
-    const Effect effect = target_->effect_of(record);
+    const Effect effect = targets_.effect_of(record, truncation_.table);
     if (phase_ == Phase::later && effect == Effect::truncate) note_later_truncate(record);
     if (phase_ == Phase::later && later_rereads_.contains(std::string(header_text(record, reread_end_header))))
       is_superseded_ = true;

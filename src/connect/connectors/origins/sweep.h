@@ -39,8 +39,8 @@ class Sweep {
   };
   using OpenReader = std::function<TaskResult<TopicReader*>()>;
 
-  // `truncation` outlives it.
-  Sweep(const Truncation& truncation, std::unique_ptr<RemovalTarget> target, OpenReader reader, int task_count);
+  // The first two outlive it.
+  Sweep(const Truncation& truncation, RemovalTargets& targets, OpenReader reader, int task_count);
 
   // Does a bounded part of the reading, or the removal. Nothing while it must be called again. After an error, the
   // object must not be used.
@@ -85,6 +85,7 @@ class Sweep {
   Step remove();
 
   const Truncation& truncation_;
+  RemovalTargets& targets_;
   std::unique_ptr<RemovalTarget> target_;
   OpenReader reader_;
   Origin origin_;

@@ -45,6 +45,7 @@ class TestTopics {
     std::vector<Record> records;  // also those before the start
   };
   std::map<std::string, std::vector<Log>> logs;  // by topic and partition
+  std::int64_t timestamp_ms = 0;                 // of the next record
   std::int64_t decoded = 0;                      // by readers
 
   // As a source's runner does.
@@ -65,9 +66,13 @@ class TestTopics {
     for (const Header& header : record.headers)
       if (header.key == reread_begin_header)
         bytes->headers = {{reread_begin_header, bytes->id = header.value.value.as_string()}};
-    bytes->received = {
-        logs.find(topic)->first, static_cast<std::int32_t>(index), std::ssize(log.records), 0, "key", "value",
-        bytes->headers};
+    bytes->received = {logs.find(topic)->first,
+                       static_cast<std::int32_t>(index),
+                       std::ssize(log.records),
+                       timestamp_ms,
+                       "key",
+                       "value",
+                       bytes->headers};
     if (record.value.value.is_null()) bytes->received.value.reset();
     record.topic = topic;
     record.origin = {bytes, &bytes->received};
@@ -114,6 +119,74 @@ class TestTopics {
    private:
     TestTopics& topics_;
   };
+};
+
+// What the tasks of a connector share.
+struct TestCluster {
+  TestTopics topics;
+  kafka::Offsets committed;
+  std::vector<TableGap> gaps;
+
+  kafka::Partitions partitions() const {
+    kafka::Partitions all;
+    for (const auto& [topic, logs] : topics.logs)
+      for (std::int32_t index = 0; index < std::ssize(logs); ++index) all.insert({topic, index});
+    return all;
+  }
+};
+
+class TestContext : public TableSinkContext {
+ public:
+  explicit TestContext(TestCluster& cluster) : cluster_(cluster) {}
+  virtual ~TestContext() = default;
+
+  const std::string& connector_name() const override { return name_; }
+  int task_index() const override { return 0; }
+  int task_count() const override { return 2; }
+  const Logger& log() const override { return log_; }
+  const AllowedPaths& files() const override { return paths_; }
+  bool is_cancelled() const override { return false; }
+  TaskResult<> back_off(std::string_view /*reason*/, Milliseconds /*at_least*/) override { return fatal("not used"); }
+  TaskResult<> set_gap(const std::string& table, std::string_view /*cause*/, const std::string& reason) override {
+    if (!reason.empty()) cluster_.gaps.push_back({table, reason});
+    return {};
+  }
+  TaskResult<bool> show_gaps() override { return false; }
+  void request_commit() override {}
+  TaskResult<> reject(const Record& /*record*/, std::string_view /*reason*/) override { return fatal("not used"); }
+  TaskResult<> discard(const Record& /*record*/, std::string_view /*reason*/) override { return fatal("not used"); }
+  void seek(const kafka::Partition& /*partition*/, const kafka::Position& /*position*/) override {}
+  void read_again(const kafka::Partition& /*partition*/, const kafka::Position& /*position*/) override {}
+  std::string topic_id(const kafka::Partition& partition) const override { return partition.topic; }
+  TaskResult<SinkMark> stored_mark(const kafka::Partition& /*partition*/) override { return SinkMark(); }
+  bool is_restricted() const override { return false; }
+  void report_warning(std::string_view /*text*/) override {}
+  TaskResult<std::int32_t> partition_count(const std::string& topic) override {
+    return static_cast<std::int32_t>(cluster_.topics.logs[topic].size());
+  }
+  TaskResult<std::unique_ptr<TopicReader>> open_reader() override { return cluster_.topics.reader(); }
+  TaskResult<kafka::Offsets> committed_offsets(const kafka::Partitions& /*partitions*/) override {
+    return cluster_.committed;
+  }
+  std::span<const Record> dropped_events() const override { return {}; }
+  TaskResult<std::int64_t> exchange_appended(const kafka::Partition& /*partition*/, std::int64_t /*offset*/) override {
+    return -1;
+  }
+  TaskResult<> note_table(const kafka::Partition& /*partition*/, const std::string& /*table*/) override { return {}; }
+  TaskResult<bool> has_written(const std::string& /*table*/) override { return false; }
+  std::map<std::string, Properties> connector_configs() const override { return {}; }
+  TaskResult<> note_key_schema(const std::string& /*stream*/, const Record& /*record*/,
+                               const OnOtherKeys& /*on_other*/) override {
+    return {};
+  }
+  void stop_before(const Record& /*record*/) override {}
+  std::unexpected<TaskError> yield() override { return repeatable("later"); }
+
+ private:
+  TestCluster& cluster_;
+  std::string name_ = "c";
+  Logger log_{silent_log_sink(), "test"};
+  AllowedPaths paths_;
 };
 
 // Tables with different keys that one connector captures. They are changed, truncated and read again.

@@ -1,13 +1,7 @@
 #include "connect/connectors/iceberg/sink/change_events.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <string_view>
-
-#include "connect/api/change_headers.h"
-#include "connect/api/value_text.h"
-#include "connect/connectors/origins/origin.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -30,31 +24,10 @@ bool is_change_mode(const Config& config) {
   return config.flag("iceberg.tables.upsert-mode-enabled") || !config.text("iceberg.tables.cdc-field").empty();
 }
 
-ChangeOptions ChangeOptions::of(const Config& config) {
-  return {.cdc_field = config.text("iceberg.tables.cdc-field"),
-          .placeholder = config.text("unavailable.value.placeholder"),
-          .skips_truncates = config.text("highwater.iceberg.truncate.events") == "skip"};
-}
-
-Result<ChangeEvent, RowError> read_change(const Record& record, const ChangeOptions& options) {
-  const cdc::Key key = origins::key_change_of(record);
-  if (record.value.value.is_null() || cdc::is_envelope(record.value)) {
-    auto event = cdc::read_envelope(record.value, key);
-    if (!event) return std::unexpected(RowError{event.error().text});
-    return std::move(*event);
-  }
-  std::string code;
-  if (!options.cdc_field.empty()) {
-    const auto field = find_member(record.value.value, record.value.schema, options.cdc_field);
-    if (!field && record.value.schema.type() == Type::structure)
-      return std::unexpected(RowError{fmt::format("it lacks the cdc-field {}", options.cdc_field), true});
-    if (field && !field->value.is_null()) append_java_text(code, field->value, field->schema);
-  }
-  ChangeEvent event = cdc::read_row(record.value, trim(code), key);
-  if (const auto before = std::ranges::find(record.headers, old_row_header, &Header::key);
-      before != record.headers.end())
-    event.before = before->value;
-  return event;
+table_copy::RecordFormat record_format(const Config& config) {
+  return {.envelopes = table_copy::RecordFormat::Envelopes::by_name_or_members,
+          .operation_field = config.text("iceberg.tables.cdc-field"),
+          .placeholder = config.text("unavailable.value.placeholder")};
 }
 
 bool has_debezium_key(const Record& record) { return record.key.schema.name().ends_with(".Key"); }

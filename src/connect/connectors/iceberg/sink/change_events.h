@@ -1,35 +1,23 @@
 // What a record does to the row of its key, where a connector keeps one row for each key.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "connect/api/config.h"
 #include "connect/api/record.h"
 #include "connect/connectors/iceberg/table/rows.h"
-#include "serde/cdc/event.h"
+#include "connect/connectors/table_copy/row_change.h"
 
 namespace highwater::connect::iceberg {
 
-struct ChangeOptions {
-  std::string cdc_field;  // may be empty
-  std::string placeholder;
-  bool skips_truncates = false;
-
-  // `config` has upsert-mode-enabled or cdc-field.
-  static ChangeOptions of(const Config& config);
-};
-
 bool is_change_mode(const Config& config);
+// `config` has upsert-mode-enabled or cdc-field.
+table_copy::RecordFormat record_format(const Config& config);
 
 using cdc::Operation;
-using ChangeEvent = cdc::Event;
-
-// Takes Debezium's envelopes, rows with or without the cdc-field, and tombstones.
-Result<ChangeEvent, RowError> read_change(const Record& record, const ChangeOptions& options);
+using table_copy::Refusal;
+using table_copy::RowChange;
 
 // Whether the key is that of a table which Debezium captures. Its delete events precede its tombstones.
 bool has_debezium_key(const Record& record);

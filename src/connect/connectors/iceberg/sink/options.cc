@@ -328,7 +328,7 @@ TableOptions TableOptions::of(const Config& config, const std::string& name) {
       .creates = config.flag("iceberg.tables.auto-create-enabled"),
       .evolves = config.flag("iceberg.tables.evolve-schema-enabled"),
       .trusts_expiry = config.text("highwater.iceberg.expired.commits") == "trust",
-      .changes = is_change_mode(config) ? std::optional(ChangeOptions::of(config)) : std::nullopt,
+      .changes = is_change_mode(config) ? std::optional(record_format(config)) : std::nullopt,
       .compaction_delete_files = config.integer("highwater.iceberg.compaction.delete.files"),
       .rows = {.ignores_case = config.flag("iceberg.tables.schema-case-insensitive"),
                .ignores_unknown_fields = config.text("highwater.iceberg.unknown.fields") == "ignore",

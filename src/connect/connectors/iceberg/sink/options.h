@@ -36,7 +36,7 @@ struct TableOptions {
   bool creates = false;
   bool evolves = false;
   bool trusts_expiry = false;
-  std::optional<ChangeOptions> changes;  // nothing if records are only appended
+  std::optional<table_copy::RecordFormat> changes;  // nothing if records are only appended
   std::int64_t compaction_delete_files = 0;
   RowOptions rows;
   Properties create_properties;

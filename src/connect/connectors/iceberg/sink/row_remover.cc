@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
-#include "connect/connectors/iceberg/sink/routing.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -33,22 +32,8 @@ std::uint64_t hash_of_key(const Value& key) {
 
 class KeyRemover final : public origins::RemovalTarget {
  public:
-  KeyRemover(std::string table, const Record& truncate, const Config& config, std::function<TableWriter&()> writer)
-      : table_(std::move(table)),
-        truncate_(truncate),
-        router_(config),
-        options_(ChangeOptions::of(config)),
-        writer_(std::move(writer)),
-        max_marks_(static_cast<std::size_t>(config.integer("highwater.iceberg.buffer.bytes")) / sizeof(std::uint64_t)) {
-  }
-
-  Effect effect_of(const Record& record) override {
-    const auto route = router_.route(record);
-    if (!route || std::ranges::count((*route)->tables, table_) == 0) return Effect::none;
-    const auto change = read_change(record, options_);
-    if (!change || change->operation == Operation::remove) return Effect::none;
-    return change->operation == Operation::truncate ? Effect::truncate : Effect::row;
-  }
+  KeyRemover(const Record& truncate, std::size_t buffer_bytes, std::function<TableWriter&()> writer)
+      : truncate_(truncate), writer_(std::move(writer)), max_marks_(buffer_bytes / sizeof(std::uint64_t)) {}
 
   TaskResult<Facts> inspect() override {
     marks_.clear();
@@ -122,10 +107,7 @@ class KeyRemover final : public origins::RemovalTarget {
     return found;
   }
 
-  std::string table_;
   const Record& truncate_;
-  Router router_;
-  ChangeOptions options_;
   std::function<TableWriter&()> writer_;
   std::size_t max_marks_;
   origins::TableOrigins origins_;
@@ -136,9 +118,9 @@ class KeyRemover final : public origins::RemovalTarget {
 
 }  // namespace
 
-std::unique_ptr<origins::RemovalTarget> open_row_remover(std::string table, const Record& truncate,
-                                                         const Config& config, std::function<TableWriter&()> writer) {
-  return std::make_unique<KeyRemover>(std::move(table), truncate, config, std::move(writer));
+std::unique_ptr<origins::RemovalTarget> open_row_remover(const Record& truncate, std::size_t buffer_bytes,
+                                                         std::function<TableWriter&()> writer) {
+  return std::make_unique<KeyRemover>(truncate, buffer_bytes, std::move(writer));
 }
 
 }  // namespace highwater::connect::iceberg

@@ -51,7 +51,8 @@ void add_null_partition_columns(TableSchema& schema, const TypedValue& value, st
     std::optional<TypedValue> sample = find_member(value.value, {}, term.column);
     for (const Record& record : later) {
       if (sample && !sample->value.is_null()) break;
-      const auto change = options.changes ? read_change(record, *options.changes) : ChangeEvent{.row = record.value};
+      const auto change =
+          options.changes ? table_copy::read_event(record, *options.changes) : cdc::Event{.row = record.value};
       if (auto member = change ? find_member(change->row.value, {}, term.column) : std::nullopt)
         sample = std::move(member);
     }

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -17,21 +17,32 @@
 namespace highwater::connect::iceberg {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+using table_copy::CopyOptions;
 
 constexpr std::size_t max_open_files = 2000;  // so that a commit ends within max.poll.interval.ms
 constexpr Milliseconds min_check_interval{60'000};
 
-class IcebergSink final : public SinkTask, private origins::RemovalTargets {
+// Apache's sink appends every record as a row, unless it is told to apply changes.
+CopyOptions copy_options(const Config& config) {
+  const bool copies = is_change_mode(config), skips = config.text("highwater.iceberg.truncate.events") == "skip";
+  return {.rows = copies ? CopyOptions::Rows::replaced : CopyOptions::Rows::added,
+          .truncates = copies && !skips ? CopyOptions::Truncates::apply : CopyOptions::Truncates::ignore,
+          .deletes = copies,
+          .batch_size = 1,  // a commit may follow any record, and must not pass a refused one
+          .truncate_remedy = truncate_remedy};
+}
+
+class IcebergSink final : private table_copy::Target, public table_copy::CopyMachine {
  public:
   IcebergSink(const Config& config, TableSinkContext& context, std::unique_ptr<Catalog> catalog,
-              origins::Removals::Clock clock)
-      : config_(config),
-        task_{.context = context, .removals = {context, *this, std::move(clock)}},
+              table_copy::Clock clock)
+      : CopyMachine(copy_options(config), context, *this, std::move(clock)),
+        config_(config),
+        task_{.context = context, .machine = *this},
         catalog_(std::move(catalog)),
         router_(config),
+        reader_(record_format(config)),
         is_change_mode_(is_change_mode(config)),
-        applies_truncates_(is_change_mode_ && !ChangeOptions::of(config).skips_truncates),
         interval_(config.integer("iceberg.control.commit.interval-ms")),
         buffer_bytes_(static_cast<std::size_t>(config.integer("highwater.iceberg.buffer.bytes"))) {
     for (const std::string& name : config.list("iceberg.tables")) writer_of(name);
@@ -44,52 +55,20 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     return {};
   }
 
-  TaskResult<> put(std::span<Record> records) override {
-    HW_TRY(failure_);
-    // A call without records is not repeated.
-    if (!std::exchange(is_interrupted_, true) || !had_records_) ++task_.batch;
-    had_records_ = !records.empty();
-    // Also without records, to find a rollback, a restore or a wrong setting.
-    if (has_new_partitions_) HW_TRY(check_tables());
-    has_new_partitions_ = false;
-    catalog_->keep_alive();
-    if (is_change_mode_ && Clock::now() >= check_at_) HW_TRY(check_deletes());
-    for (topic_ = {}; done_ < records.size(); ++done_) {
-      HW_TRY(limit_memory());
-      task_.unwritten = records.subspan(done_);
-      if (applies_truncates_) task_.removals.add_reread_end(records[done_]);
-      if (!is_change_mode_) HW_TRY(check_flattened(records[done_]));
-      if (is_skipped(records[done_])) continue;
-      if (due_ == Clock::time_point::max()) due_ = Clock::now() + interval_;
-      HW_TRY(identify_topic(*records[done_].origin));
-      HW_TRY(write(records[done_]));
-    }
-    if (applies_truncates_) {
-      for (const Record& record : task_.context.dropped_events()) task_.removals.add_reread_end(record);
-      HW_TRY(task_.removals.gaps().check_dropped_truncates());
-    }
-    HW_TRY(task_.removals.run());
-    if (Clock::now() >= due_) HW_TRY(commit_ready_tables());
-    done_ = 0;
-    is_interrupted_ = false;
-    return {};
-  }
-
   Milliseconds idle_limit() const override {
-    const Clock::time_point next = is_change_mode_ ? std::min(due_, check_at_) : due_;
-    const Milliseconds limit = std::min(catalog_->idle_limit(), task_.removals.idle_limit());
-    if (next == Clock::time_point::max()) return limit;
-    return std::clamp(std::chrono::ceil<Milliseconds>(next - Clock::now()), Milliseconds(0), limit);
+    const Milliseconds next = is_change_mode_ ? std::min(due_, check_at_) : due_;
+    const Milliseconds limit = std::min(catalog_->idle_limit(), CopyMachine::idle_limit());
+    if (next == Milliseconds::max()) return limit;
+    return std::clamp(next - now(), Milliseconds(0), limit);
   }
 
   TaskResult<> flush(kafka::Offsets& offsets) override {
     HW_TRY(failure_);
     // A paused task gets no put(). During an outage, an error here would discard the files.
-    if (!is_interrupted_ && Clock::now() >= due_) HW_TRY(commit_ready_tables());
+    if (!is_interrupted_ && now() >= due_) HW_TRY(commit_ready_tables(Reading::paused));
     catalog_->keep_alive();
     for (const auto& [name, writer] : writers_) writer.hold_back(offsets);
-    task_.removals.hold_back(offsets);
-    return {};
+    return CopyMachine::flush(offsets);
   }
 
   std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
@@ -103,7 +82,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   TaskResult<> prepare_close() override { return commit(); }
 
   void close(const kafka::Partitions& removed) override {
-    task_.removals.close(removed);
+    CopyMachine::close(removed);
     for (const kafka::Partition& partition : removed) {
       task_.assigned.erase(partition);
       task_.marks.erase(partition);
@@ -114,15 +93,31 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   }
 
  private:
-  std::vector<std::string> tables_of(const Record& truncate) override {
-    const auto change = read_change(truncate, ChangeOptions::of(config_));
-    const auto route = router_.route(truncate);
-    return change && change->operation == Operation::truncate && route ? (*route)->tables : std::vector<std::string>();
+  enum class Reading : std::uint8_t { active, paused };  // a pause restarts the wait for a missing row
+
+  Milliseconds now() const { return Milliseconds(steady_ms()); }
+
+  TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
+    HW_TRY(failure_);
+    is_interrupted_ = true;
+    if (!is_repeated) ++task_.batch;
+    records_ = records;
+    topic_ = {};
+    // Also without records, to find a rollback, a restore or a wrong setting.
+    if (has_new_partitions_) HW_TRY(check_tables());
+    has_new_partitions_ = false;
+    catalog_->keep_alive();
+    return is_change_mode_ && now() >= check_at_ ? check_deletes() : TaskResult<>();
   }
 
-  std::unique_ptr<origins::RemovalTarget> open_target(const std::string& table, const Record& truncate,
-                                                      std::span<const std::int64_t> /*boundary*/) override {
-    return open_row_remover(table, truncate, config_, [this, table]() -> TableWriter& { return writer_of(table); });
+  TaskResult<> end_put() override {
+    if (now() >= due_) HW_TRY(commit_ready_tables(Reading::active));
+    is_interrupted_ = false;
+    return {};
+  }
+
+  std::unique_ptr<origins::RemovalTarget> open_remover(const std::string& table, const Record& truncate) override {
+    return open_row_remover(truncate, buffer_bytes_, [this, table]() -> TableWriter& { return writer_of(table); });
   }
 
   TableWriter& writer_of(const std::string& name) {
@@ -133,7 +128,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
 
   TaskResult<> make_room_for(const std::string& name) {
     if (writers_.size() < max_tables || writers_.contains(name)) return {};
-    for (auto& [other, writer] : writers_) HW_TRY(writer.commit());
+    HW_TRY(commit());
     writers_.clear();
     return {};
   }
@@ -186,7 +181,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
       writer.mark_outdated();
       HW_TRY(writer.refresh());
     }
-    check_at_ = Clock::now() + std::max(interval_, min_check_interval);
+    check_at_ = now() + std::max(interval_, min_check_interval);
     return {};
   }
 
@@ -199,16 +194,17 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
     return retriable(fmt::format("The id of topic {} is unknown; this connector needs Kafka 2.8 or later", name));
   }
 
-  // Its row would look like an insert.
-  TaskResult<> check_flattened(const Record& record) {
-    if (origins::header_text(record, operation_header).empty()) return {};
-    return task_.removals.gaps().report_surplus(std::string(record.origin->topic), origins::origin_of(record).name,
-                                                "some were updated or deleted");
+  // Among appended records, only a flattened update or delete would look like an insert.
+  std::optional<std::string> table_of(const Record& record) override {
+    if (!is_change_mode_ && !origins::header_text(record, operation_header).empty())
+      return std::string(record.origin->topic);
+    const auto route = router_.route(record);
+    if (!is_change_mode_ || !route || (*route)->tables.empty()) return std::nullopt;
+    return (*route)->tables.front();
   }
 
   // Tombstones name no table. Those that follow a delete event need none.
   bool is_skipped(const Record& record) const {
-    if (origins::is_for_other_sink(record, task_.context.connector_name())) return true;
     if (!record.value.value.is_null()) return false;
     if (!is_change_mode_) return true;
     return router_.reads_values() && !record.origin->value &&
@@ -221,28 +217,67 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
            last_delete_->key == tombstone.key;
   }
 
-  TaskResult<> write(const Record& record) {
+  Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
+    const auto unusable = [](std::string reason) {
+      return std::unexpected(Refusal{.reason = std::move(reason), .cause = Refusal::Cause::table, .has_remedy = true});
+    };
+    if (is_skipped(record)) return {};
     const auto route = router_.route(record);
-    if (!route) return fatal(route.error().text);
-    if ((*route)->tables.empty() && record.value.value.is_null()) {
-      return fatal(
+    if (!route) return unusable(route.error().text);
+    const std::vector<std::string>& tables = (*route)->tables;
+    if (tables.empty() && record.value.value.is_null()) {
+      return unusable(
           fmt::format("A tombstone of topic {} deletes a row, but has no route-field. Use DebeziumTransform, or "
                       "delete.tombstone.handling.mode=rewrite with iceberg.tables.cdc-field=__deleted",
                       record.origin->topic));
     }
-    if ((*route)->tables.empty()) return unrouted(record, (*route)->reason);
-    for (const std::string& name : (*route)->tables) {
-      HW_TRY(make_room_for(name));
-      HW_ASSIGN(const bool exists, writer_of(name).write(record, topic_));
-      if (exists) continue;
-      if (router_.is_dynamic() && (!was_written(name) || ignores_unrouted()))
-        return unrouted(record, fmt::format("the table {} does not exist", name));
-      return fatal(
-          fmt::format("The table {} does not exist; create it, or set iceberg.tables.auto-create-enabled", name));
-    }
-    if (is_change_mode_ && router_.reads_values() && cdc::operation_code(record.value) == 'd')
+    if (tables.empty() && ignores_unrouted()) return {};
+    if (tables.empty()) return std::unexpected(unrouted((*route)->reason));
+    auto change = is_change_mode_ ? reader_.read(record) : RowChange{.record = &record, .event = {.row = record.value}};
+    if (!change && change.error().cause == Refusal::Cause::table) return unusable(change.error().reason);
+    if (!change) return std::unexpected(change.error());
+    change->is_captured =
+        is_change_mode_ && (is_captured_schema(change->event.row.schema.name()) || is_from_debezium(record));
+    for (const std::string& name : tables)
+      (&name == &tables.back() ? changes.emplace_back(std::move(*change)) : changes.emplace_back(*change)).table = name;
+    // Not for a record that is read again for a removal.
+    if (is_change_mode_ && router_.reads_values() && cdc::operation_code(record.value) == 'd' &&
+        !std::less()(&record, records_.data()) && std::less()(&record, records_.data() + records_.size()))
       last_delete_ = record.origin;
     return {};
+  }
+
+  // Null if the table does not exist.
+  TaskResult<TableWriter*> open_writer(const RowChange& change) {
+    HW_TRY(limit_memory());
+    HW_TRY(make_room_for(change.table));
+    if (due_ == Milliseconds::max()) due_ = now() + interval_;
+    TableWriter& writer = writer_of(change.table);
+    HW_ASSIGN(const bool exists, writer.open());
+    return exists ? &writer : nullptr;
+  }
+
+  TaskResult<bool> writes_truncate(const RowChange& change) override {
+    HW_ASSIGN(TableWriter* const writer, open_writer(change));
+    return writer == nullptr ? true : writer->is_emptied_by(change);
+  }
+
+  TaskResult<table_copy::WriteResult> write(std::span<RowChange> changes) override {
+    RowChange& change = changes.front();
+    task_.unwritten = records_.subspan(static_cast<std::size_t>(change.record - records_.data()));
+    HW_TRY(identify_topic(*change.record->origin));
+    HW_ASSIGN(TableWriter* const writer, open_writer(change));
+    table_copy::WriteResult result;
+    if (writer != nullptr) {
+      HW_ASSIGN(result.refusal, writer->write(change, topic_));
+    } else if (!router_.is_dynamic() || (was_written(change.table) && !ignores_unrouted())) {
+      return fatal(fmt::format("The table {} does not exist; create it, or set iceberg.tables.auto-create-enabled",
+                               change.table));
+    } else if (!ignores_unrouted()) {
+      change.is_captured = false;  // there is no copy that could have a gap
+      result.refusal = unrouted(fmt::format("the table {} does not exist", change.table));
+    }
+    return result;
   }
 
   // If such a table is missing, the fault is not the record's.
@@ -255,9 +290,8 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
 
   bool ignores_unrouted() const { return config_.text("highwater.iceberg.unrouted.records") == "ignore"; }
 
-  TaskResult<> unrouted(const Record& record, std::string_view reason) {
-    if (ignores_unrouted()) return {};
-    return task_.context.reject(record, fmt::format("{}; see highwater.iceberg.unrouted.records", reason));
+  static Refusal unrouted(std::string_view reason) {
+    return {.reason = fmt::format("{}; see highwater.iceberg.unrouted.records", reason)};
   }
 
   // Frees an eighth of a limit, so that the sorting is rare.
@@ -282,19 +316,23 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
 
   TaskResult<> commit() {
     HW_TRY(failure_);
-    for (auto& [name, writer] : writers_) HW_TRY(writer.commit());
-    due_ = Clock::time_point::max();
+    for (auto& [name, writer] : writers_) {
+      HW_TRY(writer.commit());
+      HW_TRY(wait_for_row(name, std::nullopt));
+    }
+    due_ = Milliseconds::max();
     return {};
   }
 
-  TaskResult<> commit_ready_tables() {
+  TaskResult<> commit_ready_tables(Reading reading) {
     bool waits = false;
     for (auto& [name, writer] : writers_) {
-      HW_ASSIGN(const bool is_ready, writer.can_commit());
-      if (is_ready) HW_TRY(writer.commit());
-      waits = waits || !is_ready;
+      HW_ASSIGN(const std::optional<std::string> lacking, writer.lacking_value());
+      HW_TRY(wait_for_row(name, reading == Reading::active ? lacking : std::nullopt));
+      if (!lacking) HW_TRY(writer.commit());
+      waits = waits || lacking;
     }
-    due_ = waits ? Clock::now() + Milliseconds(1000) : Clock::time_point::max();
+    due_ = waits ? now() + Milliseconds(1000) : Milliseconds::max();
     return {};
   }
 
@@ -302,19 +340,18 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
   TaskState task_;
   std::unique_ptr<Catalog> catalog_;
   Router router_;
+  table_copy::ChangeReader reader_;
   bool is_change_mode_;
-  bool applies_truncates_;
   Milliseconds interval_;
   std::size_t buffer_bytes_;
   std::map<std::string, TableWriter> writers_;
-  Clock::time_point due_ = Clock::time_point::max();  // of the next commit
-  Clock::time_point check_at_ = Clock::now() + min_check_interval;
+  Milliseconds due_ = Milliseconds::max();  // of the next commit
+  Milliseconds check_at_ = now() + min_check_interval;
   std::shared_ptr<const kafka::Received> last_delete_;  // of Debezium's delete events
   bool has_new_partitions_ = false;
-  bool is_interrupted_ = false;  // put() has failed, and continues with the record at done_
-  bool had_records_ = false;
-  std::size_t done_ = 0;
-  TopicKey topic_;  // of the current record, like partition_
+  bool is_interrupted_ = false;      // put() has failed
+  std::span<const Record> records_;  // of put()
+  TopicKey topic_;                   // of the current record, like partition_
   std::int32_t partition_ = 0;
   TaskResult<> failure_;  // of close()
 };
@@ -322,7 +359,7 @@ class IcebergSink final : public SinkTask, private origins::RemovalTargets {
 }  // namespace
 
 std::unique_ptr<SinkTask> make_sink(const Config& config, TableSinkContext& context, std::unique_ptr<Catalog> catalog,
-                                    origins::Removals::Clock clock) {
+                                    table_copy::Clock clock) {
   return std::make_unique<IcebergSink>(config, context, std::move(catalog), std::move(clock));
 }
 

@@ -6,11 +6,11 @@
 
 #include "connect/api/table_sink.h"
 #include "connect/connectors/iceberg/sink/catalog.h"
-#include "connect/connectors/origins/removals.h"
+#include "connect/connectors/table_copy/copy_machine.h"
 
 namespace highwater::connect::iceberg {
 
 std::unique_ptr<SinkTask> make_sink(const Config& config, TableSinkContext& context, std::unique_ptr<Catalog> catalog,
-                                    origins::Removals::Clock clock = {});
+                                    table_copy::Clock clock = table_copy::system_time);
 
 }  // namespace highwater::connect::iceberg

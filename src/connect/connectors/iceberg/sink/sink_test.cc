@@ -283,6 +283,55 @@ TEST_CASE("a captured row that only its table refuses has a remedy") {
   CHECK(!remedy_for(narrow.convert(impossible).error(), impossible, options, nullptr));
 }
 
+TEST_CASE("a text that a column of numbers changes is a gap if the source had numbers there") {
+  const auto has_gap = [](const TypedValue& first, const char* text) {
+    World world{.random = Random(1)};
+    world.events.logs["t"].resize(partition_count);
+    const Config config = copy_config();
+    Runner runner(world, config, {{"t", 0}});
+    const auto send = [&](const TypedValue& price) {
+      const Schema row = Schema::structure({{"id", Type::int64}, {"price", price.schema}}).with_name("t.Value");
+      world.events.append("t", {.key = origins::test_event("a", 'c', 0, 0, 0).key,
+                                .value = {row, Value::structure({Value::int64(0), price.value})}});
+      runner.put(1);
+    };
+    send(first.schema.type() == Type::string ? TypedValue{Type::float64, Value::float64(1)} : first);
+    // The table's owner has chosen the type, and the topic has only texts.
+    if (first.schema.type() == Type::string) world.events.logs["t"][0].start = 1;
+    send({Type::string, Value::string(text)});
+    return world.gaps.contains("type");
+  };
+  const TypedValue decimal{Schema::decimal(38, 1), Value::decimal(*serde::Decimal::parse("2.5"))};
+  const TypedValue number{Type::float64, Value::float64(2.5)};
+  CHECK(has_gap(decimal, "3.10"));
+  CHECK(has_gap(decimal, "3"));
+  CHECK(has_gap(number, "3.10"));
+  CHECK(!has_gap(decimal, "3.1"));
+  CHECK(!has_gap(number, "3.1"));
+  CHECK(!has_gap({Type::string, Value::string("2.50")}, "3.10"));
+}
+
+TEST_CASE("an update without its row holds up the commit while the source sends older changes") {
+  World world{.random = Random(1)};
+  world.events.logs["t"].resize(partition_count);
+  const Config config = copy_config({{"iceberg.control.commit.interval-ms", "1"}});
+  Runner runner(world, config, {{"t", 0}});
+  const auto send = [&](std::int64_t id, const char* text) {
+    const Schema row = Schema::structure({{"id", Type::int64}, {"text", Type::string}}).with_name("t.Value");
+    world.events.append("t", {.key = origins::test_event("a", 'c', id, 0, 0).key,
+                              .value = {row, Value::structure({Value::int64(id), Value::string(text)})}});
+    runner.put(1);
+  };
+  send(0, cdc::default_placeholder);
+  for (int count = 0; count < 500; ++count) send(partition_count, "other");
+  runner.flush();
+  CHECK(world.committed[0] == 0);
+  send(0, "whole");
+  runner.put(0);
+  runner.flush();
+  CHECK(world.committed[0] == 502);
+}
+
 TEST_CASE("a field may change between a boolean and the numbers 0 and 1") {
   const auto row_of = [](const Value& value) {
     return TypedValue{Schema::structure({{"flag", value.type()}}), Value::structure({value})};

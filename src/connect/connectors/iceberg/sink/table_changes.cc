@@ -16,16 +16,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// For the delete or the complete row that follows an update which a source has sent again.
-constexpr auto missing_row_wait = 30s;
 constexpr auto reminder_interval = 10min;
 // The search for replaced files reads at most that many stored keys for each change.
 constexpr std::int64_t min_unsearched_changes = 1000, stored_keys_per_change = 16;
 constexpr std::size_t buffer_bytes_per_delete = 32;
-
-Milliseconds steady_time() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
-}
 
 std::set<std::string> folded_names(const std::vector<std::string>& names) {
   std::set<std::string> folded;
@@ -138,30 +132,34 @@ Changes& TableWriter::changes() {
   return *changes_;
 }
 
-TableWriter::Applied TableWriter::apply_change(const Record& record, const ChangeEvent& change) {
-  if (change.operation == Operation::truncate) return apply_truncate(record);
-  HW_TRY(check_key(record));
-  HW_TRY(task_.removals.gaps().check_key_order(record, options_.name, origins::origin_of(record).name));
-  return change.operation == Operation::upsert ? apply_upsert(record, change) : apply_delete(record, change);
+TableWriter::Applied TableWriter::apply_change(const RowChange& change) {
+  if (change.truncates()) return apply_truncate(change);
+  HW_TRY(check_key(*change.record));
+  // Only here, since a record that the table has may have an older key.
+  HW_TRY(task_.machine.gaps().check_key_order(*change.record, options_.name, change.origin.name));
+  return change.removes() ? apply_delete(change) : apply_upsert(change);
 }
 
-TableWriter::Applied TableWriter::apply_upsert(const Record& record, const ChangeEvent& change) {
-  Omissions omissions{.is_captured = is_from_debezium(record) || cdc::is_captured_schema(change.row.schema.name())};
-  if (change.may_have_placeholders) omissions.members = placeholders_.find(change.row);
-  const origins::Origin origin = origins::origin_of(record);
+TableWriter::Applied TableWriter::apply_upsert(const RowChange& change) {
+  const Record& record = *change.record;
+  const origins::Origin& origin = change.origin;
+  Omissions omissions{.members = change.missing, .is_captured = change.is_captured};
   HW_TRY(add_origin_column_for(origin));
-  HW_ASSIGN(auto row, to_row(change.row, &omissions));
+  HW_ASSIGN(auto row, to_row(change.event.row, &omissions));
   // A captured row was in a table, so if this one is too narrow, the record is not at fault.
-  if (const auto remedy =
-          !row && omissions.is_captured ? remedy_for(row.error(), change.row, options_, &omissions) : std::nullopt)
+  if (const auto remedy = !row && omissions.is_captured
+                              ? remedy_for(row.error(), change.event.row, options_, &omissions)
+                              : std::nullopt)
     return refusal({fmt::format("{}. {}", row.error().text, *remedy), true});
   if (!row) return refusal(row.error());
   const Result<Value> key = delete_layout_->key.key_of(*row);
   if (!key) return refusal({key.error().text});
   if (const auto partition = layout_->spec.partition_of(*row); !partition) return refusal({partition.error().text});
+  for (const std::string& field : omissions.respelled) HW_TRY(check_respelled(change, field));
   // Where the id columns are not the source's primary key, an update can change them.
-  if (!options_.id_columns.empty() && !change.before.value.is_null())
-    if (const auto old_key = key_in(change.before); old_key && *old_key != *key) changes().remove(*old_key, origin);
+  if (!options_.id_columns.empty() && !change.event.before.value.is_null())
+    if (const auto old_key = key_in(change.event.before); old_key && *old_key != *key)
+      changes().remove(*old_key, origin);
   if (!record.key.value.is_null() && !serde::is_container(record.key.value.type()) && !has_other_keys_)
     has_other_keys_ = key_in(record.key).value_or(Value()) != *key;
   changes().upsert(*key, std::move(*row), std::move(omissions.columns), origin);
@@ -169,30 +167,44 @@ TableWriter::Applied TableWriter::apply_upsert(const Record& record, const Chang
   return Outcome(true);
 }
 
-TableWriter::Applied TableWriter::apply_delete(const Record& record, const ChangeEvent& change) {
+// A source may also send its numbers as texts from the start, and the table's owner then wants them converted.
+TaskResult<> TableWriter::check_respelled(const RowChange& change, const std::string& field) {
+  if (!has_retyped_.contains(field)) {
+    HW_ASSIGN(const bool has_changed, task_.machine.had_other_type(change, field));
+    has_retyped_[field] = has_changed;
+  }
+  if (!has_retyped_[field]) return {};
+  return task_.machine.gaps().report_rows(
+      options_.name, "type",
+      fmt::format("Values of {} may differ: the source now has texts there, which the table stores as numbers. Replace "
+                  "that column by one of type string",
+                  printable(field)));
+}
+
+TableWriter::Applied TableWriter::apply_delete(const RowChange& change) {
+  const Record& record = *change.record;
   const bool has_plain_key = !serde::is_container(record.key.value.type());
   has_delete_events_ = has_delete_events_ || record.origin->value;
   // A tombstone that follows a delete event adds nothing, so it need not name a row.
-  const bool is_optional =
-      !record.origin->value && (has_delete_events_ || has_debezium_key(record) || !options_.changes->cdc_field.empty());
+  const bool is_optional = !record.origin->value && (has_delete_events_ || has_debezium_key(record) ||
+                                                     !options_.changes->operation_field.empty());
   if (is_optional && has_plain_key) return Outcome(false);
-  if (!options_.id_columns.empty() && has_only_key(record, change.row) && !key_in(record.key))
+  if (!options_.id_columns.empty() && has_only_key(record, change.event.row) && !key_in(record.key))
     return refusal(
         {"the delete has no old values of the id columns, which are not in the record's key. Give a table "
          "of PostgreSQL REPLICA IDENTITY FULL, or use its primary key",
          true});
-  Result<Value, RowError> key = key_in(change.row.value.is_null() ? record.key : change.row);
-  if (!key && !change.row.value.is_null() && !has_plain_key) key = key_in(record.key);
+  Result<Value, RowError> key = key_in(change.event.row.value.is_null() ? record.key : change.event.row);
+  if (!key && !change.event.row.value.is_null() && !has_plain_key) key = key_in(record.key);
   if (!key && is_optional) return Outcome(false);
-  if (change.row.value.is_null() && has_plain_key && has_other_keys_)
+  if (change.event.row.value.is_null() && has_plain_key && has_other_keys_)
     return refusal({"it is a tombstone, but the keys of the records are not the values of the id column", true});
   if (!key) return refusal({"the row to delete is unknown: " + key.error().text, key.error().is_general});
-  // The user has asked a repair to delete that row, whoever wrote it.
-  origins::Origin origin = origins::is_from_repair(record) ? origins::Origin() : origins::origin_of(record);
+  origins::Origin origin = change.origin;
   if (!origin.name.empty() && (record.origin->value || !has_delete_events_)) HW_TRY(note_deleter(record, origin));
   if (origin_column_) {
     // Without schemas, only the delete event before it tells a tombstone's origin.
-    auto& [last_key, last_origin] = last_deletes_[{std::string(record.origin->topic), record.origin->partition}];
+    auto& [last_key, last_origin] = last_deletes_[origins::partition_of(record)];
     if (!record.origin->value && last_key == *key) origin = last_origin;
     last_key = *key;
     last_origin = origin;
@@ -201,10 +213,10 @@ TableWriter::Applied TableWriter::apply_delete(const Record& record, const Chang
   return Outcome(true);
 }
 
-TableWriter::Applied TableWriter::apply_truncate(const Record& record) {
+TableWriter::Applied TableWriter::apply_truncate(const RowChange& change) {
   if (!delete_layout_) return unusable(no_key_reason);
   changes().truncate();
-  truncated_origin_ = origins::origin_of(record).name;
+  truncated_origin_ = change.origin.name;
   return Outcome(true);
 }
 
@@ -250,21 +262,8 @@ TaskResult<std::optional<std::string>> TableWriter::lacking_value() {
       options_.name, *column);
 }
 
-TaskResult<bool> TableWriter::can_commit() {
-  HW_ASSIGN(const std::optional<std::string> reason, lacking_value());
-  const Milliseconds now = steady_time();
-  if (!reason) {
-    lacking_since_.reset();
-  } else if (!lacking_since_) {
-    lacking_since_ = now;
-  } else if (now - *lacking_since_ >= missing_row_wait) {
-    return fatal(*reason);
-  }
-  return !reason;
-}
-
 void TableWriter::remind_of_compaction(std::int64_t delete_files) {
-  const Milliseconds now = steady_time();
+  const Milliseconds now(task_.machine.steady_ms());
   if (delete_files < options_.compaction_delete_files) return reminded_at_.reset();
   if (reminded_at_ && now - *reminded_at_ < reminder_interval) return;
   reminded_at_ = now;

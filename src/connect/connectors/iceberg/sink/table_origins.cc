@@ -16,7 +16,6 @@ using origins::RemovalTarget;
 using origins::TableOrigins;
 
 constexpr int max_removal_conflicts = 10;
-constexpr std::string_view truncate_remedy = "Copy the source into a new table, through a topic with one partition";
 
 std::optional<std::size_t> origin_column_in(const TableSchema& schema) {
   const std::vector<Field>& columns = schema.root.children;
@@ -107,26 +106,23 @@ TaskResult<> TableWriter::note_deleter(const Record& record, const origins::Orig
     note_written(origin);
   }
   if (!deleter_) deleter_.emplace(record.origin->topic, origin);
-  return !origin_column_ && origins_.is_shared ? task_.removals.gaps().report_missing_list(options_.name)
+  return !origin_column_ && origins_.is_shared ? task_.machine.gaps().report_missing_list(options_.name)
                                                : TaskResult<>();
 }
 
-TaskResult<bool> TableWriter::defer_truncate(const Record& record) {
-  if (!origins::header_text(record, reread_begin_header).empty()) return true;
-  const std::string topic(record.origin->topic), origin = origins::origin_of(record).name;
+TaskResult<bool> TableWriter::is_emptied_by(const RowChange& truncate) {
+  const Record& record = *truncate.record;
+  if (!origins::header_text(record, reread_begin_header).empty()) return false;
+  const std::string topic(record.origin->topic), &origin = truncate.origin.name;
   HW_ASSIGN(const std::int32_t count, task_.context.partition_count(topic));
-  if (uuid_.empty() && (count <= 1 || !origins::partition_ends(record))) return true;
-  if (count <= 1 && !origins_.is_shared) {
-    if (origin.empty()) return false;
-    HW_ASSIGN(const std::optional<State> state, load());
-    HW_TRY(check_unchanged(state));
-    const TableOrigins next = origins_of(state->metadata).with(origin, content_of(state->metadata));
-    if (!next.is_shared && next.first_has_rest && (origins_.first.empty() || origins_.first == origin) &&
-        !has_other_topics(state->metadata, topic))
-      return false;
-  }
-  HW_TRY(task_.removals.add_truncate(record, options_.name, origins::Removals::Timing::later, truncate_remedy));
-  return true;
+  if (uuid_.empty()) return count <= 1 || !origins::partition_ends(record);
+  if (count > 1 || origins_.is_shared) return false;
+  if (origin.empty()) return true;
+  HW_ASSIGN(const std::optional<State> state, load());
+  HW_TRY(check_unchanged(state));
+  const TableOrigins next = origins_of(state->metadata).with(origin, content_of(state->metadata));
+  return !next.is_shared && next.first_has_rest && (origins_.first.empty() || origins_.first == origin) &&
+         !has_other_topics(state->metadata, topic);
 }
 
 // -- Commits --
@@ -138,7 +134,7 @@ TaskResult<> TableWriter::keep_rows_of_others() {
   HW_TRY(changes_->keep_rows_of_others(options_.branch, state ? with_written(state->metadata) : TableOrigins(),
                                        on_delete));
   for (const origins::Deletion deletion : doubts_)
-    HW_TRY(task_.removals.gaps().report_deletion(options_.name, deletion));
+    HW_TRY(task_.machine.gaps().report_deletion(options_.name, deletion));
   doubts_.clear();
   return {};
 }
@@ -154,7 +150,7 @@ TableOrigins TableWriter::with_written(const TableMetadata& table) const {
 TaskResult<> TableWriter::check_adopted(const TableMetadata& table, const TableOrigins& next) {
   const TableOrigins stored = origins_of(table);
   if (next.first_has_rest || stored.is_shared || content_of(table) == origins::Content::empty) return {};
-  origins::TableGaps& gaps = task_.removals.gaps();
+  origins::TableGaps& gaps = task_.machine.gaps();
   if (next.is_shared) return stored.first.empty() ? TaskResult<>() : gaps.report_unknown_origins(options_.name);
   if (!deleter_) return {};
   const auto& [topic, origin] = *deleter_;
@@ -208,7 +204,7 @@ TaskResult<RemovalTarget::Facts> TableWriter::removal_facts(const Record& trunca
 TaskResult<std::optional<Value>> TableWriter::written_key(const Record& record) {
   HW_TRY(refresh());
   if (!delete_layout_ && !uuid_.empty()) HW_TRY(check_key(record));
-  const auto change = read_change(record, *options_.changes);
+  const auto change = table_copy::read_event(record, *options_.changes);
   if (!change || !delete_layout_) return std::nullopt;
   auto key = key_in(change->row);
   return key ? std::optional(std::move(*key)) : std::nullopt;

@@ -23,8 +23,7 @@ TableWriter::TableWriter(std::unique_ptr<CatalogTable> table, TableOptions optio
       options_(std::move(options)),
       task_(task),
       property_key_(StoredOffsets::property_key(task.context.connector_name(), options_.branch)),
-      key_names_(options_.id_columns),
-      placeholders_(options_.changes ? options_.changes->placeholder : "") {}
+      key_names_(options_.id_columns) {}
 
 std::unexpected<TaskError> TableWriter::unusable(std::string_view reason) const {
   return fatal(fmt::format("Cannot write the table {}: {}", options_.name, reason));
@@ -89,7 +88,7 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
       const TopicKey topic{partition.topic, id};
       if (mark.is_former) {
         if (options_.changes && mark.next > 0 && offsets.has_lost(topic, partition.index, mark.next))
-          HW_TRY(task_.removals.gaps().report_replacement(options_.name, origins::TableGaps::Remedy::repair));
+          HW_TRY(task_.machine.gaps().report_replacement(options_.name, origins::TableGaps::Remedy::repair));
         marks.tables.erase(found);
         continue;
       }
@@ -209,50 +208,38 @@ void TableWriter::add_cursors(const StoredOffsets& offsets) {
 
 // -- Records --
 
-TaskResult<bool> TableWriter::reject(const Record& record, const RowError& reason) {
-  const kafka::Received& origin = *record.origin;
-  if (origins::is_from_repair(record)) {
-    task_.context.report_warning(fmt::format(
-        "Skipping a record of a repair at topic {}, partition {}, offset {}, which does not fit the table {}: {}",
-        origin.topic, origin.partition, origin.offset, options_.name, reason.text));
-    return true;
-  }
-  if (reason.is_general) {
-    return unusable(fmt::format("no record like that of topic {}, partition {}, offset {} fits it: {}", origin.topic,
-                                origin.partition, origin.offset, reason.text));
-  }
-  HW_TRY(task_.context.reject(record, fmt::format("it does not fit the table {}: {}", options_.name, reason.text)));
-  return true;
+Refusal TableWriter::misfit(const RowError& error) const {
+  if (!error.is_general) return {.reason = fmt::format("it does not fit the table {}: {}", options_.name, error.text)};
+  return {.reason = fmt::format("no record like it fits the table {}: {}", options_.name, error.text),
+          .cause = Refusal::Cause::table,
+          .has_remedy = true};
 }
 
-TaskResult<bool> TableWriter::write(const Record& record, const TopicKey& topic) {
-  const kafka::Received& origin = *record.origin;
+TaskResult<bool> TableWriter::open() {
   if (is_committing_) HW_TRY(commit());
   if (uuid_.empty() && loaded_in_batch_ != task_.batch) mark_outdated();
   HW_TRY(refresh());
-  if (uuid_.empty() && !options_.creates) return false;
-  const auto change = options_.changes ? read_change(record, *options_.changes) : ChangeEvent{.row = record.value};
-  if (!change) return reject(record, change.error());
-  if (change->operation == Operation::truncate) {
-    HW_ASSIGN(const bool is_deferred, options_.changes->skips_truncates ? true : defer_truncate(record));
-    if (is_deferred) return true;
-  }
+  return !uuid_.empty() || options_.creates;
+}
+
+TaskResult<std::optional<Refusal>> TableWriter::write(const RowChange& change, const TopicKey& topic) {
+  const kafka::Received& origin = *change.record->origin;
   if (uuid_.empty()) {
-    if (change->operation != Operation::upsert) return true;
-    HW_ASSIGN(const Outcome created, create_table(record, change->row));
-    if (!created) return reject(record, created.error());
+    if (change.removes()) return std::nullopt;
+    HW_ASSIGN(const Outcome created, create_table(*change.record, change.event.row));
+    if (!created) return misfit(created.error());
   }
   Cursor& cursor = cursors_[topic][origin.partition];
   HW_ASSIGN(const bool is_wanted, is_new(origin, cursor));
-  if (!is_wanted) return true;
-  HW_ASSIGN(const Outcome applied, options_.changes ? apply_change(record, *change) : append_row(record.value));
-  if (!applied) return reject(record, applied.error());
-  if (!*applied) return true;
+  if (!is_wanted) return std::nullopt;
+  HW_ASSIGN(const Outcome applied, options_.changes ? apply_change(change) : append_row(change.event.row));
+  if (!applied) return misfit(applied.error());
+  if (!*applied) return std::nullopt;
   if (!cursor.is_pending()) cursor.first = origin.offset;
   cursor.next = origin.offset + 1;
   cursor.timestamp = origin.timestamp;
   HW_TRY(files_->is_full() ? commit() : files_->upload());
-  return true;
+  return std::nullopt;
 }
 
 TableWriter::Applied TableWriter::append_row(const TypedValue& value) {
@@ -462,7 +449,6 @@ void TableWriter::drop_files() {
   changes_.reset();
   files_.reset();
   is_committing_ = false;
-  lacking_since_.reset();
   written_origins_.clear();
   deleter_.reset();
   mark_outdated();

@@ -19,15 +19,17 @@
 #include "connect/connectors/iceberg/sink/marks.h"
 #include "connect/connectors/iceberg/sink/options.h"
 #include "connect/connectors/iceberg/table/offsets.h"
-#include "connect/connectors/origins/removals.h"
-#include "serde/cdc/placeholder.h"
+#include "connect/connectors/table_copy/copy_machine.h"
 
 namespace highwater::connect::iceberg {
+
+inline constexpr std::string_view truncate_remedy =
+    "Copy the source into a new table, through a topic with one partition";
 
 // What the writers of a task share.
 struct TaskState {
   TableSinkContext& context;
-  origins::Removals removals;
+  table_copy::CopyMachine& machine;
   kafka::Partitions assigned;
   std::map<kafka::Partition, std::map<std::string, Marks>> marks;  // of assigned partitions, by topic id
   bool has_full_marks = false;                                     // and has warned of that
@@ -49,11 +51,14 @@ class TableWriter {
   // Loads the table if what is known of it may be outdated.
   TaskResult<> refresh();
   void mark_outdated() { is_outdated_ = true; }
-  // Writes, skips or rejects the record. False if the table does not exist and may not be created. After a repeatable
-  // error, every call may be repeated.
-  TaskResult<bool> write(const Record& record, const TopicKey& topic);
-  // False while an update waits for a later record that makes its lacking values unnecessary.
-  TaskResult<bool> can_commit();
+  // Precedes each of the next two. False if the table does not exist and may not be created.
+  TaskResult<bool> open();
+  // Whether a truncate event simply empties the table, so that write() can apply it.
+  TaskResult<bool> is_emptied_by(const RowChange& truncate);
+  // Skips a change that the table has. After a repeatable error, every call may be repeated.
+  TaskResult<std::optional<Refusal>> write(const RowChange& change, const TopicKey& topic);
+  // Fills in unchanged values, and returns why one remains unknown. No commit succeeds then.
+  TaskResult<std::optional<std::string>> lacking_value();
   TaskResult<> commit();
 
   // Lowers the offsets to the first records that are not committed.
@@ -112,7 +117,7 @@ class TableWriter {
   // Returns the highest offset that the table is known to have had.
   std::int64_t raise_mark(const TopicKey& topic, std::int32_t partition, std::int64_t next);
   TaskResult<bool> is_new(const kafka::Received& record, Cursor& cursor);
-  TaskResult<bool> reject(const Record& record, const RowError& reason);
+  Refusal misfit(const RowError& error) const;
   Applied create_table(const Record& record, const TypedValue& value);
   Applied append_row(const TypedValue& value);
   Verdict to_row(const TypedValue& value, Omissions* omissions = nullptr);
@@ -136,16 +141,15 @@ class TableWriter {
   // Of a row, or of a record's key.
   Result<Value, RowError> key_in(const TypedValue& given) const;
   Changes& changes();
-  Applied apply_change(const Record& record, const ChangeEvent& change);
-  Applied apply_upsert(const Record& record, const ChangeEvent& change);
-  Applied apply_delete(const Record& record, const ChangeEvent& change);
-  Applied apply_truncate(const Record& record);
+  Applied apply_change(const RowChange& change);
+  Applied apply_upsert(const RowChange& change);
+  Applied apply_delete(const RowChange& change);
+  Applied apply_truncate(const RowChange& change);
   // Rows that are sent again would otherwise stay in the table, and every reader would apply a delete to each.
   TaskResult<> find_replaced_files();
   // `state` has the offsets of the commit.
   TaskResult<> check_changes(const State& state) const;
-  // Fills in unchanged values, and returns why one remains unknown.
-  TaskResult<std::optional<std::string>> lacking_value();
+  TaskResult<> check_respelled(const RowChange& change, const std::string& field);
   void remind_of_compaction(std::int64_t delete_files);
 
   // In table_origins.cc:
@@ -158,8 +162,6 @@ class TableWriter {
   TaskResult<> add_origin_column_for(const origins::Origin& origin);
   void note_written(const origins::Origin& origin);
   TaskResult<> note_deleter(const Record& record, const origins::Origin& origin);
-  // Returns false if the event simply empties the table. Otherwise it is left to TaskState::removals.
-  TaskResult<bool> defer_truncate(const Record& record);
   TaskResult<> keep_rows_of_others();
   origins::TableOrigins with_written(const TableMetadata& table) const;
   // For the deletes that may have removed a row of another origin before the table was shared.
@@ -191,12 +193,12 @@ class TableWriter {
   std::vector<std::string> key_names_;                 // empty until they are known
   std::shared_ptr<const DeleteLayout> delete_layout_;  // for layout_ and key_names_
   Schema checked_key_schema_;
-  cdc::Placeholders placeholders_;
   bool has_global_deletes_ = false;
-  std::int64_t unsearched_changes_ = 0;  // since find_replaced_files() last read the table
+  std::map<std::string, bool> has_retyped_;  // by the fields whose texts a column of numbers changes
+  std::int64_t unsearched_changes_ = 0;      // since find_replaced_files() last read the table
   bool has_delete_events_ = false;
-  bool has_other_keys_ = false;  // a record's key was a plain value, but not that of the id column
-  std::optional<Milliseconds> lacking_since_, reminded_at_;  // on the steady clock
+  bool has_other_keys_ = false;              // a record's key was a plain value, but not that of the id column
+  std::optional<Milliseconds> reminded_at_;  // on the steady clock
 
   origins::TableOrigins origins_;                                               // with those of changes_
   std::optional<std::size_t> origin_column_;                                    // in layout_

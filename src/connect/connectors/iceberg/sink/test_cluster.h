@@ -240,7 +240,8 @@ class Runner final : public TableSinkContext {
   void commit() { succeeded(task_->prepare_close()); }
 
   void replace_task() {
-    task_ = make_sink(config_, *this, std::make_unique<MemoryCatalog>(world_), [this] { return now_ms_; });
+    task_ = make_sink(config_, *this, std::make_unique<MemoryCatalog>(world_),
+                      [this] { return table_copy::Time{now_ms_, now_ms_}; });
     REQUIRE(task_->open(partitions_));
     next_ = safe_;
     batch_.clear();

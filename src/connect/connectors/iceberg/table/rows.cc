@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
@@ -57,6 +58,15 @@ bool changes_text(const Field& column, const Value& value) {
   return has_fractions && cdc::changes_as_number(value, cdc::NumberColumn::fractions);
 }
 
+// As '3.10' in a column with one decimal place.
+bool is_respelled(const Value& given, const Value& stored) {
+  if (given.type() == Type::array && stored.type() == Type::array)
+    return !std::ranges::equal(given.items(), stored.items(), std::not_fn(is_respelled));
+  if (given.type() != Type::string) return false;
+  if (stored.type() == Type::decimal) return stored.as_decimal().to_string() != given.as_string();
+  return serde::is_float(stored.type()) && fmt::format("{}", stored.as_double()) != given.as_string();
+}
+
 }  // namespace
 
 bool is_untyped(const Value& value) {
@@ -102,6 +112,7 @@ Result<Value, RowError> RowConverter::convert(const TypedValue& record, Omission
   if (!has_members(record.value, record.schema))
     return std::unexpected(RowError{"the value is no struct or JSON object"});
   if (omissions != nullptr) omissions->columns.clear();
+  if (omissions != nullptr) omissions->respelled.clear();
   Converted row = convert_struct(root_, record.value, record.schema, omissions);
   if (row) return std::move(*row);
   const auto& [path, reason, is_general, is_type] = row.error();
@@ -168,6 +179,8 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
       converted.error().path = joined(member.name, converted.error().path);
       return converted;
     }
+    if (omissions != nullptr && omissions->is_captured && is_respelled(member.value, *converted))
+      omissions->respelled.emplace_back(member.name);
     slots[*slot] = std::move(*converted);
   }
   return fill_missing(column, std::move(row), value, schema, omissions);

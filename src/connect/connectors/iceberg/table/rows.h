@@ -55,7 +55,8 @@ struct RowError {
 struct Omissions {
   std::vector<std::size_t> members;
   std::vector<std::size_t> columns;
-  bool is_captured = false;  // so a text is no spelling of a number, and must read back the same
+  bool is_captured = false;            // so a text is no spelling of a number, and must read back the same
+  std::vector<std::string> respelled;  // captured members whose texts become fractions that read back otherwise
 };
 
 class RowConverter {

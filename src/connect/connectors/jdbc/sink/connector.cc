@@ -17,7 +17,8 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
                   {"unavailable.value.placeholder", string, cdc::default_placeholder,
                    "A column with this value keeps the one that it has."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long a record waits if its row is missing, or if it conflicts with other rows."},
+                   "How long a record whose row is missing, or which conflicts with other rows, waits once its source "
+                   "has caught up."},
                   {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
               });
   return keys;

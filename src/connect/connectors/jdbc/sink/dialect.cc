@@ -28,12 +28,6 @@ Value column_default(const Schema& schema) {
   return schema.default_value();
 }
 
-std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason) {
-  const kafka::Received& origin = *record.origin;
-  return fatal(fmt::format("Cannot write the record at topic {}, partition {}, offset {}: {}", origin.topic,
-                           origin.partition, origin.offset, reason));
-}
-
 std::unexpected<TaskError> missing_table(const Statement& statement) {
   if (statement.is_internal) return retriable(fmt::format("the table {} was dropped", statement.table));
   return fatal(fmt::format("the table {} does not exist, and creating tables is disabled", statement.table));

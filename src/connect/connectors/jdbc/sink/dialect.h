@@ -15,24 +15,11 @@
 
 #include "connect/connectors/jdbc/sink/evolution.h"
 #include "connect/connectors/jdbc/sink/statement.h"
+#include "connect/connectors/table_copy/row_change.h"
 
 namespace highwater::connect::jdbc_sink {
 
-// A change was refused, and nothing was written.
-struct Refusal {
-  enum class Cause : std::uint8_t {
-    value,     // no column would take it
-    narrow,    // a wider column or fewer constraints would
-    conflict,  // with other rows, in a unique index or a foreign key
-    table,     // it fails whatever the record's values are
-  };
-
-  std::optional<std::size_t> index;  // no earlier change is at fault, and with 0 that one is; may be unknown
-  std::string reason;
-  Cause cause = Cause::value;
-  std::string column;           // whose definition is at fault, if Database::widen() might help
-  bool is_foreign_key = false;  // of a conflict
-};
+using table_copy::Refusal;
 
 struct Outcome {
   std::optional<Refusal> refusal;
@@ -156,8 +143,6 @@ TaskResult<> prepare_statements(std::span<const Change> changes,
 // For the definition of a column; null if it has none.
 Value column_default(const Schema& schema);
 
-// An error that errors.tolerance does not skip.
-std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason);
 std::unexpected<TaskError> missing_table(const Statement& statement);
 // `quoted` is the name of a column, which is part of the key or may not be added.
 std::unexpected<TaskError> missing_key_column(const Statement& statement, std::string_view quoted);

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -11,31 +12,8 @@ namespace highwater::connect::jdbc_sink {
 namespace {
 
 using Action = Statement::Action;
-
-// Points into its record, as a Change does.
-struct Event {
-  Action action = Action::write;
-  const Schema* schema = nullptr;
-  const Value* row = nullptr;
-  bool may_lack_values = true;
-};
-
-Result<Event> read_event(const Record& record, const Options& options) {
-  const auto& [schema, value] = record.value;
-  if (value.is_null()) return Event{Action::remove, &schema, &value};
-  if (!options.is_debezium || !cdc::is_envelope_name(schema.name())) return Event{Action::write, &schema, &value};
-  const auto after = schema.field_index("after");
-  if (!after || cdc::operation_code(record.value) == 0) return failure("the change event has no after or op field");
-  // Any event without a new row deletes.
-  const cdc::Event event =
-      cdc::read_envelope(record.value, origins::key_change_of(record)).value_or(cdc::Event{cdc::Operation::remove});
-  const bool removes = event.operation == cdc::Operation::remove;
-  const std::size_t row = removes ? schema.field_index("before").value_or(*after) : *after;
-  const Action action = removes                                       ? Action::remove
-                        : event.operation == cdc::Operation::truncate ? Action::truncate
-                                                                      : Action::write;
-  return Event{action, &schema.fields()[row].schema, &value[row], event.may_have_placeholders};
-}
+using Envelopes = table_copy::RecordFormat::Envelopes;
+using table_copy::RowChange;
 
 // Of those, the placeholder still reads as what it is.
 bool is_text(const Schema& schema) {
@@ -45,28 +23,47 @@ bool is_text(const Schema& schema) {
 
 }  // namespace
 
+Change change_of(const RowChange& change) {
+  const Value& value = change.record->value.value;
+  return {change.record, change.row_field ? &value[*change.row_field] : &value,
+          static_cast<const Statement*>(change.statement), change.origin, change.spelling == RowChange::Spelling::same};
+}
+
+// Debezium's sink knows an envelope only by its name, and Confluent's not at all.
+Planner::Planner(const Options& options)
+    : options_(options),
+      reader_({.envelopes = options.is_debezium ? Envelopes::by_name : Envelopes::are_rows,
+               .placeholder = options.placeholder}),
+      names_source_(options.table_format.contains("${source.")) {}
+
 Result<std::optional<Change>> Planner::plan(const Record& record) {
-  HW_ASSIGN(const Event event, read_event(record, options_));
-  if (event.action == Action::truncate && !options_.truncates) return std::nullopt;
-  if (event.action == Action::remove) {
+  HW_ASSIGN(const std::optional<RowChange> change, read(record));
+  return change.transform(change_of);
+}
+
+Result<std::optional<RowChange>> Planner::read(const Record& record) {
+  auto change = reader_.read(record);
+  if (!change) return failure(change.error().reason);
+  const TypedValue& row = change->event.row;
+  const Action action = change->truncates() ? Action::truncate : change->removes() ? Action::remove : Action::write;
+  if (action == Action::truncate && !options_.truncates) return std::nullopt;
+  if (action == Action::remove) {
     if (!options_.deletes && !options_.is_debezium) return failure("the value is null; see delete.enabled");
     // A tombstone names neither a table nor a row's fields. The delete event before it has done the work.
     const bool needs_event = names_source_ || options_.key_mode == KeyMode::record_value;
     if (!options_.deletes || (needs_event && record.value.value.is_null())) return std::nullopt;
-    if (options_.key_mode == KeyMode::record_value && event.row->is_null()) return failure("the delete has no old row");
+    if (options_.key_mode == KeyMode::record_value && row.value.is_null()) return failure("the delete has no old row");
   }
-  if (event.action != Action::truncate && options_.key_mode == KeyMode::record_key && record.key.value.is_null())
+  if (action != Action::truncate && options_.key_mode == KeyMode::record_key && record.key.value.is_null())
     return failure("the key is null");
-  const bool uses_row = event.action == Action::write || options_.key_mode == KeyMode::record_value;
+  const bool uses_row = action == Action::write || options_.key_mode == KeyMode::record_value;
   const Schema none;
-  HW_ASSIGN(Planned* const planned, find_or_plan(event.action, record, uses_row ? *event.schema : none));
-  Change change{&record, event.row, &planned->statement, origins::origin_of(record)};
-  // The user has asked a repair to delete that row, whoever wrote it.
-  if (event.action == Action::remove && origins::is_from_repair(record)) change.origin = {};
-  if (event.action == Action::write && event.may_lack_values) {
-    HW_ASSIGN(change.statement, without_unavailable(*planned, record, *event.row));
-  }
-  return change;
+  HW_ASSIGN(Planned* const planned, find_or_plan(action, record, uses_row ? row.schema : none));
+  HW_ASSIGN(change->statement, without_missing(*planned, *change));
+  change->table = planned->statement.table;
+  change->is_captured = planned->statement.is_captured;
+  if (options_.deletes && change->is_captured) change->spelling = RowChange::Spelling::same;
+  return std::move(*change);
 }
 
 Result<Planner::Planned*> Planner::find_or_plan(Action action, const Record& record, const Schema& row) {
@@ -86,14 +83,15 @@ Result<Planner::Planned*> Planner::find_or_plan(Action action, const Record& rec
   return &planned_.emplace(record.topic, Planned{record.key.schema, row, std::move(statement)})->second;
 }
 
-Result<const Statement*> Planner::without_unavailable(Planned& planned, const Record& record, const Value& row) {
+// Leaves in RowChange::missing only the fields whose columns keep their values.
+Result<const Statement*> Planner::without_missing(Planned& planned, RowChange& change) {
   const Statement& statement = planned.statement;
   const bool replaces_rows = options_.replaces_rows();
+  const std::vector<std::size_t> fields = std::exchange(change.missing, {});
   std::vector<std::size_t> omitted;
-  for (std::size_t i = 0; i < statement.columns.size(); ++i) {
+  for (std::size_t i = 0; !fields.empty() && i < statement.columns.size(); ++i) {
     const Column& column = statement.columns[i];
-    if (column.unavailable.empty() || std::ranges::count(column.unavailable, column.value_in(record, row)) == 0)
-      continue;
+    if (column.source != Column::Source::value_field || !std::ranges::binary_search(fields, column.field)) continue;
     if (!replaces_rows && is_text(column.schema)) continue;
     if (!replaces_rows || i < statement.key_count) {
       return failure(
@@ -101,6 +99,7 @@ Result<const Statement*> Planner::without_unavailable(Planned& planned, const Re
                       printable(column.name)));
     }
     omitted.push_back(i);
+    change.missing.push_back(column.field);
   }
   if (omitted.empty()) return &statement;
   auto update = planned.updates.find(omitted);

@@ -28,15 +28,6 @@ class RowRemover final : public RemovalTarget {
              origins::TableGaps& gaps)
       : table_(std::move(table)), has_own_name_(has_own_name), options_(options), context_(context), gaps_(gaps) {}
 
-  Effect effect_of(const Record& record) override {
-    const auto change = planner_.plan(record);
-    if (!change || !*change || (*change)->statement->table != table_) return Effect::none;
-    const Statement& statement = *(*change)->statement;
-    return statement.action == Statement::Action::truncate ? Effect::truncate
-           : statement.removes()                           ? Effect::none
-                                                           : Effect::row;
-  }
-
   TaskResult<Facts> inspect() override { return as_repeatable(read_facts()); }
   TaskResult<bool> remove_all(const Scope& scope) override { return as_repeatable(truncate(scope)); }
   TaskResult<> mark(std::span<const origins::MarkedRow> rows) override { return as_repeatable(insert_marks(rows)); }

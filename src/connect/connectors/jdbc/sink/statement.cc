@@ -9,7 +9,6 @@
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
 #include "connect/connectors/jdbc/sink/dialect.h"
-#include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -156,8 +155,6 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
     if (names.count(*names.insert(dialect.column_id(*name))) > 1)
       return failure(fmt::format("two fields are the column {}", printable(*name)));
     column.name = std::move(*name);
-    if (column.source == Source::value_field && !options.placeholder.empty())
-      column.unavailable = cdc::unavailable_forms(column.schema, options.placeholder);
   }
   if (options.is_debezium) add_source_names(statement.columns, std::move(names), options);
   return statement;
@@ -181,22 +178,6 @@ Statement Statement::named_for(const std::function<bool(const std::string&)>& ha
     if (!column.source_name.empty() && (has_column(column.source_name) || !has_column(column.name)))
       column.name = column.source_name;
   return named;
-}
-
-Record completed_record(const Change& change, const Change& earlier) {
-  Record record = *change.record;
-  const Value& value = change.record->value.value;
-  Value& row = change.row == &value
-                   ? record.value.value
-                   : record.value.value.mutable_items()[static_cast<std::size_t>(change.row - value.items().data())];
-  for (const Column& column : change.statement->complete->columns) {
-    const auto& known = earlier.statement->columns;
-    const auto found = std::ranges::find(known, column.name, &Column::name);
-    if (found != known.end() && found->schema.same_type(column.schema) &&
-        std::ranges::count(change.statement->columns, column.name, &Column::name) == 0)
-      row.mutable_items()[column.field] = found->value_in(*earlier.record, *earlier.row);
-  }
-  return record;
 }
 
 std::vector<Value> Change::key() const {

@@ -21,8 +21,7 @@ struct Column {
   Schema schema;
   Source source = Source::value_field;
   std::size_t field = 0;
-  std::vector<Value> unavailable;  // what stands for an unchanged TOAST value
-  std::string source_name;         // of the captured column, if the field's name was adjusted
+  std::string source_name;  // of the captured column, if the field's name was adjusted
 
   // `row` is the value that the statement was planned for.
   Value value_in(const Record& record, const Value& row) const;
@@ -72,9 +71,6 @@ struct Change {
   std::vector<Value> key() const;
   bool has_null_key() const;  // in any of its columns
 };
-
-// The record of `change`, with the values that it lacks from an earlier change of its row.
-Record completed_record(const Change& change, const Change& earlier);
 
 // Whether no other origin reaches the record's table, which is named after the whole name of this one.
 bool has_own_table(const Record& record, const Options& options);

@@ -1,4 +1,7 @@
 // The keys of Confluent's Elasticsearch sink and of Aiven's OpenSearch sink.
+#include <algorithm>
+
+#include "common/http/message.h"
 #include "connect/connectors/web/client/target.h"
 #include "connect/connectors/web/elasticsearch/documents.h"
 #include "connect/connectors/web/elasticsearch/sink.h"
@@ -88,8 +91,9 @@ void validate_bulk_sink(Config& config) {
     config.reject(elasticsearch::index_map_key, indexes.error().text);
   if (config.flag("truncate.enabled") && config.flag("key.ignore"))
     config.reject("truncate.enabled", "it needs the keys as document ids, so key.ignore must be false");
-  const bool upserts = config.text("write.method") == "upsert" || config.text("index.write.method") == "upsert";
-  if (upserts && !config.text("external.version.header").empty())
+  if (const std::string method = http::to_lower(config.text("write.method")); method != "insert" && method != "upsert")
+    config.warn("write.method", "has no effect; this class has index.write.method");
+  if (elasticsearch::upserts(config) && !config.text("external.version.header").empty())
     config.reject("external.version.header", "upserts cannot have external versions");
 }
 
@@ -105,6 +109,8 @@ void add_elasticsearch_connectors(std::vector<ConnectorClass>& classes) {
   classes.push_back(sink);
   sink.name = "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector";
   sink.task_class = "io.aiven.kafka.connect.opensearch.OpensearchSinkTask";
+  // It has no such key, so any value is accepted. Those of Confluent's class act all the same.
+  std::ranges::find(sink.keys, "write.method", &ConfigKey::name)->choices = {};
   classes.push_back(std::move(sink));
 }
 

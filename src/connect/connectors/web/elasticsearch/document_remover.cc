@@ -15,13 +15,8 @@ constexpr std::string_view all_versions = R"({"size":1000,"sort":"_doc","_source
 
 class DocumentRemover final : public origins::RemovalTarget {
  public:
-  DocumentRemover(const std::string& index, Writers writers, const DocumentOptions& options, Servers& servers)
-      : index_(index), path_("/" + http::escape(index)), writers_(writers), options_(options), servers_(servers) {}
-
-  Effect effect_of(const Record& record) override {
-    if (record.value.value.is_null() || index_of(record, options_).value_or("") != index_) return Effect::none;
-    return is_truncate(record, options_) ? Effect::truncate : Effect::row;
-  }
+  DocumentRemover(const std::string& index, Writers writers, Servers& servers)
+      : index_(index), path_("/" + http::escape(index)), writers_(writers), servers_(servers) {}
 
   // With began_empty, a complete topic tells which documents are from others.
   TaskResult<Facts> inspect() override {
@@ -116,7 +111,6 @@ class DocumentRemover final : public origins::RemovalTarget {
   std::string index_;
   std::string path_;
   Writers writers_;
-  const DocumentOptions& options_;
   Servers& servers_;
   std::unordered_map<std::size_t, unsigned> marks_;  // by the hash of the id
 };
@@ -124,11 +118,10 @@ class DocumentRemover final : public origins::RemovalTarget {
 }  // namespace
 
 std::unique_ptr<origins::RemovalTarget> open_document_remover(const std::string& index, const Record& truncate,
-                                                              const DocumentOptions& options, Servers& servers) {
+                                                              Servers& servers) {
   using Writers = origins::RemovalTarget::Writers;
   const bool has_full_name = index_name(origins::origin_of(truncate).name).value_or("") == index;
-  return std::make_unique<DocumentRemover>(index, has_full_name ? Writers::unknown : Writers::other_topics, options,
-                                           servers);
+  return std::make_unique<DocumentRemover>(index, has_full_name ? Writers::unknown : Writers::other_topics, servers);
 }
 
 }  // namespace highwater::connect::elasticsearch

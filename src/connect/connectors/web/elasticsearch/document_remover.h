@@ -11,8 +11,8 @@
 
 namespace highwater::connect::elasticsearch {
 
-// The options and the servers outlive the result.
+// The servers outlive the result.
 std::unique_ptr<origins::RemovalTarget> open_document_remover(const std::string& index, const Record& truncate,
-                                                              const DocumentOptions& options, Servers& servers);
+                                                              Servers& servers);
 
 }  // namespace highwater::connect::elasticsearch

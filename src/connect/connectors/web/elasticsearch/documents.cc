@@ -8,8 +8,6 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
-#include "connect/api/change_headers.h"
-#include "connect/connectors/origins/origin.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -134,14 +132,6 @@ Result<std::string> id_of_key(const Value& key) {
   if (id.empty() || id.size() > max_id_bytes || !is_utf8(id))
     return failure(fmt::format("a document id must be 1 to {} bytes of UTF-8", max_id_bytes));
   return std::string(id);
-}
-
-// Where keys are ignored, a whole event is a document like any other.
-bool is_truncate(const Record& record, const DocumentOptions& options) {
-  if (!record.key.value.is_null()) return false;
-  return origins::header_text(record, operation_header) == "t" ||
-         (options.uses_keys_of(record.topic) && cdc::operation_code(record.value) == 't' &&
-          cdc::is_envelope(record.value));
 }
 
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {

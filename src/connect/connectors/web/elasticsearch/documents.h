@@ -1,6 +1,7 @@
 // Records as the index names, mappings and bulk actions of Elasticsearch and OpenSearch.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -39,13 +40,12 @@ struct Action {
   bool is_versioned = false;
   std::string_view upsert_start;         // precedes the document
   std::vector<std::string> unavailable;  // the fields that have a placeholder
+  std::size_t change = 0;                // its index in the batch
 };
 
 Result<std::string> index_name(std::string_view topic);
 Result<std::string> index_of(const Record& record, const DocumentOptions& options);
 Result<std::string> id_of_key(const Value& key);
-// Whether it is a truncate event, whatever the transforms have made of it.
-bool is_truncate(const Record& record, const DocumentOptions& options);
 // Entries of TOPIC:INDEX.
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
 Json mapping_of(const Schema& schema, const DocumentOptions& options);

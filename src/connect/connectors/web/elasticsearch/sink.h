@@ -7,6 +7,7 @@
 
 namespace highwater::connect::elasticsearch {
 
+bool upserts(const Config& config);
 OffsetUse offset_use(const Config& config);
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context);
 

@@ -1,0 +1,356 @@
+// The part of CopyMachine that plans and writes a batch.
+#include "connect/connectors/table_copy/copy_machine.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "common/foundation/base/check.h"
+#include "common/foundation/base/try.h"
+#include "connect/api/change_headers.h"
+
+namespace highwater::connect::table_copy {
+namespace {
+
+using Cause = Refusal::Cause;
+using Rows = CopyOptions::Rows;
+using Truncates = CopyOptions::Truncates;
+
+constexpr int max_widenings = 100;          // for one change
+constexpr std::int64_t max_late_ms = 1000;  // of a put() after idle_limit(), unless the task was paused
+
+bool begins_reread(const Record& record) { return !origins::header_text(record, reread_begin_header).empty(); }
+bool ends_reread(const Record& record) { return !origins::header_text(record, reread_end_header).empty(); }
+
+}  // namespace
+
+Time system_time() {
+  const auto steady = std::chrono::steady_clock::now().time_since_epoch();
+  return {std::chrono::duration_cast<Milliseconds>(steady).count(), origins::Removals::now_us() / 1000};
+}
+
+std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason) {
+  const kafka::Received& origin = *record.origin;
+  return fatal(fmt::format("Cannot write the record at topic {}, partition {}, offset {}: {}", origin.topic,
+                           origin.partition, origin.offset, reason));
+}
+
+TaskResult<> CopyMachine::put(std::span<Record> records) {
+  const std::span<const Record> dropped = context_.dropped_events();
+  // A call without records is not repeated.
+  HW_TRY(target_.begin_put(records, std::exchange(is_repeated_, !records.empty() || !dropped.empty())));
+  HW_CHECK(planned_ <= records.size() && written_ <= changes_.size());
+  if (!waiting_.empty() && steady_ms() > deadline_ms() + max_late_ms) waiting_.on_resumed(steady_ms());
+  if (planned_ == 0 && misses_truncates()) HW_TRY(gaps().check_dropped_truncates());
+  for (; planned_ < records.size(); ++planned_) HW_TRY(plan_record(records[planned_]));
+  if (written_ == 0) waiting_.on_received(changes_, steady_ms());
+  if (!records.empty() && origins::is_snapshot_row(records.back())) waiting_.on_loading(steady_ms());
+  if (TaskResult<> written = write_between_truncates(); !written) {
+    if (!written.error().is_retriable() && options_.has_transactions) keep_written(records);
+    return written;
+  }
+  if (options_.truncates == Truncates::apply && options_.rows == Rows::replaced &&
+      !std::exchange(has_reread_ends_, is_repeated_)) {
+    for (const Record& record : dropped) removals_.add_reread_end(record);
+    for (const Record& record : records) removals_.add_reread_end(record);
+  }
+  HW_TRY(removals_.run());
+  HW_TRY(review_waiting(records.empty()));
+  HW_TRY(target_.end_put());
+  HW_CHECK(written_ == changes_.size());
+  waiting_.check_invariants();
+  changes_.clear();
+  completed_.clear();
+  planned_ = written_ = 0;
+  is_repeated_ = has_reread_ends_ = false;
+  return {};
+}
+
+TaskResult<> CopyMachine::flush(kafka::Offsets& offsets) {
+  waiting_.hold_back(offsets);
+  removals_.hold_back(offsets);
+  return {};
+}
+
+void CopyMachine::close(const kafka::Partitions& removed) {
+  for (const kafka::Partition& partition : removed) waiting_.take(partition);
+  removals_.close(removed);
+}
+
+// -- Records --
+
+bool CopyMachine::misses_truncates() const {
+  return options_.truncates != Truncates::ignore && (options_.deletes || options_.rows == Rows::added);
+}
+
+// After an error, it has added no change.
+TaskResult<> CopyMachine::plan_record(const Record& record) {
+  if (origins::is_for_other_sink(record, context_.connector_name())) return {};
+  HW_TRY(report_unapplied(record));
+  const std::size_t first = changes_.size();
+  if (const auto planned = target_.plan(record, changes_); !planned) {
+    const std::optional<std::string> table = is_change_event(record) ? target_.table_of(record) : std::nullopt;
+    return refuse({.record = &record, .table = table.value_or(""), .is_captured = table.has_value()}, planned.error());
+  }
+  if (first == changes_.size()) return {};
+  const RowChange& change = changes_[first];
+  TaskResult<> checked;
+  if (change.is_captured && options_.key_order)
+    checked = gaps().check_key_order(record, change.table, change.origin.name, *options_.key_order);
+  if (!checked || (change.truncates() && options_.truncates != Truncates::apply)) changes_.resize(first);
+  return checked;
+}
+
+// Stores gaps for the captured changes that the options keep from being applied.
+TaskResult<> CopyMachine::report_unapplied(const Record& record) {
+  const bool only_adds = options_.rows == Rows::added, truncates = options_.truncates == Truncates::apply;
+  if (!only_adds && (truncates || !misses_truncates())) return {};
+  const char operation = operation_of(record);
+  const bool is_lost = operation == 'u' || (operation == 'd' && !options_.deletes);
+  // A table without a key is only sent again after a truncate event.
+  const bool is_resent = operation == 'r' && !record.key.value.is_null() && !origins::is_snapshot_row(record);
+  const bool is_end = !replaced_.empty() && ends_reread(record);
+  if (operation != 't' && !(only_adds && (is_lost || is_resent || is_end))) return {};
+  const std::optional<std::string> table = target_.table_of(record);
+  if (!table) return {};
+  const std::string origin = origins::origin_of(record).name;
+  if (operation == 't' && truncates) {
+    if (begins_reread(record)) replaced_.insert(origin);
+    HW_TRY(gaps().close_surplus(*table, origin));
+  } else if (operation == 't' && !only_adds) {
+    HW_TRY(gaps().set_truncate(*table, origin, "truncate.enabled is not set"));
+  } else if (operation == 't' && (begins_reread(record) || options_.truncates == Truncates::report)) {
+    HW_TRY(gaps().report_surplus(*table, origin, "ignores truncate events"));
+  }
+  if (is_lost) HW_TRY(gaps().report_surplus(*table, origin, "some were updated or deleted"));
+  if (is_resent && !replaced_.contains(origin)) HW_TRY(gaps().report_surplus(*table, origin, "some were sent again"));
+  if (is_end) replaced_.erase(origin);
+  return {};
+}
+
+// After the user has corrected a table, its older records may not fit any more.
+void CopyMachine::keep_written(std::span<const Record> records) {
+  if (written_ == changes_.size()) return;
+  const Record* first = changes_[written_].record;
+  for (const std::span<const Record> part : {records, context_.dropped_events()})
+    for (const Record& record : part)
+      if (record.origin.get() < first->origin.get() && ends_reread(record)) first = &record;
+  context_.stop_before(*first);
+}
+
+std::vector<RowChange> CopyMachine::changes_of(const Record& record) {
+  std::vector<RowChange> changes;
+  static_cast<void>(target_.plan(record, changes));
+  return changes;
+}
+
+TaskResult<RowChange> CopyMachine::plan_again(const Record& record) {
+  std::vector<RowChange> changes = changes_of(record);
+  if (changes.size() != 1) return cannot_write(record, "it is no longer the change of one row");
+  return std::move(changes.front());
+}
+
+TaskResult<bool> CopyMachine::had_other_type(const RowChange& change, std::string_view field) {
+  const auto type_in = [&](const RowChange& of) {
+    const Schema in_key = field.empty() ? of.record->key.schema : cdc::member_named(of.record->key, field).schema;
+    return in_key ? in_key : cdc::member_named(of.event.row, field).schema;
+  };
+  const Schema wanted = type_in(change);
+  const std::string topic(change.record->origin->topic);
+  HW_ASSIGN(const auto reader, context_.open_reader());
+  HW_ASSIGN(const TopicReader::Extent extent, reader->extent(topic));
+  for (std::size_t at = 0; at < extent.ends.size(); ++at) {
+    bool has_row = false;
+    for (std::int64_t next = extent.starts[at]; !has_row && next < extent.ends[at] && !context_.is_cancelled();) {
+      HW_ASSIGN(const auto slice, reader->read({topic, static_cast<std::int32_t>(at)}, next, extent.ends[at], {}));
+      next = slice.next;
+      for (const Record& record : slice.records) {
+        for (const RowChange& old : changes_of(record)) {
+          const Schema type = old.table == change.table ? type_in(old) : Schema();
+          if (type && (type.type() != wanted.type() || type.name() != wanted.name())) return true;
+          has_row = has_row || type;
+        }
+      }
+    }
+  }
+  return false;
+}
+
+// -- Truncate events --
+
+TaskResult<> CopyMachine::write_between_truncates() {
+  while (written_ < changes_.size() || is_at_truncate_) {
+    if (is_at_truncate_) {
+      HW_TRY(removals_.run());
+      is_at_truncate_ = false;
+      continue;
+    }
+    const std::span<RowChange> rest = std::span(changes_).subspan(written_);
+    HW_ASSIGN(const bool is_written, rest.front().truncates() ? target_.writes_truncate(rest.front()) : true);
+    if (is_written) {
+      const auto next = std::ranges::find_if(rest.subspan(1), &RowChange::truncates);
+      HW_TRY(write_rows(written_ + static_cast<std::size_t>(next - rest.begin())));
+    } else {
+      const TaskResult<> added = add_truncate(rest.front());
+      if (!added) return added.error().is_retriable() ? repeatable(added.error().text) : added;
+      ++written_;
+      is_at_truncate_ = options_.has_transactions;
+    }
+  }
+  return {};
+}
+
+TaskResult<> CopyMachine::add_truncate(const RowChange& change) {
+  using enum origins::Removals::Timing;
+  const Record& event = *change.record;
+  // Its old rows go when it ends. Without keys, they could not be told from the new ones then.
+  if (begins_reread(event) && options_.rows == Rows::replaced) {
+    is_rereading_ = true;
+    return {};
+  }
+  HW_ASSIGN(const std::int32_t count,
+            begins_reread(event) ? context_.partition_count(std::string(event.origin->topic)) : 1);
+  if (count > 1)
+    return gaps().report_surplus(change.table, change.origin.name,
+                                 "cannot tell the old ones from those that are sent again in several partitions");
+  const auto keyed = options_.has_transactions ? next : later;
+  return removals_.add_truncate(event, change.table, options_.rows == Rows::replaced ? keyed : now,
+                                options_.truncate_remedy);
+}
+
+std::vector<std::string> CopyMachine::tables_of(const Record& truncate) {
+  is_rereading_ = false;
+  std::vector<std::string> tables;
+  for (RowChange& change : changes_of(truncate))
+    if (change.truncates()) tables.push_back(std::move(change.table));
+  return tables;
+}
+
+origins::Effect CopyMachine::effect_of(const Record& record, const std::string& table) {
+  using enum origins::Effect;
+  for (const RowChange& change : changes_of(record))
+    if (change.table == table) return change.truncates() ? truncate : change.removes() ? none : row;
+  return none;
+}
+
+std::unique_ptr<origins::RemovalTarget> CopyMachine::open_target(const std::string& table, const Record& truncate,
+                                                                 std::span<const std::int64_t> boundary) {
+  const origins::Origin origin = origins::origin_of(truncate);
+  waiting_.take_if([&](const Entry& entry) {
+    const kafka::Received& place = *entry.record.origin;
+    const auto index = static_cast<std::size_t>(place.partition);
+    return entry.row.first == table && origins::may_delete(origin, entry.origin) &&
+           place.topic == truncate.origin->topic && index < boundary.size() && place.offset < boundary[index];
+  });
+  retry_ms_ = 0;
+  return target_.open_remover(table, truncate);
+}
+
+// -- Rows --
+
+// Batches shrink around a refused change and then grow again, so many refusals do not cost quadratic time.
+TaskResult<> CopyMachine::write_rows(std::size_t end) {
+  for (std::size_t limit = options_.batch_size; written_ < end;) {
+    HW_ASSIGN(const std::size_t count, complete_from_conflicts(std::min(limit, end - written_)));
+    RowChange& first = changes_[written_];
+    if (count == 0) {
+      waiting_.add_untried(first, row_of(first), clock_());
+      ++written_;
+      continue;
+    }
+    HW_ASSIGN(const WriteResult result, write_and_note({&first, count}));
+    if (!result.refusal) {
+      written_ += count - result.deferred;
+      limit = std::min(options_.batch_size, 2 * (count - result.deferred));
+    } else if (count > 1 && result.refusal->index != 0) {
+      limit = result.refusal->index.value_or(count / 2);
+    } else {
+      HW_ASSIGN(const bool is_settled, settle_refusal(first, *result.refusal));
+      written_ += is_settled ? 1U : 0U;
+      if (is_settled) limit = std::max<std::size_t>(1, count / 2);
+    }
+  }
+  return {};
+}
+
+// The values that an update lacks may be in a waiting change instead of the table. Only the first change can take
+// them, because others may replace the row before. Returns how many of `count` may be written: none of a blocked table.
+TaskResult<std::size_t> CopyMachine::complete_from_conflicts(std::size_t count) {
+  for (std::size_t index = 0; waiting_.has_conflicts() && index < count; ++index) {
+    RowChange& change = changes_[written_ + index];
+    if (const Entry* entry = change.missing.empty() ? nullptr : waiting_.last_conflict(row_of(change))) {
+      if (index > 0) return index;
+      HW_ASSIGN(const RowChange earlier, plan_again(entry->record));
+      HW_ASSIGN(change, plan_again(completed_.emplace_back(completed_record(change, earlier))));
+    }
+    if (waiting_.is_blocked(change.table)) return index;
+  }
+  return count;
+}
+
+WaitingChanges::RowId CopyMachine::row_of(const RowChange& change) const {
+  WaitingChanges::RowId row{change.table, target_.key_of(change)};
+  // The source may widen the key's type between two changes of a row.
+  for (Value& value : row.second)
+    if (serde::is_integer(value.type())) value = Value::int64(value.as_int());
+  return row;
+}
+
+TaskResult<WriteResult> CopyMachine::write_and_note(std::span<RowChange> changes) {
+  HW_ASSIGN(WriteResult result, target_.write(changes));
+  HW_CHECK(result.deferred < changes.size());
+  if (result.refusal) return result;
+  widenings_ = 0;
+  auto unmatched = result.unmatched.begin();
+  for (std::size_t index = 0; index < changes.size() - result.deferred; ++index) {
+    if (unmatched != result.unmatched.end() && unmatched->first == index) {
+      waiting_.add(changes[index], row_of(changes[index]), (unmatched++)->second, clock_());
+    } else if (!waiting_.empty()) {
+      waiting_.on_applied(changes[index], row_of(changes[index]));
+    }
+  }
+  return result;
+}
+
+// -- Refusals --
+
+// False if the table was widened, so that the change must be tried again.
+TaskResult<bool> CopyMachine::settle_refusal(const RowChange& change, const Refusal& refusal) {
+  HW_ASSIGN(const bool is_wider, ++widenings_ <= max_widenings ? target_.widen(change, refusal) : false);
+  if (is_wider) return false;
+  widenings_ = 0;
+  if (refusal.cause == Cause::conflict) {
+    has_deferred_keys_ = has_deferred_keys_ || (refusal.is_deferred && change.entry);
+    waiting_.add(change, row_of(change), refusal, clock_());
+    return true;
+  }
+  HW_TRY(refuse(change, refusal));
+  if (change.entry) waiting_.erase(*change.entry);
+  return true;
+}
+
+TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal) {
+  const Record& record = *change.record;
+  if (origins::is_from_repair(record)) {
+    context_.report_warning("Skipping a record of a repair. " + cannot_write(record, refusal.reason).error().text);
+    return {};
+  }
+  // A captured row was in a table, so if this one is too narrow or has a conflicting row, the record is not at fault.
+  if (refusal.cause == Cause::table ||
+      (change.is_captured && (refusal.cause == Cause::narrow || refusal.cause == Cause::conflict))) {
+    constexpr std::string_view advice =
+        ". The table is at fault, so the record is not skipped: correct the table, and restart the task";
+    return cannot_write(record, fmt::format("{}{}", refusal.reason, refusal.has_remedy ? "" : advice));
+  }
+  const TaskResult<> skipped =
+      refusal.is_discarded ? context_.discard(record, refusal.reason) : context_.reject(record, refusal.reason);
+  // The worker's own error would advise skipping the record.
+  if (!skipped)
+    return refusal.has_remedy && !skipped.error().is_retriable() ? cannot_write(record, refusal.reason) : skipped;
+  if (!change.is_captured || options_.rows != Rows::replaced || record.value.value.is_null()) return {};
+  return gaps().report_rows(change.table, "skipped",
+                            "Rows may be missing or outdated: the sink has skipped bad records");
+}
+
+}  // namespace highwater::connect::table_copy
