@@ -59,6 +59,7 @@ part_upgrades() {
 }
 
 part_pipelines() {
+  python3 -m tests.connect.interop.copies_pipeline
   python3 -m tests.connect.interop.mysql_pipeline
   python3 -m tests.connect.interop.verified_pipeline --source postgres
   python3 -m tests.connect.interop.verified_pipeline --source mysql
