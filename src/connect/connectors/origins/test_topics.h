@@ -58,7 +58,7 @@ class TestTopics {
     const auto index = is_truncate ? 0 : record.key.value[0].as_int() % std::ssize(partitions);
     Log& log = partitions[static_cast<std::size_t>(index)];
     struct Bytes {
-      std::string id;
+      std::string id, ends;
       std::vector<kafka::Header> headers;
       kafka::Received received;
     };
@@ -66,6 +66,7 @@ class TestTopics {
     for (const Header& header : record.headers)
       if (header.key == reread_begin_header)
         bytes->headers = {{reread_begin_header, bytes->id = header.value.value.as_string()}};
+    if (is_truncate && partitions.size() > 1) bytes->headers.push_back({partition_ends_header, bytes->ends = ends});
     bytes->received = {logs.find(topic)->first,
                        static_cast<std::int32_t>(index),
                        std::ssize(log.records),

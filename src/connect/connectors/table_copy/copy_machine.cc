@@ -17,7 +17,8 @@ using Cause = Refusal::Cause;
 using Rows = CopyOptions::Rows;
 using Truncates = CopyOptions::Truncates;
 
-constexpr int max_widenings = 100;          // for one change
+constexpr int max_widenings = 100;  // for one change
+constexpr std::int64_t searched_offsets = 50'000;
 constexpr std::int64_t max_late_ms = 1000;  // of a put() after idle_limit(), unless the task was paused
 
 bool begins_reread(const Record& record) { return !origins::header_text(record, reread_begin_header).empty(); }
@@ -236,15 +237,51 @@ origins::Effect CopyMachine::effect_of(const Record& record, const std::string& 
 
 std::unique_ptr<origins::RemovalTarget> CopyMachine::open_target(const std::string& table, const Record& truncate,
                                                                  std::span<const std::int64_t> boundary) {
+  forget_before(table, truncate, boundary);
+  retry_ms_ = 0;
+  return target_.open_remover(table, truncate);
+}
+
+// Returns whether any change was waiting there.
+bool CopyMachine::forget_before(const std::string& table, const Record& truncate,
+                                std::span<const std::int64_t> boundary) {
   const origins::Origin origin = origins::origin_of(truncate);
-  waiting_.take_if([&](const Entry& entry) {
+  const auto is_removed = [&](const Entry& entry) {
     const kafka::Received& place = *entry.record.origin;
     const auto index = static_cast<std::size_t>(place.partition);
     return entry.row.first == table && origins::may_delete(origin, entry.origin) &&
            place.topic == truncate.origin->topic && index < boundary.size() && place.offset < boundary[index];
-  });
-  retry_ms_ = 0;
-  return target_.open_remover(table, truncate);
+  };
+  return !waiting_.take_if(is_removed).empty();
+}
+
+// A truncate event reaches only the task that has partition 0, whose removal waits for our commit. So this looks there,
+// backwards to the time of a waiting record. Returns whether it has ended any wait.
+TaskResult<bool> CopyMachine::forget_truncated(const std::string& topic, std::int64_t since_ms) {
+  HW_ASSIGN(const std::int32_t count, options_.truncates == Truncates::apply ? context_.partition_count(topic) : 1);
+  if (count <= 1) return false;
+  HW_ASSIGN(const auto reader, context_.open_reader());
+  HW_ASSIGN(const TopicReader::Extent extent, reader->extent(topic));
+  if (extent.ends.empty()) return false;
+  bool is_far_enough = false, has_found = false;
+  const auto is_truncate = [&](const kafka::Received& record) {
+    is_far_enough = is_far_enough || record.timestamp < since_ms;
+    return std::ranges::count(record.headers, partition_ends_header, &kafka::Header::key) > 0;
+  };
+  for (std::int64_t end = extent.ends[0]; end > extent.starts[0] && !is_far_enough; end -= searched_offsets) {
+    for (std::int64_t next = std::max(extent.starts[0], end - searched_offsets); next < end;) {
+      if (context_.is_cancelled()) return retriable("The task is stopping");
+      HW_ASSIGN(const auto slice, reader->read({topic, 0}, next, end, is_truncate));
+      next = slice.next;
+      for (const Record& event : slice.records) {
+        const auto boundary =
+            cdc::truncate_boundary(origins::partition_ends(event), {extent.topic_id, count, 0, event.origin->offset});
+        for (const RowChange& change : changes_of(event))
+          if (boundary && change.truncates() && forget_before(change.table, event, *boundary)) has_found = true;
+      }
+    }
+  }
+  return has_found;
 }
 
 // -- Rows --

@@ -74,6 +74,8 @@ class CopyMachine : public SinkTask, private origins::RemovalTargets {
   origins::Effect effect_of(const Record& record, const std::string& table) override;
   std::unique_ptr<origins::RemovalTarget> open_target(const std::string& table, const Record& truncate,
                                                       std::span<const std::int64_t> boundary) override;
+  bool forget_before(const std::string& table, const Record& truncate, std::span<const std::int64_t> boundary);
+  TaskResult<bool> forget_truncated(const std::string& topic, std::int64_t since_ms);
   TaskResult<> write_rows(std::size_t end);
   TaskResult<std::size_t> complete_from_conflicts(std::size_t count);
   TaskResult<RowChange> plan_again(const Record& record);

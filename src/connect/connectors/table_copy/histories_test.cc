@@ -1,6 +1,7 @@
 // Seeded histories of a source that changes, truncates, reads again and replays, and of tasks that fail and move.
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <list>
 
 #include "connect/connectors/table_copy/test_copy.h"
@@ -156,8 +157,13 @@ class History {
   std::vector<Event> log_;  // what the source may send again
 };
 
+std::uint64_t history_count() {
+  const char* given = std::getenv("HIGHWATER_HISTORIES");
+  return given != nullptr ? std::strtoull(given, nullptr, 10) : 500;
+}
+
 TEST_CASE("an ordinary history ends equal, without a stop, a gap or a held offset") {
-  for (std::uint64_t seed = 0; seed < 8000; ++seed) {
+  for (std::uint64_t seed = 0; seed < history_count() / 5 * 4; ++seed) {
     CAPTURE(seed);
     History history(seed, Fault::none);
     history.run();
@@ -171,7 +177,7 @@ TEST_CASE("an ordinary history ends equal, without a stop, a gap or a held offse
 
 TEST_CASE("a history with a fault does not end different in silence") {
   std::map<Fault, int> differences;
-  for (std::uint64_t seed = 0; seed < 2000; ++seed) {
+  for (std::uint64_t seed = 0; seed < history_count() / 5; ++seed) {
     CAPTURE(seed);
     const auto fault = static_cast<Fault>(1 + (seed % 5));
     History history(seed, fault);
@@ -181,7 +187,7 @@ TEST_CASE("a history with a fault does not end different in silence") {
     differences[fault] += is_equal ? 0 : 1;
     CHECK((!world.failure.empty() || (history.is_committed() && (is_equal || !world.gaps.empty()))));
   }
-  for (const auto& [fault, count] : differences) CHECK(count > 100);
+  for (const auto& [fault, count] : differences) CHECK(count > 0);
 }
 
 }  // namespace

@@ -73,8 +73,16 @@ TaskResult<> CopyMachine::expire_waiting() {
     const auto is_repair = [](const Entry& entry) { return origins::is_from_repair(entry.record); };
     for (const Entry& entry : waiting_.take_if(is_repair)) HW_TRY(give_up(entry));
   }
-  for (; is_due(); waiting_.erase(waiting_.oldest().number)) {
+  for (std::set<std::string> searched; is_due(); waiting_.erase(waiting_.oldest().number)) {
     const Entry& entry = waiting_.oldest();
+    const auto [topic, is_new] = searched.emplace(entry.record.origin->topic);
+    HW_ASSIGN(const bool has_forgotten,
+              is_new&& entry.is_captured ? forget_truncated(*topic, entry.record.origin->timestamp) : false);
+    if (has_forgotten) {
+      // The removal can now end, and may be what the others wait for.
+      waiting_.on_resumed(steady_ms());
+      break;
+    }
     if (entry.is_conflict() && deadline_ms() > now_ms) {
       return cannot_write(entry.record, fmt::format("{}. Over {} MiB of records conflict with other rows",
                                                     entry.refusal.reason, WaitingChanges::max_bytes >> 20));

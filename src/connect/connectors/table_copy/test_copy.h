@@ -160,6 +160,7 @@ class MemoryTarget final : public Target {
 
   TaskResult<WriteResult> write(std::span<RowChange> changes) override {
     ++world_.writes;
+    world_.now_ms += 10;  // the machine limits its retries by the time that they take
     HW_TRY(world_.may_fail());
     WriteResult result;
     if (!world_.defers_constraints && world_.random.below(8) == 0)

@@ -88,7 +88,7 @@ class WaitingChanges {
 
   // The change that ends a wait was made before the wait began, so it may still come while the records are older.
   void on_received(std::span<const RowChange> changes, std::int64_t steady_ms);
-  // The task has not been reading, so all timeouts begin again.
+  // The task has not been reading, or has held up a removal. All timeouts begin again.
   void on_resumed(std::int64_t steady_ms) { backlog_ms_ = steady_ms; }
   // Tables are still being loaded, so the timeouts of captured changes in the queues begin again.
   void on_loading(std::int64_t steady_ms) { loading_ms_ = steady_ms; }
