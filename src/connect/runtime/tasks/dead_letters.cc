@@ -36,13 +36,11 @@ TaskResult<> DeadLetters::connect() {
   const auto replicas =
       static_cast<std::int16_t>(config.common.integer("errors.deadletterqueue.topic.replication.factor"));
   HW_TRY(ensure_topic(config.admin, runtime_, {.name = topic_, .partitions = 1, .replicas = replicas}));
-  auto producer =
-      kafka::Producer::open(with_defaults(config.producer, {{"client.id", "connector-dlq-producer-" + spec_.id.text()},
-                                                            {"max.block.ms", "10000"},
-                                                            {"max.request.size", "16777216"}}),
-                            runtime_);
-  if (!producer) return kafka_error("Connecting to the dead letter queue", producer.error());
-  producer_ = std::move(*producer);
+  const kafka::Config settings =
+      with_defaults(config.producer, {{"client.id", "connector-dlq-producer-" + spec_.id.text()},
+                                      {"max.block.ms", "10000"},
+                                      {"max.request.size", "16777216"}});
+  HW_ASSIGN(producer_, task_result("Connecting to the dead letter queue", kafka::Producer::open(settings, runtime_)));
   return {};
 }
 
@@ -58,8 +56,7 @@ TaskResult<> DeadLetters::send(const kafka::Received& record, const RecordError&
         const std::lock_guard lock(mutex_);
         if (!result && !failure_) failure_ = result.error();
       });
-  if (!sent) return kafka_error("Writing to the dead letter queue " + topic_, sent.error());
-  return {};
+  return task_result("Writing to the dead letter queue " + topic_, sent);
 }
 
 TaskResult<> DeadLetters::flush() {

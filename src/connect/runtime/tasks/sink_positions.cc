@@ -62,9 +62,7 @@ TaskResult<> positioned(const kafka::Result<void>& sought) {
   return sought ? TaskResult<>() : retriable("Seeking failed: " + sought.error().text);
 }
 
-TaskResult<> stored(const Result<void>& written) {
-  return written ? TaskResult<>() : retriable("Storing the position failed: " + written.error().text);
-}
+TaskResult<> stored(const Result<void>& written) { return task_result("Storing the position", written); }
 
 }  // namespace
 
@@ -86,10 +84,9 @@ void SinkPositions::on_assigned(const kafka::Partitions& added) {
 
 TaskResult<> SinkPositions::load() {
   if (is_loaded_) return {};
-  const auto offsets = store_.read(name_);
-  if (!offsets) return retriable("Reading the stored positions failed: " + offsets.error().text);
+  HW_ASSIGN(const SourceOffsets offsets, task_result("Reading the stored positions", store_.read(name_)));
   entries_.clear();
-  for (const auto& [id, entry] : *offsets) {
+  for (const auto& [id, entry] : offsets) {
     const auto number = [](const Json& json) { return json.as_int().value_or(0); };
     const auto index = static_cast<std::int32_t>(number(entry.partition["kafka_partition"]));
     entries_[{entry.partition["kafka_topic"].text(), index}] = {
@@ -218,8 +215,8 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     // The group may have an offset of the earlier topic.
     HW_ASSIGN(entry.position.offset, start_of_new_partition(consumer, partition));
     if (entry.position.offset < position.offset) {
-      if (const auto committed = consumer.commit({{partition, entry.position.offset}}); !committed)
-        return kafka_error("Committing the start of " + describe(partition), committed.error());
+      HW_TRY(task_result("Committing the start of " + describe(partition),
+                         consumer.commit({{partition, entry.position.offset}})));
     } else {
       entry.position.offset = position.offset;
     }
@@ -230,9 +227,8 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     entry.appended = own->second.appended;
   }
   if (entry.partition_count == 0) {
-    const auto count = consumer.partition_count(partition.topic);
-    if (!count) return kafka_error("Looking up topic " + partition.topic, count.error());
-    entry.partition_count = *count;
+    HW_ASSIGN(entry.partition_count,
+              task_result("Looking up topic " + partition.topic, consumer.partition_count(partition.topic)));
   }
   entry.read = entry.position;
   if (compares_starts() && (history.change == Change::none || own == entries_.end())) {
@@ -254,10 +250,9 @@ bool SinkPositions::resets_to_earliest() const {
 
 // Where a task that gets the partition now begins. INT64_MAX if only auto.offset.reset can tell.
 TaskResult<std::int64_t> SinkPositions::next_start(kafka::Consumer& consumer, const kafka::Partition& partition) {
-  const auto committed = consumer.committed({partition});
-  if (!committed) return kafka_error("Reading the group's offsets", committed.error());
+  HW_ASSIGN(const auto committed, task_result("Reading the group's offsets", consumer.committed({partition})));
   HW_ASSIGN(const std::int64_t first, first_offset(consumer, partition));
-  if (committed->contains(partition)) return std::max(first, committed->at(partition));
+  if (committed.contains(partition)) return std::max(first, committed.at(partition));
   if (resets_to_earliest()) return first;
   const auto own = entries_.find(partition);
   return own != entries_.end() ? std::max(first, own->second.position.offset) : INT64_MAX;
@@ -293,16 +288,14 @@ TaskResult<std::int64_t> SinkPositions::compare_start(kafka::Consumer& consumer,
 TaskResult<std::int64_t> SinkPositions::fetch_tag(const kafka::Partition& partition, const kafka::Runtime& runtime) {
   if (!group_offsets_ || !uncompared_.contains(partition)) {
     HW_ASSIGN(kafka::Admin admin, open_task_admin(config_.consumer, runtime, Milliseconds(10'000)));
-    auto group = admin.group_offsets_with_metadata(config_.group());
-    if (!group) return kafka_error("Reading the group's offsets", group.error());
-    group_offsets_ = std::move(*group);
+    HW_ASSIGN(group_offsets_,
+              task_result("Reading the group's offsets", admin.group_offsets_with_metadata(config_.group())));
   }
   return tagged_offset(*group_offsets_, partition);
 }
 
 TaskResult<> SinkPositions::note_table(const kafka::Partition& partition, const std::string& table) {
-  const Result<void> added = tables_.add(partition, table);
-  return added ? TaskResult<>() : retriable("Storing the name of a table failed: " + added.error().text);
+  return task_result("Storing the name of a table", tables_.add(partition, table));
 }
 
 TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std::string& table,
@@ -336,9 +329,8 @@ TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std
 
 // Those that were replaced while the sink did not subscribe to the partition's topic.
 TaskResult<> SinkPositions::report_replaced_tables(const kafka::Partition& partition) {
-  const auto tables = tables_.replaced(partition);
-  if (!tables) return retriable("Reading the names of the tables failed: " + tables.error().text);
-  for (const std::string& table : *tables) {
+  HW_ASSIGN(const auto tables, task_result("Reading the names of the tables", tables_.replaced(partition)));
+  for (const std::string& table : tables) {
     const std::string reason = fmt::format(
         "Rows may be missing: it was dropped or replaced after the sink had left topic {}. "
         "Run `highwater connector verify --repair`{}",

@@ -1,24 +1,7 @@
 // Feeds a sink task from a consumer. The consumer stays in its group during a back-off and while the task is replaced,
 // so an outage of the target causes no rebalance. Without records or uncommitted offsets, no step is scheduled.
-#include <fmt/core.h>
-
-#include <algorithm>
-#include <functional>
-#include <map>
-#include <set>
-#include <utility>
-#include <vector>
-
-#include "common/foundation/base/try.h"
-#include "connect/api/change_headers.h"
-#include "connect/api/table_sink.h"
-#include "connect/runtime/tasks/dead_letters.h"
-#include "connect/runtime/tasks/key_schemas.h"
-#include "connect/runtime/tasks/sink_commits.h"
-#include "connect/runtime/tasks/sink_gaps.h"
-#include "connect/runtime/tasks/sink_positions.h"
-#include "connect/runtime/tasks/task_runner.h"
-#include "connect/runtime/tasks/topic_reader.h"
+#include "connect/runtime/tasks/sink_batch.h"
+#include "connect/runtime/tasks/sink_context.h"
 
 namespace highwater::connect {
 namespace {
@@ -28,24 +11,9 @@ constexpr std::int64_t held_lag_interval_ms = 2000;  // paused partitions are no
 constexpr std::int64_t recovery_commit_ms = 1000;
 constexpr std::int64_t min_commit_repeat_ms = 100;
 
-class SinkRunner final : public TaskRunner, public TableSinkContext {
+class SinkRunner final : public WorkerSinkContext {
  public:
-  using TaskRunner::TaskRunner;
-
-  TaskResult<> reject(const Record& record, std::string_view reason) override {
-    HW_TRY(skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}));
-    return dead_letters_.flush();
-  }
-
-  TaskResult<> discard(const Record& record, std::string_view reason) override {
-    HW_TRY(
-        skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}, Skipping::always));
-    return dead_letters_.flush();
-  }
-
-  void seek(const kafka::Partition& partition, const kafka::Position& position) override {
-    if (consumer_->seek_to(partition, position)) commits_.on_seek(partition, position);
-  }
+  using WorkerSinkContext::WorkerSinkContext;
 
   void read_again(const kafka::Partition& partition, const kafka::Position& position) override {
     if (!assigned_.contains(partition)) return;
@@ -54,82 +22,8 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     lag_at_ms_ = 0;
   }
 
-  TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) override {
-    return positions_.mark(*consumer_, partition);
-  }
-
-  bool is_restricted() const override { return config().is_restricted; }
-
-  TaskResult<std::int32_t> partition_count(const std::string& topic) override {
-    const auto count = consumer_->partition_count(topic);
-    if (!count) return kafka_error("Looking up topic " + topic, count.error());
-    return *count;
-  }
-
-  void report_warning(std::string_view text) override { warn(text); }
-
-  TaskResult<std::unique_ptr<TopicReader>> open_reader() override {
-    HW_ASSIGN(Pipeline pipeline, Pipeline::create(config()));
-    pipeline.use_log(log());
-    if (pipeline_.keeps_change_events()) pipeline.keep_change_events();
-    return open_topic_reader(config(), std::move(pipeline), environment_.runtime);
-  }
-
-  void keep_change_events() override { pipeline_.keep_change_events(); }
-
   void pause_reading(const kafka::Partitions& partitions) override {
-    if (partitions == paused_) return;
-    paused_ = partitions;
-    static_cast<void>(consumer_->pause(paused_));
-    if (is_reading_) static_cast<void>(consumer_->resume(unpaused()));
-    has_new_pauses_ = true;
-  }
-
-  TaskResult<kafka::Offsets> committed_offsets(const kafka::Partitions& partitions) override {
-    auto offsets = consumer_->committed(partitions);
-    if (!offsets) return kafka_error("Reading the group's offsets", offsets.error());
-    return std::move(*offsets);
-  }
-
-  TaskResult<> set_gap(const std::string& table, std::string_view cause, const std::string& reason) override {
-    const auto stored =
-        SinkGaps(environment_.offsets, config())
-            .set({{table, config().secrets.redact(reason)}, std::string(cause), task_index(), wall_clock_ms()});
-    return stored ? TaskResult<>() : retriable("Storing a gap failed: " + stored.error().text);
-  }
-
-  TaskResult<bool> show_gaps() override {
-    const auto stored = SinkGaps(environment_.offsets, config()).read();
-    if (!stored) return retriable("Reading the gaps failed: " + stored.error().text);
-    std::vector<TableGap> own;
-    for (const SinkGaps::Gap& gap : *stored)
-      if (gap.task % task_count() == task_index()) own.push_back(gap.shown);
-    report_gaps(own);
-    return !own.empty();
-  }
-
-  TaskResult<> note_key_schema(const std::string& stream, const Record& record, const OnOtherKeys& on_other) override {
-    const auto look = [&] { return overlaps_other_keys(record, *consumer_, *this); };
-    return KeySchemas(environment_.offsets, config()).note(stream, record, on_other, look);
-  }
-
-  TaskResult<std::int64_t> exchange_appended(const kafka::Partition& partition, std::int64_t offset) override {
-    return positions_.exchange_appended(partition, offset);
-  }
-
-  TaskResult<> note_table(const kafka::Partition& partition, const std::string& table) override {
-    return positions_.note_table(partition, table);
-  }
-
-  TaskResult<bool> has_written(const std::string& table) override {
-    return positions_.has_written(*consumer_, table, *this);
-  }
-
-  std::map<std::string, Properties> connector_configs() const override {
-    std::map<std::string, Properties> configs;
-    const ConfigStore::Snapshot snapshot = environment_.configs.snapshot();
-    for (const auto& [name, state] : snapshot.connectors) configs[name] = state->config;
-    return configs;
+    has_new_pauses_ = consumer_.set_paused(partitions) || has_new_pauses_;
   }
 
   std::span<const Record> dropped_events() const override { return batch_.dropped_events; }
@@ -150,23 +44,6 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
 
  private:
   using Reading = SinkPositions::Reading;
-
-  // One poll's records, until the task has accepted them. The consumer's positions are behind them meanwhile.
-  struct Batch {
-    std::shared_ptr<const kafka::Records> received;
-    std::map<kafka::Partition, kafka::Position> ends;  // follow the records
-    std::size_t decoded = 0;                           // of `received`
-    TaskResult<> failure;                              // of the record after the decoded ones, which is bad
-    std::optional<std::size_t> accepted;               // of `received`, by a put() that failed
-    std::vector<Record> records;
-    std::vector<Record> dropped_events;
-
-    bool is_pending() const { return received != nullptr; }
-    void clear() {
-      records.clear();
-      *this = {.records = std::move(records)};
-    }
-  };
 
   // -- Life cycle --
 
@@ -193,15 +70,11 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   void drop_task() {
     blocking([this] { task_.reset(); });
     dead_letters_.close();
-    paused_.clear();
     batch_.clear();
     commit_at_ms_ = never;
-    if (!consumer_) return;
+    if (!consumer_.is_open()) return;
     set_reading(false);
-    rewind();
-  }
-
-  void rewind() {
+    consumer_.set_paused({});
     commits_.on_task_dropped();
     // It fails only if the partition is no longer assigned.
     for (const auto& [partition, progress] : commits_.partitions())
@@ -209,62 +82,27 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   }
 
   void finish() override {
-    if (consumer_) {
-      std::string member_id = consumer_->member_id();
-      if (!consumer_->close() && !member_id.empty()) {
-        log().info("The consumer could not leave its group; it is removed when the coordinator is back");
-        environment_.old_members.remove(config().consumer, config().group(), std::move(member_id));
-      }
-    }
-    consumer_.reset();
-    assigned_.clear();
+    consumer_.close(log());
     unverified_.clear();
     commits_ = {};
-    has_joined_ = is_consumer_broken_ = false;
+    is_consumer_broken_ = false;
   }
 
   TaskResult<> connect() {
     if (is_consumer_broken_) finish();
-    if (consumer_) return {};
-    kafka::Config settings = with_defaults(config().consumer, {{"client.id", "connector-consumer-" + spec_.id.text()},
-                                                               {"auto.offset.reset", "earliest"},
-                                                               {"allow.auto.create.topics", "false"},
-                                                               {"isolation.level", "read_committed"},
-                                                               {"fetch.max.bytes", "4194304"},
-                                                               {"default.api.timeout.ms", "10000"}});
-    // Heartbeats are most of an idle sink's work. A short interval only speeds up rebalances with other members.
-    if (spec_.count == 1 && !config().consumer.contains("group.id") && !settings.contains("session.timeout.ms") &&
-        !settings.contains("group.protocol"))
-      settings.emplace("heartbeat.interval.ms", "10000");
-    // Nothing else makes a pattern see a new topic.
-    if (config().common.list("topics").empty()) settings.emplace("metadata.max.age.ms", "10000");
-    settings["group.id"] = config().group();
-    settings["enable.auto.commit"] = "false";
-    auto consumer = kafka::Consumer::open(settings, environment_.runtime);
-    if (!consumer) return kafka_error("Creating the consumer", consumer.error());
-    consumer->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
+    if (consumer_.is_open()) return {};
     const kafka::OnRebalance listener{.assigned = [this](const auto& added) { on_assigned(added); },
                                       .revoked = [this](const auto& removed) { on_revoked(removed); },
                                       .lost = [this](const auto& removed) { on_lost(removed); }};
-    const std::vector<std::string> topics = config().common.list("topics");
-    const auto subscribed = topics.empty() ? consumer->subscribe_pattern(config().common.text("topics.regex"), listener)
-                                           : consumer->subscribe(topics, listener);
-    if (!subscribed) return kafka_error("Subscribing", subscribed.error());
-    consumer->on_ready(waker());
-    consumer_ = std::move(*consumer);
+    HW_TRY(consumer_.open(listener, std::bind_front(&SinkRunner::on_topic_event, this)));
+    consumer_->on_ready(waker());
     return {};
   }
 
-  kafka::Partitions unpaused() const {
-    kafka::Partitions partitions = assigned_;
-    for (const kafka::Partition& partition : paused_) partitions.erase(partition);
-    return partitions;
-  }
-
-  void set_reading(bool reads) {
-    if (std::exchange(is_reading_, reads) == reads) return;
-    static_cast<void>(reads ? consumer_->resume(unpaused()) : consumer_->pause(assigned_));
-    lag_at_ms_ = 0;
+  bool set_reading(bool reads) {
+    const bool is_change = consumer_.set_reading(reads);
+    if (is_change) lag_at_ms_ = 0;
+    return is_change;
   }
 
   // -- Steps --
@@ -294,9 +132,8 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
 
   Delay hold() override {
     if (is_paused()) HW_TRY(connect());
-    if (!consumer_ || is_consumer_broken_) return kafka::Task::until_woken;
-    const bool was_reading = is_reading_;
-    set_reading(false);
+    if (!consumer_.is_open() || is_consumer_broken_) return kafka::Task::until_woken;
+    const bool was_reading = set_reading(false);
     if (task_ && (was_reading || monotonic_ms() >= commit_at_ms_)) HW_TRY(commit());
     HW_TRY(poll());
     measure_held_lag();
@@ -305,23 +142,14 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
 
   TaskResult<kafka::Records> poll() {
     auto polled = consumer_->poll(Milliseconds(0));
-    if (polled && !callback_result_) put_back(*polled);
+    if (polled && !callback_result_) consumer_.put_back(*polled);
     HW_TRY(std::exchange(callback_result_, {}));
-    if (!polled) {
-      is_consumer_broken_ = true;
-      return kafka_error("Reading", polled.error());
-    }
+    is_consumer_broken_ = is_consumer_broken_ || !polled;
+    if (!polled) return kafka_error("Reading", polled.error());
     const std::optional<kafka::Error> trouble = polled->empty() ? consumer_->trouble() : std::nullopt;
     if (trouble && !trouble->is_transient()) return kafka_error("Reading", *trouble);
     report_kafka_trouble(trouble ? trouble->text : "");
     return std::move(*polled);
-  }
-
-  void put_back(const kafka::Records& records) {
-    kafka::Offsets starts;
-    for (const kafka::Received& record : records)
-      starts.try_emplace({std::string(record.topic), record.partition}, record.offset);
-    for (const auto& [partition, offset] : starts) static_cast<void>(consumer_->seek(partition, offset));
   }
 
   // -- Callbacks within the consumer's poll() --
@@ -329,11 +157,9 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   bool has_usable_task() const { return task_ && callback_result_; }
 
   void on_assigned(const kafka::Partitions& added) {
-    has_joined_ = true;
-    assigned_.insert(added.begin(), added.end());
+    consumer_.on_assigned(added);
     unverified_.insert(added.begin(), added.end());
     positions_.on_assigned(added);
-    if (!is_reading_) static_cast<void>(consumer_->pause(added));
     if (has_usable_task() && !added.empty()) callback_result_ = blocking([&] { return task_->open(added); });
     lag_at_ms_ = 0;
   }
@@ -349,9 +175,8 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     lag_at_ms_ = 0;
     bool is_in_batch = false;
     for (const kafka::Partition& partition : removed) {
-      assigned_.erase(partition);
+      consumer_.on_lost(partition);
       unverified_.erase(partition);
-      paused_.erase(partition);
       commits_.on_lost(partition);
       is_in_batch = is_in_batch || batch_.ends.contains(partition);
     }
@@ -429,9 +254,11 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
       track_topic(partition.topic);
     }
     if (!is_usable) {
-      for (const auto& [partition, start] : starts)
-        static_cast<void>(
-            consumer_->seek_to(partition, {start.topic_id, next_offset(partition).value_or(start.offset)}));
+      for (const auto& [partition, start] : starts) {
+        const auto known = commits_.partitions().find(partition);
+        const std::int64_t next = known == commits_.partitions().end() ? start.offset : known->second.next;
+        static_cast<void>(consumer_->seek_to(partition, {start.topic_id, next}));
+      }
       return false;
     }
     counters_.read += static_cast<std::int64_t>(records.size());
@@ -443,9 +270,8 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
   // Returns false if the partition was moved.
   TaskResult<bool> verify(const kafka::Partition& partition, const kafka::Position& position, Reading reading) {
     if (!positions_.is_verified(partition, position.topic_id, reading)) {
-      HW_ASSIGN(const auto moved, blocking([&] {
-                  return positions_.verify(*consumer_, partition, position, reading, environment_.runtime);
-                }));
+      const kafka::BlockingScope scope;
+      HW_ASSIGN(const auto moved, positions_.verify(*consumer_, partition, position, reading, environment_.runtime));
       if (moved) {
         seek(partition, {position.topic_id, *moved});
         return false;
@@ -457,11 +283,6 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     const kafka::Position earlier{position.topic_id, *again};
     if (consumer_->seek_to(partition, earlier)) commits_.on_reread(partition, earlier);
     return false;
-  }
-
-  std::optional<std::int64_t> next_offset(const kafka::Partition& partition) const {
-    const auto found = commits_.partitions().find(partition);
-    return found == commits_.partitions().end() ? std::nullopt : std::optional(found->second.next);
   }
 
   TaskResult<bool> verify_idle_partitions() {
@@ -478,7 +299,10 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
 
   // After a repeatable error, the next call continues.
   TaskResult<> deliver() {
-    if (batch_.is_pending()) HW_TRY(decode());
+    if (batch_.is_pending()) {
+      HW_TRY(batch_.decode(pipeline_, [this](const auto& record, const auto& error) { return skip(record, error); }));
+      HW_TRY(dead_letters_.flush());
+    }
     is_in_put_ = true;
     const auto put = blocking([this] { return task_->put(batch_.records); });
     is_in_put_ = false;
@@ -506,44 +330,6 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
       advance({std::string(record.topic), record.partition}, record.offset + 1);
     static_cast<void>(commit_before_close());
     return failure;
-  }
-
-  TaskResult<> decode() {
-    std::optional<kafka::BlockingScope> scope;
-    if (pipeline_.may_block()) scope.emplace();
-    for (; batch_.failure && batch_.decoded < batch_.received->size(); batch_.decoded += batch_.failure ? 1 : 0) {
-      const kafka::Received& received = batch_.received->begin()[batch_.decoded];
-      Record& record = batch_.records.emplace_back();
-      record.origin = {batch_.received, &received};
-      const auto decoded = pipeline_.decode(received, record);
-      const auto verdict = decoded ? pipeline_.transform(record) : std::unexpected(decoded.error());
-      if (verdict && *verdict == Verdict::keep) continue;
-      const auto is_wanted = [](const Header& header) {
-        return header.key == reread_end_header || header.key == operation_header;
-      };
-      if (verdict && std::ranges::any_of(record.headers, is_wanted)) batch_.dropped_events.push_back(std::move(record));
-      batch_.records.pop_back();
-      if (verdict) continue;
-      if (verdict.error().error.is_retriable()) return repeatable(verdict.error().describe());
-      batch_.failure = skip(received, verdict.error());
-    }
-    return dead_letters_.flush();
-  }
-
-  TaskResult<> skip(const kafka::Received& record, const RecordError& error,
-                    Skipping skipping = Skipping::by_tolerance) {
-    const std::string place =
-        fmt::format("topic {}, partition {}, offset {}", record.topic, record.partition, record.offset);
-    if (dead_letters_.is_enabled()) {
-      auto sent = dead_letters_.send(record, error);
-      if (!sent) sent.error().text += fmt::format(" (for the record at {})", place);
-      if (!sent) return sent;
-      ++counters_.dead_letters;
-    }
-    return tolerate(fmt::format("Bad record at {}: {}", place, error.describe()),
-                    fmt::format("key: {}, value: {}", record.key.value_or("null").substr(0, 1000),
-                                record.value.value_or("null").substr(0, 4000)),
-                    skipping);
   }
 
   // -- Offsets --
@@ -591,30 +377,23 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
         marks[partition] = {progress.topic_id, std::move(text)};
     if (marks.empty()) return true;
     if (is_cancelled()) return false;
-    const TaskResult<> stored = blocking([&] { return positions_.store_marks(marks); });
+    return is_stored(blocking([&] { return positions_.store_marks(marks); }));
+  }
+
+  // A failure schedules another commit.
+  bool is_stored(const TaskResult<>& stored) {
     if (stored) return true;
     warn(stored.error().text + "; it will be repeated");
     commit_later();
     return false;
   }
 
-  TaskResult<> on_topic_gap(const std::string& topic, std::string_view cause, const std::string& reason) {
-    HW_TRY(set_gap(topic, cause, reason));
-    if (gap_topics_.insert(topic).second) log().warn("The copy of {} has a gap. {}", topic, reason);
-    static_cast<void>(show_gaps());  // otherwise the task's next review shows it
-    return {};
-  }
-
   TaskResult<> commit_offsets(const kafka::Offsets& offsets) {
-    const auto committed = consumer_->commit_with_metadata(positions_.tagged(offsets));
-    if (!committed && !committed.error().is_transient()) return kafka_error("Committing offsets", committed.error());
-    const TaskResult<> stored = committed ? blocking([&] { return positions_.store(offsets); })
-                                          : kafka_error("Committing offsets", committed.error());
-    if (!stored) {
-      warn(stored.error().text + "; it will be repeated");
-      commit_later();
-      return {};
-    }
+    TaskResult<> stored =
+        task_result("Committing offsets", consumer_->commit_with_metadata(positions_.tagged(offsets)));
+    if (!stored && !stored.error().is_retriable()) return stored;
+    if (stored) stored = blocking([&] { return positions_.store(offsets); });
+    if (!is_stored(stored)) return {};
     commits_.on_committed(offsets);
     ++counters_.commits;
     return {};
@@ -632,57 +411,35 @@ class SinkRunner final : public TaskRunner, public TableSinkContext {
     const std::int64_t now = monotonic_ms();
     if (now < lag_at_ms_) return lag_at_ms_;
     lag_at_ms_ = now + lag_interval_ms;
-    if (!has_joined_) return never;
+    if (!consumer_.has_joined()) return never;
     follow_positions();
-    std::int64_t lag = 0;
-    for (const kafka::Partition& partition : assigned_) {
-      const std::optional<std::int64_t> behind = consumer_->lag(partition);
-      // Nothing announces the end of a fetch without records.
-      if (!behind) return consumer_->trouble() ? now + held_lag_interval_ms : lag_at_ms_;
-      lag += *behind;
-    }
+    const std::optional<std::int64_t> lag = consumer_.known_lag();
+    // Nothing announces the end of a fetch without records.
+    if (!lag) return consumer_->trouble() ? now + held_lag_interval_ms : lag_at_ms_;
     set_lag(lag, {});
     return unverified_.empty() && lag == 0 ? never : now + held_lag_interval_ms;
   }
 
   void measure_held_lag() {
     if (monotonic_ms() < lag_at_ms_) return;
-    const bool can_ask = has_joined_ && !consumer_->trouble() && !is_stopping();
-    const auto ends =
-        can_ask && !assigned_.empty() ? consumer_->offsets_for(assigned_, kafka::latest) : kafka::Offsets();
+    kafka::Offsets pending;
+    for (const auto& [partition, progress] : commits_.partitions())
+      if (batch_.ends.contains(partition)) pending[partition] = progress.next;
+    if (const auto lag = is_stopping() ? std::nullopt : consumer_.measure_lag(pending)) set_lag(lag, {});
     lag_at_ms_ = monotonic_ms() + held_lag_interval_ms;
-    if (!can_ask || !ends) return;
-    std::int64_t lag = 0;
-    for (const auto& [partition, end] : *ends) {
-      // Only the consumer's position skips transaction markers, but it is ahead of a pending batch.
-      const auto pending = batch_.ends.contains(partition) ? next_offset(partition) : std::nullopt;
-      const auto position = pending ? *pending : consumer_->position(partition);
-      if (!position) return;
-      lag += std::max<std::int64_t>(0, end - *position);
-    }
-    set_lag(lag, {});
   }
 
-  DeadLetters dead_letters_{spec_, environment_.runtime};
-  SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); },
-                           std::bind_front(&SinkRunner::on_topic_gap, this)};
-  std::set<std::string> gap_topics_;  // that were logged
-  kafka::Partitions assigned_;
+  const kafka::Partitions& assigned_ = consumer_.assigned();
   kafka::Partitions unverified_;  // of assigned_: not yet compared with the stored positions
-  kafka::Partitions paused_;      // of assigned_, by the task
-  SinkCommits commits_;           // of assigned_
-  Batch batch_;                   // pending only with a task
-  bool is_reading_ = false;       // otherwise all of assigned_ is paused
+  SinkBatch batch_;               // pending only with a task
   bool has_yielded_ = false;
   bool has_new_pauses_ = false;  // so a poll must follow
-  bool has_joined_ = false;
   bool is_consumer_broken_ = false;
   bool is_replacement_ = false;  // the task was created after an error, and has not flushed yet
   bool has_unreported_progress_ = false;
   std::int64_t lag_at_ms_ = 0;
   TaskResult<> callback_result_;  // of the calls within poll()
   std::unique_ptr<SinkTask> task_;
-  std::optional<kafka::Consumer> consumer_;
 };
 
 }  // namespace

@@ -62,10 +62,8 @@ bool is_unknown_topic(const kafka::Error& error) {
 TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime,
                                          Milliseconds timeout) {
   const std::string ms = std::to_string(timeout.count());
-  auto admin =
-      kafka::Admin::open(with_defaults(config, {{"default.api.timeout.ms", ms}, {"request.timeout.ms", ms}}), runtime);
-  if (!admin) return kafka_error("Creating the admin client", admin.error());
-  return std::move(*admin);
+  const kafka::Config settings = with_defaults(config, {{"default.api.timeout.ms", ms}, {"request.timeout.ms", ms}});
+  return task_result("Creating the admin client", kafka::Admin::open(settings, runtime));
 }
 
 TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic) {

@@ -1,5 +1,5 @@
-// Runs one task in steps on the runtime, as its supervisor decides: what sinks and sources share. The functions of
-// TaskContext and the protected ones are for the steps; the others are for any thread.
+// Runs one task in steps on the runtime, as its supervisor decides: what sinks and sources share. The functions up to
+// report() are for any thread; the others are for the steps.
 #pragma once
 
 #include <highwater/runtime.h>
@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "common/machines/supervisor/supervisor.h"
+#include "connect/api/and_then.h"
 #include "connect/api/task_report.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/config_store.h"
@@ -72,7 +73,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   JobStatus status() const;
   // on_status_change is called for each change of the state, and for the first other change after this call.
   void watch_status();
-  const TaskCounters& counters() const { return counters_; }
+  TaskCounters& counters() { return counters_; }
   // Null unless the connector's task has published one.
   std::shared_ptr<const TaskReport> report() const;
 
@@ -86,6 +87,15 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void report_waiting(std::string_view reason) override { set_obstacle(waiting_for_, reason); }
   void report_gaps(std::span<const TableGap> gaps) override { details_.gaps = GapList(gaps, config().secrets); }
   void request_commit() override { commit_at_ms_ = 0; }
+  enum class Skipping : std::uint8_t { by_tolerance, always };
+  // Applies errors.tolerance. `text` says which record is bad and why; `content` quotes it.
+  TaskResult<> tolerate(const std::string& text, std::string_view content = {},
+                        Skipping skipping = Skipping::by_tolerance);
+  void track_topic(const std::string& topic);
+
+  const ConnectorConfig& config() const { return *spec_.config; }
+  const WorkerConfig& worker() const { return environment_.worker; }
+  Pipeline& pipeline() { return pipeline_; }
 
  protected:
   static constexpr std::int64_t never = INT64_MAX;
@@ -103,12 +113,6 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   // Releases what outlives the connector's task. The last call.
   virtual void finish() = 0;
 
-  // Calls into a connector.
-  template <class Call>
-  static auto blocking(Call call) {
-    const kafka::BlockingScope scope;
-    return call();
-  }
   std::function<void()> waker() const { return steps_.waker(); }
   bool is_stopping() const { return target_ == TargetState::stopped; }
   bool is_paused() const { return target_ == TargetState::paused; }
@@ -123,14 +127,6 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void report_kafka_trouble(std::string_view reason) { set_obstacle(kafka_trouble_, reason); }
   // Logs something that does not stop the task, and shows it as the last error.
   void warn(std::string_view text);
-  enum class Skipping : std::uint8_t { by_tolerance, always };
-  // Applies errors.tolerance. `text` says which record is bad and why; `content` quotes it.
-  TaskResult<> tolerate(const std::string& text, std::string_view content = {},
-                        Skipping skipping = Skipping::by_tolerance);
-  void track_topic(const std::string& topic);
-
-  const ConnectorConfig& config() const { return *spec_.config; }
-  const WorkerConfig& worker() const { return environment_.worker; }
 
   const TaskEnvironment& environment_;
   const TaskSpec spec_;
@@ -178,8 +174,20 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   kafka::Task steps_;
 };
 
+// Calls into a connector.
+auto blocking(auto call) {
+  const kafka::BlockingScope scope;
+  return call();
+}
 // Retriable if the error is transient. `action` is like "Committing offsets".
 std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error);
+// The same for a result. A Failure, as of the worker's stores, is always retriable.
+template <class Value, class Error>
+TaskResult<Value> task_result(std::string_view action, std::expected<Value, Error> result) {
+  if (result) return on_success(TaskResult<>(), [&] { return *std::move(result); });
+  if constexpr (std::is_same_v<Error, kafka::Error>) return kafka_error(action, result.error());
+  return retriable(std::string(action) + " failed: " + result.error().text);
+}
 // `base` with those of `defaults` that it lacks.
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults);
 bool is_unknown_topic(const kafka::Error& error);

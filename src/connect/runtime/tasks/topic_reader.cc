@@ -37,9 +37,7 @@ class KafkaTopicReader final : public TopicReader {
   }
 
   TaskResult<std::vector<std::string>> all_topics() override {
-    auto all = admin_.list_topics();
-    if (!all) return kafka_error("Listing the topics", all.error());
-    return std::move(*all);
+    return task_result("Listing the topics", admin_.list_topics());
   }
 
   TaskResult<Extent> extent(const std::string& topic) override {
@@ -78,11 +76,10 @@ class KafkaTopicReader final : public TopicReader {
 
  private:
   TaskResult<std::vector<std::int64_t>> offsets_at(const kafka::Partitions& partitions, std::int64_t time) {
-    const auto found = consumer_.offsets_for(partitions, time);
-    if (!found) return kafka_error("Looking up offsets", found.error());
-    if (found->size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
+    HW_ASSIGN(const kafka::Offsets found, task_result("Looking up offsets", consumer_.offsets_for(partitions, time)));
+    if (found.size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
     std::vector<std::int64_t> offsets;
-    for (const auto& [partition, offset] : *found) offsets.push_back(offset);
+    for (const auto& [partition, offset] : found) offsets.push_back(offset);
     return offsets;
   }
 
@@ -120,10 +117,9 @@ TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig
   for (const char* key : {"group.id", "group.instance.id", "fetch.min.bytes", "fetch.max.wait.ms"}) settings.erase(key);
   settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
   settings["max.poll.records"] = "2000";
-  auto consumer = kafka::Consumer::open(settings, runtime);
-  if (!consumer) return kafka_error("Creating the consumer", consumer.error());
+  HW_ASSIGN(kafka::Consumer consumer, task_result("Creating the consumer", kafka::Consumer::open(settings, runtime)));
   HW_ASSIGN(kafka::Admin admin, open_task_admin(config.consumer, runtime, reader_timeout));
-  return std::make_unique<KafkaTopicReader>(config, std::move(pipeline), std::move(admin), std::move(*consumer));
+  return std::make_unique<KafkaTopicReader>(config, std::move(pipeline), std::move(admin), std::move(consumer));
 }
 
 }  // namespace highwater::connect

@@ -1,0 +1,120 @@
+// What a source task may ask of its worker: its offsets and signals, clients, topics, and the state of other
+// connectors.
+#pragma once
+
+#include "common/foundation/base/try.h"
+#include "connect/api/kafka_source.h"
+#include "connect/runtime/tasks/source_commits.h"
+#include "connect/runtime/tasks/task_runner.h"
+
+namespace highwater::connect {
+
+class WorkerSourceContext : public TaskRunner, public KafkaSourceContext {
+ public:
+  using TaskRunner::TaskRunner;
+
+  Json offset(const Json& partition) const override {
+    const auto found = start_offsets_.find(partition_id(partition));
+    return found == start_offsets_.end() ? Json() : found->second.offset;
+  }
+
+  TaskResult<> reject(std::string_view reason) override { return tolerate(std::string(reason)); }
+
+  TaskResult<kafka::Consumer> open_consumer() override {
+    kafka::Config settings = with_defaults(config().consumer, {{"client.id", "connector-consumer-" + spec_.id.text()},
+                                                               {"auto.offset.reset", "earliest"},
+                                                               {"isolation.level", "read_committed"}});
+    settings.erase("group.id");
+    settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
+    HW_ASSIGN(auto consumer, task_result("Creating the consumer", kafka::Consumer::open(settings, runtime())));
+    consumer.on_ready(waker());
+    return consumer;
+  }
+
+  TaskResult<kafka::Producer> open_producer() override {
+    kafka::Config settings = with_defaults(
+        config().producer, {{"client.id", "connector-state-" + spec_.id.text()}, {"max.block.ms", "10000"}});
+    settings.erase("transactional.id");
+    settings["acks"] = "all";
+    return task_result("Creating the producer", kafka::Producer::open(settings, runtime()));
+  }
+
+  TaskResult<> create_topic(kafka::NewTopic topic) override {
+    HW_TRY(ensure_topic(config().admin, environment_.runtime, topic));
+    if (!has_warned_of_topic_) warn_of_other_settings(topic);
+    return {};
+  }
+
+  std::optional<Json> take_signal() override {
+    auto signal = environment_.statuses.next_signal(connector_name(), commits_.taken_signals());
+    if (!signal) return std::nullopt;
+    commits_.on_signal_taken(std::move(signal->id));
+    return std::move(signal->body);
+  }
+
+  const kafka::Runtime& runtime() const override { return environment_.runtime; }
+  std::function<void()> poll_waker() const override { return waker(); }
+  const kafka::Config& worker_client(ClientKind kind) const override {
+    if (kind == ClientKind::admin) return config().admin;
+    return kind == ClientKind::producer ? config().producer : config().consumer;
+  }
+  std::vector<SourceOffset> stored_offsets() const override {
+    std::vector<SourceOffset> offsets;
+    for (const auto& entry : start_offsets_) offsets.push_back(entry.second);
+    return offsets;
+  }
+  Result<OtherConnector> other_connector(const std::string& name) override {
+    HW_ASSIGN(const SourceOffsets stored, environment_.offsets.read(name));
+    OtherConnector other{.topics = environment_.statuses.topics(name)};
+    for (const auto& entry : stored) other.offsets.push_back(entry.second);
+    for (const auto& [job, status] : environment_.statuses.of_connector(name))
+      other.is_running |= job.is_task() && status.state != JobState::failed && status.state != JobState::stopped;
+    return other;
+  }
+  Result<void> write_offsets_of(const std::string& connector, std::span<const SourceOffset> offsets) override {
+    return environment_.offsets.write(connector, offsets);
+  }
+  std::string offsets_topic() const override {
+    return environment_.worker.is_standalone ? "" : environment_.offsets.topic();
+  }
+  void publish(std::shared_ptr<const TaskReport> report) override { set_report(std::move(report)); }
+  bool has_transforms() const override { return !config().transforms.empty(); }
+  bool passes_bytes() const override { return pipeline_.passes_bytes(); }
+  void report_error(std::string_view text) override { warn(text); }
+  void report_lag(std::optional<std::int64_t> records) override { set_lag(records, {}); }
+  void count_written(std::int64_t records) override {
+    counters_.read += records;
+    counters_.written += records;
+    if (records > 0) on_progress();
+  }
+
+ protected:
+  SourceOffsets start_offsets_;
+  SourceCommits commits_{boundary()};
+
+ private:
+  Boundary boundary() const {
+    if (worker().exactly_once != ExactlyOnce::enabled) return Boundary::none;
+    const std::string& name = config().common.text("transaction.boundary");
+    return name == "poll" ? Boundary::poll : name == "interval" ? Boundary::interval : Boundary::connector;
+  }
+
+  // Without the right to describe the settings, they stay unknown.
+  void warn_of_other_settings(const kafka::NewTopic& topic) {
+    auto admin = open_task_admin(config().admin, environment_.runtime, probe_timeout);
+    if (!admin) return;
+    auto settings = admin->describe_settings(kafka::Owner::topic, topic.name);
+    if (!settings) return;
+    for (const auto& [key, wanted] : topic.settings) {
+      const std::string found = (*settings)[key].value.value_or(wanted);
+      if (found == wanted) continue;
+      has_warned_of_topic_ = true;
+      log().warn("Topic {0} has {1}={2}, but the connector needs {1}={3} to keep its state there", topic.name, key,
+                 found, wanted);
+    }
+  }
+
+  bool has_warned_of_topic_ = false;
+};
+
+}  // namespace highwater::connect
