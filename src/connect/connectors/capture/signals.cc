@@ -7,18 +7,13 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
+#include "connect/api/json_forms.h"
 #include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 namespace {
 
 using Requests = std::deque<SnapshotRequest>;
-
-Json to_array(const std::vector<std::string>& texts) {
-  Json array = Json::array();
-  for (const std::string& text : texts) array.push(text);
-  return array;
-}
 
 std::vector<std::string> from_array(const Json& array) {
   std::vector<std::string> texts;
@@ -43,10 +38,10 @@ Json to_json(const SnapshotRequest& request) {
   json.push(request.is_required);
   if (request.keys.columns.empty() && !has_marks) return json;
   Json values = Json::array();
-  for (const std::vector<std::string>& key : request.keys.values) values.push(to_array(key));
+  for (const std::vector<std::string>& key : request.keys.values) values.push(json_array(key));
   json.push(request.keys.columns.empty()
                 ? Json()
-                : Json::object({{"columns", to_array(request.keys.columns)}, {"values", std::move(values)}}));
+                : Json::object({{"columns", json_array(request.keys.columns)}, {"values", std::move(values)}}));
   if (has_marks) json.push(Json::object({{"replaces", request.replaces}, {"repair", request.repair}}));
   return json;
 }
@@ -144,9 +139,9 @@ SnapshotQueue SnapshotQueue::from_offset(const Json& offset) {
 void SnapshotQueue::add_to(Json& offset) const {
   if (requests.empty()) return;
   Json state = Json::object({{"paused", is_paused},
-                             {"columns", to_array(progress.columns)},
-                             {"last", to_array(progress.last)},
-                             {"end", to_array(progress.end)},
+                             {"columns", json_array(progress.columns)},
+                             {"last", json_array(progress.last)},
+                             {"end", json_array(progress.end)},
                              {"definition", progress.definition}});
   if (!replacement.empty()) state.add("replacement", replacement);
   Json& tables = state.add("tables", Json::array());

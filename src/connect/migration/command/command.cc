@@ -18,12 +18,6 @@ namespace {
 
 using tools::Arguments;
 
-Json texts_json(const std::vector<std::string>& texts) {
-  Json list = Json::array();
-  for (const std::string& text : texts) list.push(text);
-  return list;
-}
-
 std::string shown_value(std::string_view key, std::string_view value) {
   Secrets secrets;
   secrets.add_from(key, value);
@@ -41,17 +35,17 @@ Json plan_json(const Plan& plan) {
                                   {"class", trimmed_value(one.translation.config, "connector.class")},
                                   {"version", one.translation.version},
                                   {"action", actions[static_cast<std::size_t>(one.outcome)]},
-                                  {"reasons", texts_json(one.reasons)},
+                                  {"reasons", json_array(one.reasons)},
                                   {"added_settings", added},
-                                  {"differences", texts_json(one.translation.differences)},
-                                  {"notes", texts_json(one.notes)}}));
+                                  {"differences", json_array(one.translation.differences)},
+                                  {"notes", json_array(one.notes)}}));
   }
   Json settings = Json::object();
   for (const auto& [key, value] : plan.worker_settings) settings.add(key, shown_value(key, value));
   return Json::object({{"connectors", connectors},
                        {"worker_settings", settings},
-                       {"obstacles", texts_json(plan.obstacles)},
-                       {"notes", texts_json(plan.notes)}});
+                       {"obstacles", json_array(plan.obstacles)},
+                       {"notes", json_array(plan.notes)}});
 }
 
 void print_connector(const ConnectorPlan& plan, Direction direction) {

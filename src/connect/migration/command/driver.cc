@@ -30,7 +30,7 @@ class Driver {
       : name_(plan.name),
         path_("/connectors/" + http::escape(plan.name)),
         migration_path_("/migrations/" + http::escape(plan.name)),
-        config_(config_json(plan.translation.config)),
+        config_(json_object(plan.translation.config)),
         progress_(plan.progress),
         old_(workers.old_worker),
         new_(workers.new_worker),

@@ -70,7 +70,7 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
     assessment.errors["connector.class"] = fmt::format("Highwater does not have the class {}.", type);
     return assessment;
   }
-  HW_ASSIGN(const Json validated, call_worker(worker, "PUT", plugin + "/config/validate", config_json(config)));
+  HW_ASSIGN(const Json validated, call_worker(worker, "PUT", plugin + "/config/validate", json_object(config)));
   for (const Json& key : validated["configs"].items()) {
     const Json& value = key["value"];
     if (value["errors"].size() > 0) assessment.errors[value["name"].text()] = value["errors"].at(0).text();
@@ -79,7 +79,7 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
   }
   if (!assessment.errors.empty()) return assessment;
   HW_ASSIGN(const Json checked, call_worker(worker, "POST", "/migrations/" + http::escape(name) + "/check",
-                                            Json::object({{"config", config_json(config)}, {"offsets", offsets}})));
+                                            Json::object({{"config", json_object(config)}, {"offsets", offsets}})));
   for (const Json& text : checked["obstacles"].items()) assessment.obstacles.push_back(text.text());
   for (const Json& text : checked["notes"].items()) assessment.notes.push_back(text.text());
   return assessment;
@@ -97,7 +97,7 @@ void examine(const Workers& workers, const Cluster& old_cluster, Direction direc
       return;
     const auto checked =
         call_worker(workers.new_worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check",
-                    Json::object({{"config", config_json(config)}}));
+                    Json::object({{"config", json_object(config)}}));
     if (!checked) evidence.assessment.obstacles.push_back(checked.error().text);
   } else if (evidence.is_unstarted()) {
     if (has_offsets_api(old_cluster)) evidence.offsets = fetch_offsets(workers.old_worker, evidence.name);
@@ -158,12 +158,6 @@ Result<Json> fetch_offsets(const Endpoint& worker, const std::string& name) {
   HW_ASSIGN(const Json body, call_worker(worker, "GET", "/connectors/" + http::escape(name) + "/offsets"));
   if (!body["offsets"].is_array()) return failure(worker.url + " did not respond with offsets.");
   return body["offsets"];
-}
-
-Json config_json(const Properties& config) {
-  Json object = Json::object();
-  for (const auto& [key, value] : config) object.add(key, value);
-  return object;
 }
 
 }  // namespace highwater::connect::migration

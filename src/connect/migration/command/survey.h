@@ -28,6 +28,5 @@ Result<Json> call_worker(const services::Endpoint& worker, std::string_view meth
                          const Json& body = {});
 // As an array.
 Result<Json> fetch_offsets(const services::Endpoint& worker, const std::string& name);
-Json config_json(const Properties& config);
 
 }  // namespace highwater::connect::migration

@@ -43,16 +43,12 @@ Progress Progress::from_json(const Json& json) {
 
 Json Progress::to_json() const {
   if (phase == Phase::none) return Json::object();
-  Json keys = Json::array();
-  for (const std::string& key : edited_keys) keys.push(key);
-  Json workers = Json::array();
-  for (const std::string& worker : origin.workers) workers.push(worker);
   return Json::object({{"phase", phase_names[static_cast<std::size_t>(phase)]},
                        {"state", state},
-                       {"edited_keys", keys},
+                       {"edited_keys", json_array(edited_keys)},
                        {"mark", mark},
                        {"old_group", origin.group},
-                       {"old_workers", workers}});
+                       {"old_workers", json_array(origin.workers)}});
 }
 
 bool Evidence::is_unstarted() const {

@@ -9,8 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/foundation/base/properties.h"
-#include "common/foundation/json/json.h"
+#include "connect/api/json_forms.h"
 
 namespace highwater::connect::migration {
 

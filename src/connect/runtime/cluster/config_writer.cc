@@ -52,7 +52,7 @@ ApiResult<> ConfigWriter::write(const std::vector<LogRecord>& records) {
 
 ApiResult<> ConfigWriter::check_limits(const Change& change, const ConnectorConfig& parsed) const {
   auto tasks = static_cast<std::size_t>(task_count(parsed));
-  const std::size_t bytes = to_json(change.config).dump().size();
+  const std::size_t bytes = json_object(change.config).dump().size();
   if (bytes > max_config_bytes || bytes * tasks > max_task_config_bytes)
     return api_error(413, fmt::format("A configuration may have {} bytes, and {} bytes when multiplied by its tasks",
                                       max_config_bytes, max_task_config_bytes));

@@ -50,7 +50,7 @@ class ConfigView {
       : api_(api), shows_secrets_(may_change(*services::user_of(request), name, state)) {}
 
   Json operator()(const Properties& config) const {
-    if (shows_secrets_) return to_json(config);
+    if (shows_secrets_) return json_object(config);
     const ConnectorConfig parsed = parse_connector_config(config, api_.environment().worker);
     Properties shown;
     for (const auto& [key, value] : config) {
@@ -59,7 +59,7 @@ class ConfigView {
           parsed.type == nullptr ? key != "name" && key != "connector.class" : parsed.warnings.contains(key);
       shown[key] = is_unknown ? std::string(hidden) : with_url_origins(parsed.secrets.redact(value));
     }
-    return to_json(shown);
+    return json_object(shown);
   }
 
  private:

@@ -65,11 +65,9 @@ Json validated_value(const DescribedKey& described, const Properties& given, con
   } else if (key.default_value != unset && key.default_value != &required[0]) {
     value = key.default_value;
   }
-  Json choices = Json::array();
-  for (const std::string_view choice : http::split_list(key.choices)) choices.push(choice);
   return Json::object({{"name", name},
                        {"value", value},
-                       {"recommended_values", choices},
+                       {"recommended_values", json_array(http::split_list(key.choices))},
                        {"errors", errors.contains(name) ? Json::array({errors.at(name)}) : Json::array()},
                        {"visible", true}});
 }

@@ -177,8 +177,7 @@ Reply restart_task(Api& api, const Request& request) {
 Reply get_topics(Api& api, const Request& request) {
   if (!api.environment().worker.tracks_topics) return api_error(403, "Topic tracking is disabled.");
   const std::string& name = request.parameter("connector");
-  Json topics = Json::array();
-  for (const std::string& topic : api.environment().statuses.topics(name)) topics.push(topic);
+  const Json topics = json_array(api.environment().statuses.topics(name));
   return ok(Json::object({{name, Json::object({{"topics", topics}})}}));
 }
 

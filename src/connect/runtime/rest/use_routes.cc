@@ -129,9 +129,7 @@ void add_worker_use(const Api& api, usage::Report& report) {
 Reply list_describable(const services::User& user, const std::vector<std::string>& topics) {
   if (topics.size() > max_asked_topics) return api_error(400, "Ask about at most 1,000 topics");
   HW_ASSIGN(const std::set<std::string> describable, describable_topics(user, topics));
-  Json list = Json::array();
-  for (const std::string& topic : describable) list.push(topic);
-  return ok(Json::object({{"describable", list}}));
+  return ok(Json::object({{"describable", json_array(describable)}}));
 }
 
 Reply get_uses(Api& api, const http::Request& request) {

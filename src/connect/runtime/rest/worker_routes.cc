@@ -57,9 +57,7 @@ Reply set_logger(Api& api, const Request& request) {
       HW_TRY(api.worker().writer().set_log_level(name, text));
       return no_body(204);
     });
-  Json names = Json::array();
-  for (const std::string& changed : api.logs().set(name, *level)) names.push(changed);
-  return ok(names);
+  return ok(json_array(api.logs().set(name, *level)));
 }
 
 }  // namespace

@@ -151,14 +151,8 @@ Jobs jobs_of(const Connectors& connectors) {
   return jobs;
 }
 
-Json to_json(const Properties& properties) {
-  Json json = Json::object();
-  for (const auto& [key, value] : properties) json.add(key, value);
-  return json;
-}
-
 LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner) {
-  Json value = Json::object({{"properties", to_json(config)}});
+  Json value = Json::object({{"properties", json_object(config)}});
   if (!owner.principal.empty()) value.add("owner", owner.principal);
   // Earlier releases know "grants" only with a list that is not empty.
   if (!owner.grants.is_null()) value.add(owner.grants["grants"].size() > 0 ? "grants" : "ownerAccount", owner.grants);
@@ -188,7 +182,7 @@ LogRecord logger_record(const std::string& logger, std::string_view level) {
 
 void append_task_records(std::vector<LogRecord>& out, const std::string& name, const Properties& config, int count,
                          std::size_t previous) {
-  const std::string value = Json::object({{"properties", to_json(config)}}).dump();
+  const std::string value = Json::object({{"properties", json_object(config)}}).dump();
   std::size_t index = 0;
   for (; std::cmp_less(index, count); ++index) out.push_back({task_key(name, index), value});
   out.push_back(record("commit-" + name, {{"tasks", count}}));

@@ -9,8 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/foundation/base/properties.h"
-#include "common/foundation/json/json.h"
+#include "connect/api/json_forms.h"
 #include "connect/runtime/storage/job.h"
 #include "connect/runtime/storage/state_log.h"
 
@@ -74,7 +73,6 @@ class ConfigState {
 };
 
 Jobs jobs_of(const Connectors& connectors);
-Json to_json(const Properties& properties);
 
 inline constexpr std::string_view logger_key_prefix = "logger-cluster-";
 
