@@ -1,8 +1,11 @@
 """The Elasticsearch, HTTP, S3 and HDFS sinks against servers that inject errors. tests/connect/interop has the real servers."""
 
 import json
+import os
 import re
+import ssl
 import unittest
+from unittest import mock
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
 from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
@@ -23,6 +26,7 @@ from tests.harness.connect.connector_mocks import (
     s3_error,
 )
 from tests.harness.paths import BINARY, ROOT
+from tests.harness.security.certificates import Authority
 from tests.harness.services import Platform
 
 
@@ -42,6 +46,18 @@ class Sinks(unittest.TestCase):
     def feed(self, name, config, records):
         self.lab.produce(name, records)
         self.lab.create_sink(name, config)
+
+    def test_the_authority_in_ssl_cert_file_is_trusted(self) -> None:
+        authority, bucket = Authority(f"{self.platform.folder}/authority"), Bucket()
+        server, context = self.mock(bucket), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(authority.issue("/CN=localhost"))
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        with mock.patch.dict(os.environ, {"SSL_CERT_FILE": authority.certificate, "AWS_CA_BUNDLE": "", "REQUESTS_CA_BUNDLE": ""}):
+            lab = Lab(self.platform.bootstrap, self.platform.start("connect", worker_settings("private")))
+        self.addCleanup(lab.worker.stop)
+        lab.produce("private", numbered(2))
+        lab.create_sink("private", s3(f"https://127.0.0.1:{server.server_port}"))
+        lab.wait("the file", lambda: list(data_files(bucket).values()) == [[0, 1]])
 
     def test_unsupported_keys_and_bad_values_are_refused_by_name(self):
         url = self.mock((200, "")).url

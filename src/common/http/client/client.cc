@@ -21,6 +21,7 @@
 #include "common/http/client/transport.h"
 #include "common/http/url.h"
 #include "common/io/linux/clock.h"
+#include "common/io/linux/identity/local_sources.h"
 #include "common/io/linux/identity/shared_library.h"
 
 namespace highwater::http {
@@ -32,6 +33,13 @@ constexpr std::size_t idle_handles_max = 64;
 constexpr Duration handle_idle_max = Duration::from_seconds(60);
 constexpr std::size_t response_header_bytes_max = 256 << 10;
 constexpr int cancel_poll_ms = 100;
+
+// libcurl ignores OpenSSL's SSL_CERT_FILE. The system's authorities stay trusted. Empty if it names no other file.
+std::string authorities_of_environment() {
+  const std::string path = io::environment_variable("SSL_CERT_FILE").value_or("");
+  const std::string pem = path.empty() || path == system_ca_file() ? "" : io::read_credential_file(path).value_or("");
+  return pem.contains("-----BEGIN ") ? pem + "\n" + io::read_credential_file(system_ca_file()).value_or("") : "";
+}
 
 struct Curl : io::SharedLibrary {
   Curl() : SharedLibrary("libcurl.so.4", "libcurl4") {
@@ -156,7 +164,8 @@ class Transfer {
     set(CURLOPT_CONNECTTIMEOUT_MS, long{options_.connect_timeout.ms()});
     set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
     set(CURLOPT_SSL_VERIFYHOST, options_.tls.checks_host_name ? 2L : 0L);
-    set_pem(CURLOPT_CAINFO_BLOB, options_.tls.trusted_pem);
+    static const std::string of_environment = authorities_of_environment();
+    set_pem(CURLOPT_CAINFO_BLOB, options_.tls.trusted_pem.empty() ? of_environment : options_.tls.trusted_pem);
     if (!options_.tls.trusted_pem.empty()) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
     static const std::string ca_file = system_ca_file();
     if (options_.tls.trusted_pem.empty() && !ca_file.empty()) set(CURLOPT_CAINFO, ca_file.c_str());
