@@ -95,8 +95,8 @@ highwater_module(connect/migration/command ADMIN
   DEPS cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
   DEPS cli/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
-    connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config connect/runtime/storage
-    connect/runtime/tasks connect/verify service/host)
+    connect/connectors/capture connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config
+    connect/runtime/storage connect/runtime/tasks connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
 highwater_module(connect/connectors/datagen CONNECTORS datagen
   DEPS common/foundation/json common/http connect/api connect/connectors/files/local serde/avro

@@ -101,6 +101,7 @@ INSTALLERS = {
     "debezium": lambda folder: debezium(folder, "postgres", "jdbc"),
     "debezium-mysql": lambda folder: debezium(folder, "mysql", "mariadb"),
     "debezium-2.7": lambda folder: debezium(folder, "postgres", "mysql", "jdbc", release="2.7.0.Final"),
+    "debezium-3.6": lambda folder: debezium(folder, "postgres", "mysql", "mariadb", release="3.6.1.Final"),
     "connect-3.7": lambda folder: maven(folder, *(f"org.apache.kafka:connect-{name}:3.7.2" for name in ("runtime", "file")), "org.slf4j:slf4j-reload4j:1.7.36"),
     "mysql": lambda folder: conda(folder, "mysql-server=8.4"),
     "mysql-5.7": lambda folder: conda(folder, "mysql=5.7.20"),

@@ -22,6 +22,7 @@ struct Handover {
 
   Step step = Step::check;
   bool is_from_apache = false;
+  bool commits_signals = false;  // as in migration::Translation
   // A step may change these two.
   std::vector<SourceOffset> offsets;
   Json mark;  // kept from one step to the next

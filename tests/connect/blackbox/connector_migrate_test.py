@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import unittest
+from typing import Any
 
 from tests.connect.support.migrations import KILLED, Migration, running_on
 from tests.harness.cases.page_runner import commands_of
@@ -140,6 +141,18 @@ class Migrate(unittest.TestCase):
         wait_for_states(self.old.worker, "kept", "RUNNING", "RUNNING")
         self.assertIn("resumed on the old cluster", self.migration.run("--execute", statuses=(1,)))
 
+    def test_sources_that_have_nothing_to_send_move(self):
+        datagen = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "kafka.topic": "finished", "quickstart": "users", "iterations": 2}
+        self.old.create("finished", datagen | {"max.interval": 1})
+        self.old.create("missing", {"connector.class": SOURCE, "file": f"{self.files}/missing", "topic": "missing"})
+        self.old.wait_for_trouble("finished", "Generated the 2 records")
+        self.old.wait_for_trouble("missing", "does not exist yet")
+        self.assertNotIn("problem", status(self.old.worker, "finished"))
+        for lab, arguments in ((self.new, ()), (self.old, ("--back",))):
+            self.migration.run("--execute", *arguments)
+            lab.wait_for_trouble("finished", "Generated the 2 records")
+        self.assertEqual(len(self.old.consume("finished")), 2)
+
     def test_the_plan_names_the_missing_worker_settings(self):
         self.old.create("outside", {"connector.class": SINK, "file": f"{self.platform.folder}/outside", "topics": f"${{file:{self.files}/secrets:topic}}"})
         plan = json.loads(self.migration.run("-o", "json", "--execute"))
@@ -231,6 +244,58 @@ class Migrate(unittest.TestCase):
         body = self.old.worker.get("/connectors/back/offsets").json() | {"config": self.old.worker.get("/connectors/back/config").json(), "apache": True}
         returned = self.new.worker.request("POST", "/migrations/back/hand-back", body).json()
         self.assertEqual(set(returned["offsets"][0]["offset"]), {"lsn", "ts_usec"})
+
+    def step(self, name: str, step: str, offset: dict[str, Any], **more: bool) -> dict[str, Any]:
+        """Takes it as for Apache's worker, and returns the new offset."""
+        body = {"config": self.old.worker.get(f"/connectors/{name}/config").json(), "offsets": [{"partition": {"server": name}, "offset": offset}], "apache": True}
+        response = self.new.worker.request("POST", f"/migrations/{name}/{step}", body | more).json()
+        self.assertEqual((response["awaited"], response["notes"]), ("", []))
+        return response["offsets"][0]["offset"]
+
+    def halt(self, name: str, database: Postgres) -> dict[str, Any]:
+        """Returns the offset, once the slot is free."""
+        self.stop(self.old, name)
+        self.old.wait("an idle slot", lambda: not database.rows("SELECT 1 FROM pg_replication_slots WHERE active"))
+        return offsets(self.old.worker, name)[0]
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_a_partly_sent_transaction_is_handed_over_in_both_directions(self):
+        database = self.capture("part")
+        start = self.halt("part", database)
+        database.run("BEGIN; INSERT INTO t VALUES (2), (3);\nCOPY t FROM stdin;\n4\n5\n6\n\\.\nCOMMIT")
+        transaction = int(database.run("SELECT xmin FROM t WHERE id = 2"))
+        peek = "pg_logical_slot_peek_binary_changes('part', NULL, NULL, 'proto_version', '1', 'publication_names', 'part')"
+        changes = [int(lsn) for lsn in database.run(f"SELECT lsn - '0/0' FROM {peek} WHERE get_byte(data, 0) = ascii('I')").split()]
+        commit = int(database.run(f"SELECT encode(substr(data, 2, 8), 'hex') FROM {peek} WHERE get_byte(data, 0) = ascii('B') AND xid = '{transaction}'"), 16)
+        # Debezium would skip the rest of a COPY.
+        for count, last in ((1, 0), (2, 1), (4, 1), (5, 4)):
+            own = start | {"open_commit": commit, "open_changes": count, "last_commit": commit, "last_xid": transaction}
+            returned = self.step("part", "hand-back", own)
+            self.assertEqual((returned["lsn_commit"], returned["lsn_proc"], returned["txId"]), (start["lsn"], changes[last], transaction))
+        self.set_offset(self.old, "part", returned)
+        self.migration.run("--execute")
+        self.new.worker.put("/connectors/part/resume")
+        database.run("INSERT INTO t VALUES (7)")
+        self.assertEqual([json.loads(record["payload"])["after"]["id"] for record in self.new.wait_for_records("part.public.t", 4)], [1, 5, 6, 7])
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_the_position_of_signals_is_handed_over_in_both_directions(self):
+        self.platform.tool("topics", "--create", "--topic", "signs-signal", "--partitions", "2")
+        start = self.halt("signs", self.capture("signs", {"signal.enabled.channels": "kafka", "signal.kafka.groupId": "own"}))
+        self.old.produce("signs-signal", [("signs", {"type": "log", "data": {"message": "hello"}})] * 3)
+        debezium = {"lsn": start["lsn"], "ts_usec": 1}
+
+        def taken(offset: dict[str, Any] = debezium, **more: bool) -> list[list[Any]]:
+            return json.loads(self.step("signs", "take-over", offset, **more)["signal_positions"])
+
+        topic_id = taken()[0][1]
+        self.assertEqual(taken(), [[0, topic_id, 3], [1, topic_id, 0]])
+        self.assertEqual(taken(debezium | {"incremental_snapshot_signal_offset": 0})[0][2], 1)
+        for commits, expected in ((False, 0), (True, 2)):
+            self.step("signs", "hand-back", start | {"signal_positions": json.dumps([[0, topic_id, 2]])}, commits_signals=commits)
+            self.assertEqual(taken(commits_signals=True)[0][2], expected)
+        self.assertEqual(taken()[0][2], 2)
+        self.assertIn("signs-signal", self.platform.tool("consumer-groups", "--describe", "--group", "own"))
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
     def test_a_slot_of_another_plugin_is_converted_once_its_older_changes_are_delivered(self):

@@ -30,6 +30,20 @@ class Offsets(CaptureTest):
                 self.wait_for_offset(name)
                 self.assertEqual("".join(operation for operation, _ in self.rows(name, 1)), "rdc" if name == "partial" else "dc")
 
+    def test_the_rows_that_debezium_has_sent_of_its_last_transaction_are_skipped(self):
+        self.database.sql("CREATE TABLE begun (id int PRIMARY KEY)")
+        self.stream("begun")
+        self.stop("begun")
+        file, start = self.database.position()
+        self.database.sql("BEGIN; INSERT INTO begun VALUES (1), (2); INSERT INTO begun VALUES (3), (4); INSERT INTO begun VALUES (5); COMMIT")
+        begin = next(event[1] for event in self.database.sql(f"SHOW BINLOG EVENTS IN '{file}' FROM {start}") if event[5].startswith("BEGIN"))
+        self.set_offset("begun", {"file": file, "pos": begin, "event": 4, "row": 1})
+        self.resume("begun")
+        self.database.sql("INSERT INTO begun VALUES (6)")
+        self.assertEqual(self.ids("begun", 3), [4, 5, 6])
+        self.wait_for_offset("begun")
+        self.assertNotIn("row", self.offset("begun"))
+
     def test_a_recovery_does_not_drop_an_interrupted_snapshot(self):
         self.database.sql(f"CREATE TABLE halted (n bigint unsigned); INSERT INTO halted VALUES ({TOO_LARGE})")
         self.capture("halted", config=STRICT)

@@ -49,6 +49,7 @@ part_debezium() {
     python3 -m tests.connect.interop.$check --jars "$jars"
   done
   python3 -m tests.connect.interop.apache_migration
+  python3 -m tests.connect.interop.exactly_once_migration --jars "$jars"
 }
 
 part_upgrades() {

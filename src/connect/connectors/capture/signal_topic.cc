@@ -17,10 +17,7 @@ std::unexpected<TaskError> signal_error(const kafka::Error& error) {
 TaskResult<SignalTopic> SignalTopic::open(const Json& offset, const Options& options, SourceContext& context) {
   HW_ASSIGN(kafka::Consumer consumer, context.open_consumer());
   SignalTopic topic(std::move(consumer), options);
-  const Json stored = Json::parse(offset["signal_positions"].text()).value_or(Json());
-  for (const Json& item : stored.items())
-    topic.positions_[static_cast<std::int32_t>(item.at(0).as_int().value_or(0))] = {item.at(1).text(),
-                                                                                    item.at(2).as_int().value_or(0)};
+  topic.positions_ = signal_positions_of(offset);
   HW_TRY(topic.assign(1));
   return topic;
 }
@@ -59,11 +56,19 @@ TaskResult<std::vector<Signal>> SignalTopic::read() {
   return signals;
 }
 
-void SignalTopic::add_to(Json& offset) const {
+SignalPositions signal_positions_of(const Json& offset) {
+  SignalPositions positions;
+  const Json stored = Json::parse(offset["signal_positions"].text()).value_or(Json());
+  for (const Json& item : stored.items())
+    positions[static_cast<std::int32_t>(item.at(0).as_int().value_or(0))] = {item.at(1).text(),
+                                                                             item.at(2).as_int().value_or(0)};
+  return positions;
+}
+
+void set_signal_positions(Json& offset, const SignalPositions& positions) {
   Json stored = Json::array();
-  for (const auto& [index, position] : positions_)
-    stored.push(Json::array({index, position.topic_id, position.offset}));
-  offset.add("signal_positions", stored.dump());
+  for (const auto& [index, position] : positions) stored.push(Json::array({index, position.topic_id, position.offset}));
+  offset.set("signal_positions", stored.dump());
 }
 
 }  // namespace highwater::connect::capture

@@ -10,6 +10,10 @@
 
 namespace highwater::connect::capture {
 
+using SignalPositions = std::map<std::int32_t, kafka::Position>;  // by partition, after the records that were read
+SignalPositions signal_positions_of(const Json& offset);
+void set_signal_positions(Json& offset, const SignalPositions& positions);
+
 class SignalTopic {
  public:
   // Without a position in the offset, it reads the topic from its start.
@@ -19,7 +23,7 @@ class SignalTopic {
   TaskResult<std::vector<Signal>> read();
   // Whether read() is due again. Only otherwise do new records wake the task.
   bool has_more() const { return has_more_; }
-  void add_to(Json& offset) const;
+  void add_to(Json& offset) const { set_signal_positions(offset, positions_); }
 
  private:
   SignalTopic(kafka::Consumer consumer, const Options& options) : consumer_(std::move(consumer)), options_(&options) {}
@@ -28,7 +32,7 @@ class SignalTopic {
 
   kafka::Consumer consumer_;
   const Options* options_;
-  std::map<std::int32_t, kafka::Position> positions_;  // by partition, after the records that were read
+  SignalPositions positions_;
   bool has_more_ = false;
   bool knows_partitions_ = false;  // until then the topic may not exist, and partition 0 is assigned
 };

@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/kafka_source.h"
 #include "connect/connectors/datagen/generator.h"
 
 namespace highwater::connect::datagen {
@@ -64,7 +65,9 @@ class DatagenSource final : public SourceTask {
 
   TaskResult<> poll(SourceBatch& batch) override {
     if (count_ >= limit_) {
-      context_.report_waiting(fmt::format("Generated the {} records that iterations allows", limit_));
+      // It waits for nothing, so the status must not show it as retrying.
+      if (!std::exchange(is_finished_, true))
+        kafka_context(context_).report_error(fmt::format("Generated the {} records that iterations allows", limit_));
       batch.idle_time = finished_wait;
       return {};
     }
@@ -127,6 +130,7 @@ class DatagenSource final : public SourceTask {
   std::int64_t generation_ = 0;  // earlier runs of this task that committed records
   std::int64_t count_ = 0;       // records of all runs; position_ is the one after them
   Position position_;
+  bool is_finished_ = false;
   Clock::time_point due_ = Clock::now();  // of the next record
 };
 

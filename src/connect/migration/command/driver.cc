@@ -30,7 +30,7 @@ class Driver {
       : name_(plan.name),
         path_("/connectors/" + http::escape(plan.name)),
         migration_path_("/migrations/" + http::escape(plan.name)),
-        config_(json_object(plan.translation.config)),
+        step_body_(step_body(plan.translation, old_cluster)),
         progress_(plan.progress),
         old_(workers.old_worker),
         new_(workers.new_worker),
@@ -106,8 +106,8 @@ class Driver {
   // Repeats a step of the new worker until it is done.
   Result<void> await_step(std::string_view step, const Endpoint* with_offsets) {
     return await([&]() -> Result<std::string> {
-      Json body =
-          Json::object({{"config", config_}, {"mark", progress_.mark}, {"apache", !old_cluster_.is_highwater()}});
+      Json body = step_body_;
+      body.add("mark", progress_.mark);
       if (with_offsets != nullptr) {
         HW_ASSIGN(Json offsets, fetch_offsets(*with_offsets, name_));
         body.add("offsets", std::move(offsets));
@@ -115,15 +115,18 @@ class Driver {
       HW_ASSIGN(const Json result, call_worker(new_, "POST", fmt::format("{}/{}", migration_path_, step), body));
       progress_.mark = result["mark"];
       offsets_ = result["offsets"];
+      if (with_offsets != nullptr)
+        for (const Json& note : result["notes"].items())
+          fmt::print(stderr, "{}: {}\n", printable(name_), printable(note.text()));
       return result["awaited"].text();
     });
   }
 
   Result<void> create() const {
     HW_ASSIGN(const Instance present, look_at(new_));
-    if (!present.state().empty()) return send(new_, "PUT", path_ + "/config", config_);
+    if (!present.state().empty()) return send(new_, "PUT", path_ + "/config", step_body_["config"]);
     return send(new_, "POST", "/connectors",
-                Json::object({{"name", name_}, {"config", config_}, {"initial_state", "STOPPED"}}));
+                Json::object({{"name", name_}, {"config", step_body_["config"]}, {"initial_state", "STOPPED"}}));
   }
 
   Result<void> remove() const {
@@ -140,6 +143,9 @@ class Driver {
   }
 
   Result<void> stop(const Endpoint& worker) {
+    HW_ASSIGN(const Instance before, look_at(worker));
+    for (const Json& task : before.status["tasks"].items())
+      if (task["retrying"] == true) earlier_obstacles_.insert(task["last_error"].text());
     HW_TRY(send(worker, "PUT", path_ + "/stop"));
     HW_TRY(await_stop(worker));
     return await_step("idle", nullptr);
@@ -207,7 +213,8 @@ class Driver {
         if (job["state"] == "FAILED")
           return failure(fmt::format("It has moved to {}, but fails: {}", worker.url, services::trace_summary(trace)));
         if (job["state"] != "RUNNING") awaited = tasks;
-        if (job["retrying"] == true) awaited = fmt::format("{}, which retry: {}", tasks, job["last_error"].text());
+        if (job["retrying"] == true && !earlier_obstacles_.contains(job["last_error"].text()))
+          awaited = fmt::format("{}, which retry: {}", tasks, job["last_error"].text());
       }
       if (awaited.empty()) return has_progress || io::has_passed(steady) ? "" : tasks;
       steady = io::deadline_after(watched_start);
@@ -216,9 +223,10 @@ class Driver {
   }
 
   std::string name_, path_, migration_path_;
-  Json config_;
+  Json step_body_;
   Progress progress_;
-  Json offsets_;  // as the last step of the new worker returned them
+  Json offsets_;                             // as the last step of the new worker returned them
+  std::set<std::string> earlier_obstacles_;  // for which its tasks waited before the move, such as a missing file
   const Endpoint& old_;
   const Endpoint& new_;
   const Cluster& old_cluster_;

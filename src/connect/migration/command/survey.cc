@@ -60,8 +60,9 @@ Identity identify(const Cluster& cluster, const Instances& instances) {
   return identity;
 }
 
-Result<Assessment> assess(const Endpoint& worker, const std::string& name, const Properties& config,
-                          const Json& offsets) {
+Result<Assessment> assess(const Endpoint& worker, const Evidence& evidence, const Cluster& old_cluster) {
+  const Translation translation = translate(*evidence.on_old, old_cluster);
+  const Properties& config = translation.config;
   const std::string_view type = trimmed_value(config, "connector.class");
   const std::string plugin = "/connector-plugins/" + http::escape(type);
   Assessment assessment;
@@ -78,8 +79,10 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
       assessment.warnings[value["name"].text()] = key["definition"]["documentation"].text();
   }
   if (!assessment.errors.empty()) return assessment;
-  HW_ASSIGN(const Json checked, call_worker(worker, "POST", "/migrations/" + http::escape(name) + "/check",
-                                            Json::object({{"config", json_object(config)}, {"offsets", offsets}})));
+  Json body = step_body(translation, old_cluster);
+  body.add("offsets", evidence.offsets.value_or(Json()));
+  HW_ASSIGN(const Json checked,
+            call_worker(worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check", body));
   for (const Json& text : checked["obstacles"].items()) assessment.obstacles.push_back(text.text());
   for (const Json& text : checked["notes"].items()) assessment.notes.push_back(text.text());
   return assessment;
@@ -101,8 +104,7 @@ void examine(const Workers& workers, const Cluster& old_cluster, Direction direc
     if (!checked) evidence.assessment.obstacles.push_back(checked.error().text);
   } else if (evidence.is_unstarted()) {
     if (has_offsets_api(old_cluster)) evidence.offsets = fetch_offsets(workers.old_worker, evidence.name);
-    const auto assessed = assess(workers.new_worker, evidence.name, translate(*evidence.on_old, old_cluster).config,
-                                 evidence.offsets.value_or(Json()));
+    const auto assessed = assess(workers.new_worker, evidence, old_cluster);
     evidence.assessment = assessed ? *assessed : Assessment{.obstacles = {assessed.error().text}};
   }
 }
@@ -152,6 +154,12 @@ Result<Json> call_worker(const Endpoint& worker, std::string_view method, const 
 
     if (!is_rebalancing || !io::wait_to_retry(retry)) return response;
   }
+}
+
+Json step_body(const Translation& translation, const Cluster& old_cluster) {
+  return Json::object({{"config", json_object(translation.config)},
+                       {"apache", !old_cluster.is_highwater()},
+                       {"commits_signals", translation.commits_signals}});
 }
 
 Result<Json> fetch_offsets(const Endpoint& worker, const std::string& name) {

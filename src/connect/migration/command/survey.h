@@ -26,6 +26,8 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
 // As Endpoint::call(), but waits for the end of a rebalance.
 Result<Json> call_worker(const services::Endpoint& worker, std::string_view method, const std::string& path,
                          const Json& body = {});
+// Of a request for a step of the new worker.
+Json step_body(const Translation& translation, const Cluster& old_cluster);
 // As an array.
 Result<Json> fetch_offsets(const services::Endpoint& worker, const std::string& name);
 

@@ -163,6 +163,7 @@ void plan_move_back(const Evidence& evidence, const Cluster& old_cluster, Connec
     plan_return_of_deleted(*evidence.on_old, old_cluster, plan);
   } else {
     plan.reasons = evidence.assessment.obstacles;
+    plan.notes = translate(*evidence.on_old, old_cluster).return_notes;
     note_lost_reports(*evidence.on_new, plan);
     if (phase == Phase::moved) check_can_leave(*evidence.on_new, evidence.offsets, plan);
     if (const std::string keys = differing_keys(evidence); !keys.empty())
@@ -214,6 +215,10 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
   if (is_one_cluster(old_cluster, new_cluster, connectors))
     return {.obstacles = {"--from and --url name the same Connect cluster."}};
   Plan plan{.obstacles = find_obstacles(old_cluster, new_cluster)};
+  if (!old_cluster.is_highwater())
+    plan.notes.emplace_back(
+        "An operator such as Strimzi's resumes or stops the old connectors again. If one manages them, follow \"Under "
+        "Strimzi\" in docs/connect/connect-migration.md.");
   if (direction == Direction::forward) {
     add_settings_of_file(old_cluster, new_cluster, plan.worker_settings);
     if (!old_cluster.settings)
@@ -225,6 +230,7 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
         plan.connectors.emplace_back(ConnectorPlan{.name = evidence.name, .progress = evidence.progress});
     if (const auto& instance = evidence.on_new ? evidence.on_new : evidence.on_old)
       one.translation.config = instance->config;
+    one.translation.commits_signals = evidence.on_old && translate(*evidence.on_old, old_cluster).commits_signals;
     if (const std::string other = find_other_origin(evidence, old_cluster.identity, direction); !other.empty()) {
       one.reasons.push_back(other);
     } else if (!evidence.on_old) {

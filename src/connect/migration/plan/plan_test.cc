@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <random>
 
 namespace highwater::connect::migration {
@@ -115,6 +116,24 @@ TEST_CASE("a migration writes out the defaults of the old Debezium release") {
   CHECK(value("2.7.0.Final", "publication.autocreate.mode").empty());
   CHECK(value("2.7.0.Final", "value.converter") == "Json");
   CHECK(value("2.7.0.Final", "value.converter.schemas.enable").empty());
+}
+
+TEST_CASE("a plan names what a release of Debezium loses in a move") {
+  Instance source = instance_in("RUNNING");
+  const auto differs = [&](const char* version, std::string_view words) {
+    const Translation translation = translate(source, apache_with(version));
+    return std::ranges::any_of(translation.differences, [&](const std::string& text) { return text.contains(words); });
+  };
+  CHECK((differs("3.5.0.Final", "source.origin") && !differs("3.4.3.Final", "source.origin")));
+  CHECK((differs("3.7.0.Final", "newer than") && !differs("3.6.1.Final", "newer than")));
+  CHECK((differs("2.1.0.Final", "last transaction") && !differs("2.2.0.Final", "last transaction")));
+  for (const char* version : {"2.7.4.Final", "3.0.4.Final"})
+    CHECK(!translate(source, apache_with(version)).commits_signals);
+  for (const char* version : {"3.0.5.Final", "3.1.0.Final", ""})
+    CHECK(translate(source, apache_with(version)).commits_signals);
+  source.config["signal.kafka.consumer.offset.commit.enabled"] = "true";
+  CHECK(translate(source, apache_with("2.7.4.Final")).commits_signals);
+  CHECK(plan_for({.on_old = source}).notes.at(0).contains("Under Strimzi"));
 }
 
 TEST_CASE("a connector stays if its migration could lose or change records") {

@@ -11,6 +11,8 @@
 namespace highwater::connect::migration {
 namespace {
 
+constexpr Release newest_debezium{3, 6};
+
 class Translator {
  public:
   Translator(const Instance& connector, const Cluster& cluster)
@@ -106,6 +108,7 @@ class Translator {
           "NULL in a column with a default stays null. To send the default as before, set "
           "value.converter.replace.null.with.default=true.");
     const auto release = parse_release(out_.version);
+    compare_positions(release.value_or(newest_debezium));
     if (!release) {
       out_.differences.emplace_back("The old release is unknown. Events and defaults are those of Debezium 3.2.");
       return;
@@ -119,6 +122,32 @@ class Translator {
           "registry gets a new version of it.");
     if (*release >= Release{3, 3} && !is("extended.headers.enabled", "false"))
       out_.differences.emplace_back("Events lack the headers __debezium.context.*.");
+    if (*release >= Release{3, 5} && is_class("PostgresConnector"))
+      out_.differences.emplace_back("Events lack source.origin and source.origin_lsn.");
+    if (*release > newest_debezium)
+      out_.differences.push_back(
+          fmt::format("Its release is newer than Debezium {}.{}, the newest that this plan knows. Events, defaults and "
+                      "positions may differ in further ways.",
+                      newest_debezium.first, newest_debezium.second));
+  }
+
+  void compare_positions(Release release) {
+    out_.commits_signals = release > Release{3, 0} || (release == Release{3, 0} && out_.version >= "3.0.5") ||
+                           is("signal.kafka.consumer.offset.commit.enabled", "true");
+    if (!out_.commits_signals && value("signal.enabled.channels").contains("kafka"))
+      out_.return_notes.emplace_back(
+          "This release of Debezium ignores the signals that its topic gets during the move.");
+    if (!is_class("PostgresConnector")) {
+      out_.return_notes.emplace_back("If it is stopped within a large transaction, Debezium sends all of that again.");
+    } else if (release < Release{2, 2}) {
+      out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
+    } else {
+      const char* const text =
+          "If the last row before the move is of a COPY, rows from the same page of its table arrive again, even with "
+          "exactly-once support.";
+      out_.differences.emplace_back(text);
+      out_.return_notes.emplace_back(text);
+    }
   }
 
   void adapt_sink() {

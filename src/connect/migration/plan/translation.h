@@ -1,5 +1,5 @@
 // The configuration with which a connector does on the new cluster what it did on the old one. The releases in which
-// Debezium's defaults and events changed are those of its source tags, from 1.0 to 3.4.
+// Debezium's defaults and events changed are those of its source tags, from 1.0 to 3.6.
 #pragma once
 
 #include <set>
@@ -21,6 +21,8 @@ struct Translation {
   std::set<std::string> edited_keys;     // added or removed
   std::vector<std::string> differences;  // that consumers see all the same
   std::vector<std::string> obstacles;
+  std::vector<std::string> return_notes;  // for a move back
+  bool commits_signals = false;           // Debezium keeps the position of its signal topic in a consumer group
 };
 
 Translation translate(const Instance& connector, const Cluster& old_cluster);

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
+#include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/postgres/source/handover.h"
 #include "connect/migration/plan/translation.h"
 #include "connect/migration/plan/worker_settings.h"
@@ -22,6 +23,7 @@ using http::Request;
 constexpr const char* progress_owner = "highwater.migration:";  // in the offset store, in place of a connector's name
 constexpr std::size_t max_progress_bytes = 64 << 10;
 constexpr Milliseconds handover_limit{45'000};
+constexpr Milliseconds admin_limit{30'000};
 // In the order of Handover::Step.
 constexpr std::array<std::string_view, 6> handover_steps{"check",     "prepare",   "idle",
                                                          "take-over", "hand-back", "release"};
@@ -53,13 +55,6 @@ Reply store_progress(Api& api, const Request& request) {
   return written ? no_body(204) : api_error(503, written.error().text);
 }
 
-TaskResult<kafka::Admin> open_handover_admin(const TaskEnvironment& environment, const ConnectorConfig& config) {
-  auto admin =
-      kafka::Admin::open(with_defaults(config.admin, {{"default.api.timeout.ms", "30000"}}), environment.runtime);
-  if (!admin) return fatal(admin.error().text);
-  return std::move(*admin);
-}
-
 TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorConfig& config, Handover& handover) {
   // After a later move, what the other cluster has read meanwhile would look skipped.
   if (handover.step == Handover::Step::release)
@@ -69,7 +64,7 @@ TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorC
   if (config.type->stores_positions)
     handover.notes.emplace_back(
         "If it has run here before, first delete its directory in _commits, whose offsets would apply.");
-  HW_ASSIGN(kafka::Admin admin, open_handover_admin(environment, config));
+  HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
   const auto group = admin.describe_group(config.group());
   if (!group && group.error().code != api::wire_code(api::ErrorCode::group_id_not_found))
     return retriable(fmt::format("the group {} cannot be read: {}", config.group(), group.error().text));
@@ -81,7 +76,7 @@ TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorC
 // Debezium may keep its schema history in a file, in a database or in another Kafka cluster.
 TaskResult<> check_schema_history(const TaskEnvironment& environment, const ConnectorConfig& config,
                                   const std::string& topic, Handover& handover) {
-  HW_ASSIGN(kafka::Admin admin, open_handover_admin(environment, config));
+  HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
   const kafka::Partition partition{topic, 0};
   const auto first = admin.with({.retries = 0}).list_offsets({partition}, kafka::earliest).at(partition);
   const auto end = first ? admin.list_offsets({partition}, kafka::latest).at(partition) : first;
@@ -92,6 +87,57 @@ TaskResult<> check_schema_history(const TaskEnvironment& environment, const Conn
         fmt::format("The new worker finds no schema history in the topic {}{}. Move the history into that topic of "
                     "this Kafka cluster first.",
                     topic, end ? "" : ": " + end.error().text));
+  }
+  return {};
+}
+
+// Debezium reads only partition 0 of its signal topic, and has its position in a consumer group. A release that does
+// not commit there starts at the topic's end; for a read-only MySQL source, behind a member of its offset.
+TaskResult<> copy_signal_position(kafka::Admin& admin, const Config& config, const std::string& topic, Json& offset,
+                                  Handover& handover) {
+  std::string group = "kafka-signal";
+  for (const char* key : {"signal.kafka.groupId", "signal.consumer.group.id"})
+    if (config.has(key)) group = config.text(key);
+  const auto facts = admin.describe_topic(topic);
+  if (!facts)
+    return is_unknown_topic(facts.error()) ? TaskResult<>() : kafka_error("Looking up topic " + topic, facts.error());
+  HW_ASSIGN(const kafka::Offsets committed, task_result("Reading the group " + group, admin.group_offsets(group)));
+  const kafka::Partition first{topic, 0};
+  const bool uses_group = handover.commits_signals || committed.contains(first);
+  if (handover.step == Handover::Step::hand_back) {
+    // An offset that Debezium never advances would make it repeat signals at each start.
+    const kafka::Position own = capture::signal_positions_of(offset)[0];
+    if (!uses_group || own.topic_id != facts->id) return {};
+    return task_result("Committing to the group " + group, admin.set_group_offsets(group, {{first, own.offset}}));
+  }
+  kafka::Partitions partitions;
+  for (std::int32_t index = 0; index < std::ssize(facts->partitions); ++index) partitions.insert({topic, index});
+  capture::SignalPositions positions;
+  for (const auto& [partition, end] : admin.list_offsets(partitions, kafka::latest)) {
+    HW_ASSIGN(const std::int64_t next, task_result("Looking up topic " + topic, end));
+    positions[partition.index] = {facts->id, next};
+  }
+  const auto last = offset["incremental_snapshot_signal_offset"].as_int();
+  if (uses_group || last)
+    positions[0].offset = std::max(last.value_or(-1) + 1, committed.contains(first) ? committed.at(first) : 0);
+  capture::set_signal_positions(offset, positions);
+  if (handover.step == Handover::Step::check)
+    handover.notes.push_back(fmt::format("It continues the signals of {} where Debezium would, now at offset {}.",
+                                         topic, positions[0].offset));
+  return {};
+}
+
+// Without a right on the group, the connector still moves.
+TaskResult<> hand_over_signals(const TaskEnvironment& environment, const ConnectorConfig& config, Handover& handover) {
+  const auto own =
+      std::ranges::find_if(handover.offsets, [](const auto& one) { return one.partition.contains("server"); });
+  if (!handover.is_from_apache || !config.type->name.starts_with("io.debezium.") || own == handover.offsets.end())
+    return {};
+  for (const std::string& topic : config.type->other_topics(config.own).read) {
+    HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
+    const TaskResult<> copied = copy_signal_position(admin, config.own, topic, own->offset, handover);
+    if (copied || copied.error().is_retriable()) return copied;
+    handover.notes.push_back(fmt::format("Earlier signals of {} run again. {}", topic, copied.error().text));
   }
   return {};
 }
@@ -111,6 +157,16 @@ TaskResult<> hand_over_source(const TaskEnvironment& environment, ConnectorConfi
   return {};
 }
 
+// The source's own steps replace its offset, which has the position of its signals only on our side.
+TaskResult<> hand_over(const TaskEnvironment& environment, ConnectorConfig& config, Handover& handover) {
+  using enum Handover::Step;
+  if (config.type->is_sink()) return hand_over_sink(environment, config, handover);
+  if (handover.step == hand_back) HW_TRY(hand_over_signals(environment, config, handover));
+  HW_TRY(hand_over_source(environment, config, handover));
+  return handover.step == check || handover.step == take_over ? hand_over_signals(environment, config, handover)
+                                                              : TaskResult<>();
+}
+
 Reply take_handover_step(Api& api, const Request& request) {
   const auto step = std::ranges::find(handover_steps, request.parameter("step"));
   if (step == handover_steps.end()) return api_error(404, "A migration has no such step");
@@ -121,11 +177,11 @@ Reply take_handover_step(Api& api, const Request& request) {
   if (!config.errors.empty()) return api_error(400, config.error_text());
   Handover handover{.step = static_cast<Handover::Step>(step - handover_steps.begin()),
                     .is_from_apache = body["apache"] == true,
+                    .commits_signals = body["commits_signals"] == true,
                     .mark = body["mark"]};
   for (const Json& entry : body["offsets"].items())
     if (!entry["offset"].is_null()) handover.offsets.push_back({entry["partition"], entry["offset"]});
-  const TaskResult<> taken = config.type->is_sink() ? hand_over_sink(api.environment(), config, handover)
-                                                    : hand_over_source(api.environment(), config, handover);
+  const TaskResult<> taken = hand_over(api.environment(), config, handover);
   if (!taken && (!taken.error().is_retriable() || handover.step == Handover::Step::check))
     return api_error(500, "On the new worker: " + config.secrets.redact(taken.error().text));
   if (!taken) handover.awaited = "the end of an error: " + taken.error().text;

@@ -115,6 +115,7 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
   if (transaction.kind == none && transaction.end == position.at && position.server == reader_.log().server().identity)
     return {};
   advance(position, transaction);
+  if (offset_.sent && position.at > offset_.sent->start.at) offset_.sent.reset();
   has_moved_ = true;
   return {};
 }
@@ -206,16 +207,25 @@ void ChangeStream::end_delivery(std::vector<Record>& records) {
   offset_.history_filter = schemas_.history_filter(offset_.position);
   offset_.temporary_tables = temporary_tables_.all();
   offset_.open_changes = 0;
+  offset_.sent.reset();
   offset_.time = transaction_->time;
   offset_.server_id = transaction_->server_id;
   has_moved_ = true;
   transaction_ = nullptr;
 }
 
-// False if an earlier task has delivered the change.
+// False if an earlier task, or Debezium, has delivered the change.
 bool ChangeStream::count_change() {
   bytes_ += capture::event_overhead_bytes;
+  if (const auto& sent = offset_.sent;
+      sent && sent->start.at == Coordinates{transaction_->end.file, transaction_->begin_position}) {
+    // Our index counts MySQL's BEGIN, but not the GTID event that opens a transaction of MariaDB.
+    const Content& content = transaction_->content;
+    const std::uint64_t event = content.entries[next_entry_ - 1].index - (content.thread ? 1 : 0);
+    if (std::pair(event, origin_.row) < std::pair(sent->event, sent->rows)) delivered_changes_ = changes_ + 1;
+  }
   if (++changes_ <= delivered_changes_) return false;
+  offset_.sent.reset();
   offset_.open_changes = changes_;
   return true;
 }

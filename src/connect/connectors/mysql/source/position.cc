@@ -57,6 +57,9 @@ Result<Offset> Offset::from_json(const Json& json) {
   const std::string& snapshot = json["snapshot"].text();
   offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && snapshot != "INCREMENTAL" &&
                           snapshot != "BLOCKING" && json["snapshot_completed"].text() != "true";
+  // Without rows, Debezium may have counted events outside a transaction.
+  if (const auto rows = number_at<std::int32_t>(json, "row"); rows > 0)
+    offset.sent = {offset.position, number_at<std::uint64_t>(json, "event"), rows};
   if (json["checksum"].as_int() != position_checksum(json)) return offset;
   Position& position = offset.position;
   if (json.contains("gtids") && !position.gtids) position.gtids.emplace();
@@ -81,6 +84,12 @@ Result<Offset> Offset::from_json(const Json& json) {
 }
 
 Json Offset::to_json() const {
+  if (sent && !is_in_snapshot) {
+    Json json = sent->start.to_json();
+    json.add("event", sent->event);
+    json.add("row", sent->rows);
+    return json;
+  }
   Json json = position.to_json();
   json.add("ts_sec", time);
   if (server_id != 0) json.add("server_id", server_id);

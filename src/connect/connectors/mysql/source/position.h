@@ -56,6 +56,13 @@ struct TemporaryTable {
   auto operator<=>(const TemporaryTable&) const = default;
 };
 
+// Debezium's position precedes the transaction of its last event. It has sent that transaction up to these rows.
+struct SentRows {
+  Position start;
+  std::uint64_t event = 0;  // counted from the one that opens the transaction, which is 0
+  std::int32_t rows = 0;    // of that event
+};
+
 struct Offset {
   Position position;    // all transactions before it are delivered
   std::string history;  // the id of the last record of the schema history there; empty if it is unknown
@@ -69,11 +76,12 @@ struct Offset {
   std::string open_transaction;
   std::int64_t open_changes = 0;
   std::int64_t open_filter = 0;
+  std::optional<SentRows> sent;  // until the stream has passed them, the offset keeps Debezium's form
   // Of the last transaction, for people.
   std::uint32_t time = 0;
   std::uint32_t server_id = 0;
 
-  // Of Debezium's offset and an edited one, only file, pos, gtids and snapshot count.
+  // Of Debezium's offset and an edited one, only file, pos, gtids, snapshot, event and row count.
   static Result<Offset> from_json(const Json& json);
   Json to_json() const;
 };

@@ -153,6 +153,7 @@ TaskResult<> ChangeStream::handle_keepalive() {
   if (commit_lsn_ == 0) {
     if (!replay_.is_done() && !replay_.on_progress(message_.lsn)) return diverged(position_.last->commit);
     if (replay_.is_done()) position_.lsn = std::max(position_.lsn, message_.lsn);
+    if (position_.lsn >= repeats_end_) position_.sent.reset();  // the slot was beyond that transaction
   }
   if (!message_.wants_reply) return {};
   // A server that shuts down asks until all that it sent is confirmed.
@@ -188,6 +189,7 @@ TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
   if (transactions_) transactions_->end(transaction_id(origin_, message_.commit_lsn), origin_.time_us, records);
   position_.lsn = message_.commit_lsn;
   position_.open_commit = position_.changes = 0;
+  position_.sent.reset();
   return {};
 }
 
@@ -198,7 +200,11 @@ TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& re
   }
   // The server sends a transaction from its start, and always in the same order.
   is_delivered_ = ++changes_read_ <= position_.changes && commit_lsn_ == position_.open_commit;
+  // The rows of a COPY share positions, and Debezium's offset does not tell how many of them it has sent.
+  if (const auto& sent = position_.sent; sent && sent->transaction == position_.last->id)
+    is_delivered_ = message_.lsn < sent->lsn || (message_.lsn == sent->lsn && origin_.lsn != sent->lsn);
   if (!is_delivered_) {
+    position_.sent.reset();
     position_.open_commit = commit_lsn_;
     position_.changes = changes_read_;
   }

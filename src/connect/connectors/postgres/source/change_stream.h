@@ -63,7 +63,7 @@ class ChangeStream {
   std::optional<capture::TransactionRecords> transactions_;
   std::vector<std::uint32_t> described_;  // since the last change
   StreamedTables::Entries streamed_;
-  Lsn repeats_end_ = 0;  // see capture::Repeats
+  Lsn repeats_end_ = 0;  // the end of the log at the start; see capture::Repeats
   Message message_;
   Origin origin_;
 

@@ -27,6 +27,13 @@ HAVING max(lsn - '0/0') > {commit} AND CASE xid::text WHEN '{xid}' THEN {change}
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, unnest(ARRAY[''{operations}]) operation WHERE c.oid IN (0{tables})))
 LIMIT 1)";
 
+// The last position of a transaction whose changes are all among its first ones. D, I, T and U are the changes.
+constexpr std::string_view sent_query = R"(
+WITH changes AS (SELECT lsn, row_number() OVER () AS number
+  FROM pg_logical_slot_peek_binary_changes({slot}, '{end}', NULL, 'proto_version', '1', 'publication_names', {publication})
+  WHERE xid::text = '{xid}' AND chr(get_byte(data, 0)) IN ('D', 'I', 'T', 'U'))
+SELECT max(lsn - '0/0') FROM changes WHERE lsn < coalesce((SELECT lsn FROM changes WHERE number = {count} + 1), '{end}'))";
+
 class SlotHandover {
  public:
   SlotHandover(postgres::Connection& connection, const Options& options, const TaskContext& context, Handover& handover)
@@ -52,8 +59,7 @@ class SlotHandover {
       case Handover::Step::release:
         return old_plugin.empty() ? TaskResult<>() : convert(old_plugin);
       case Handover::Step::hand_back:
-        if (handover_.is_from_apache) reduce_offset();
-        break;
+        return handover_.is_from_apache ? reduce_offset() : TaskResult<>();
       case Handover::Step::idle:
         if (slot_ && slot_->is_active) handover_.awaited = "the reader of the slot " + options_.slot + " to disconnect";
         break;
@@ -217,7 +223,9 @@ class SlotHandover {
     if (!stored) return {};
     if (!slot_) return fatal(fmt::format("the slot {} is missing", options_.slot));
     const Lsn start = stored->is_own ? barrier() : std::max(barrier(), slot_->confirmed);
-    if (stored->lsn < start) set_offset(start);
+    // Debezium would refuse an lsn_proc that its slot no longer has.
+    const bool may_come_again = stored->sent && stored->sent->lsn >= slot_->restart;
+    if (stored->lsn < start) set_offset(start, may_come_again ? stored->sent : std::nullopt);
     return {};
   }
 
@@ -253,15 +261,36 @@ class SlotHandover {
         quote_literal(name));
   }
 
-  // Between two transactions, with only the members that Debezium knows. Given lsn_commit, releases before 2.6.2 take a
+  // With only the members that Debezium knows. Given lsn_commit between two transactions, releases before 2.6.2 take a
   // change at `lsn` for one that they have sent, and skip its transaction up to there (WalPositionLocator).
-  void set_offset(Lsn lsn) {
-    *offset_ = Json::object({{"lsn", lsn}, {"ts_usec", (*offset_)["ts_usec"].as_int().value_or(0)}});
+  void set_offset(Lsn lsn, std::optional<SentChange> sent) {
+    *offset_ = sent ? Position{.lsn = lsn, .sent = sent}.to_json()
+                    : Json::object({{"lsn", lsn}, {"ts_usec", (*offset_)["ts_usec"].as_int().value_or(0)}});
   }
 
-  void reduce_offset() {
-    if (const auto stored = position(); stored && stored->is_own) set_offset(stored->lsn);
+  // We count the delivered changes of an open transaction, whereas Debezium needs the position of the last one.
+  TaskResult<std::optional<SentChange>> find_sent_change(const Position& stored) {
+    if (stored.changes == 0 || !stored.last || stored.last->commit != stored.open_commit || !slot_) return std::nullopt;
+    HW_ASSIGN(const auto found,
+              connection_.query(
+                  fmt::format(sent_query, fmt::arg("slot", quote_literal(options_.slot)),
+                              fmt::arg("end", format_lsn(stored.open_commit + 1)), fmt::arg("xid", stored.last->id),
+                              fmt::arg("count", stored.changes),
+                              fmt::arg("publication", quote_literal(postgres::quote_name(stored.last->publication))))));
+    return found.is_null(0, 0) ? std::nullopt : std::optional(SentChange{stored.last->id, found.integer(0, 0)});
+  }
+
+  TaskResult<> reduce_offset() {
+    if (const auto stored = position(); stored && stored->is_own) {
+      // A failure must not block the way back.
+      const auto sent = find_sent_change(*stored);
+      if (!sent)
+        handover_.notes.push_back("Debezium repeats the start of a transaction, which cannot be read: " +
+                                  sent.error().text);
+      set_offset(stored->lsn, sent.value_or(std::nullopt));
+    }
     std::erase_if(handover_.offsets, [](const SourceOffset& entry) { return entry.partition.contains("tables_of"); });
+    return {};
   }
 
   postgres::Connection& connection_;

@@ -146,6 +146,11 @@ TEST_CASE("Debezium's offsets are positions unless they are within a snapshot") 
   CHECK(position(R"({"lsn":9,"snapshot":"INITIAL","snapshot_completed":false})").lsn == -1);
   CHECK(position(R"({"lsn":9,"snapshot":"INITIAL","snapshot_completed":true})").lsn == 9);
   CHECK(position(Position{1, 2, 3}.to_json().dump()).changes == 3);
+  const Position open = position(R"({"lsn":9,"lsn_proc":9,"lsn_commit":7,"txId":5,"messageType":"DELETE"})");
+  const Position kept = position(open.to_json().dump());
+  CHECK((kept.lsn == 7 && kept.sent.value().lsn == 9 && kept.sent.value().transaction == 5));
+  CHECK(!position(R"({"lsn":9,"lsn_proc":9,"lsn_commit":7,"txId":5,"messageType":"BEGIN"})").sent);
+  CHECK(!position(R"({"lsn":9,"lsn_proc":9,"lsn_commit":7,"txId":5})").sent);
 }
 
 }  // namespace

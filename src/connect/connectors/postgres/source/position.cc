@@ -13,6 +13,10 @@ std::optional<Position> Position::from_json(const Json& offset) {
   if (!lsn || *lsn < 0 || is_in_snapshot) return std::nullopt;
   const auto number = [&](std::string_view name) { return offset[name].as_int().value_or(0); };
   Position position{*lsn, number("open_commit"), number("open_changes"), offset.contains("open_changes")};
+  // The bounds of a transaction can have the position of a change that has not been sent.
+  if (const Json& type = offset["messageType"];
+      type == "INSERT" || type == "UPDATE" || type == "DELETE" || type == "TRUNCATE")
+    position.sent = {static_cast<std::uint32_t>(number("txId")), number("lsn_proc")};
   // A user who moves the position may leave the other members, which then say nothing about it.
   if (offset["history_lsn"].as_int() != lsn) return position;
   position.timeline = {offset["system_id"].text(), number("timeline"), number("timeline_start")};
@@ -22,9 +26,16 @@ std::optional<Position> Position::from_json(const Json& offset) {
   return position;
 }
 
-// Without lsn_proc, which Debezium takes for a change that it has sent. If a change begins at our position, it would
-// skip that transaction up to there (WalPositionLocator).
+// Debezium takes lsn_proc for a change that it has sent. If a change began at our position, it would skip that
+// transaction up to there (WalPositionLocator). It treats the types of all changes alike.
 Json Position::to_json() const {
+  if (sent)
+    return Json::object({{"lsn", lsn},
+                         {"lsn_commit", lsn},
+                         {"ts_usec", capture::wall_clock_us()},
+                         {"lsn_proc", sent->lsn},
+                         {"txId", sent->transaction},
+                         {"messageType", "INSERT"}});
   Json offset = Json::object({{"lsn", lsn},
                               {"lsn_commit", lsn},
                               {"ts_usec", capture::wall_clock_us()},

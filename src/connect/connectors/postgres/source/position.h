@@ -25,6 +25,12 @@ struct LastTransaction {
   std::string publication;  // another one has other transactions
 };
 
+// Debezium's lsn_commit precedes the transaction of its last event. It has sent that transaction up to this change.
+struct SentChange {
+  std::uint32_t transaction = 0;
+  Lsn lsn = 0;
+};
+
 struct Position {
   // Nothing without an offset, or for one within a snapshot.
   static std::optional<Position> from_json(const Json& offset);
@@ -36,6 +42,7 @@ struct Position {
   bool is_own = true;        // Debezium may advance a slot beyond its offset; this source does not
   Timeline timeline;
   std::optional<LastTransaction> last;
+  std::optional<SentChange> sent;  // until the stream has passed it, the offset keeps Debezium's form
 };
 
 }  // namespace highwater::connect::postgres_source
