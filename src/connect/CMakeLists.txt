@@ -68,7 +68,7 @@ highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/postgres/catalog connect/connectors/postgres/client serde/datetime
   COLD_FILES .*_catalog connector options)
 highwater_module(connect/connectors/mysql/binlog PARSER
-  DEPS common/foundation/crypto common/foundation/json
+  DEPS common/foundation/crypto common/foundation/json connect/api
   LIBRARIES PkgConfig::ISAL PkgConfig::ZLIB PkgConfig::ZSTD)
 highwater_module(connect/connectors/mysql/schema COLD PARSER DEPS common/foundation/json serde/data)
 highwater_module(connect/connectors/mysql/types PARSER

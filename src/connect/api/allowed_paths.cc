@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "common/auth/providers/real_path.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect {
 
@@ -16,8 +17,7 @@ AllowedPaths::AllowedPaths(std::vector<std::string> roots, std::string setting)
 
 Result<std::string> AllowedPaths::resolve(const std::string& path) const {
   if (auto real = auth::real_path_within(roots_, path)) return std::move(*real);
-  std::string allowed;
-  for (const std::string& root : roots_) allowed.append(allowed.empty() ? "" : ", ").append(root);
+  const auto allowed = join_items(roots_, ", ");
   return failure(fmt::format("{} is not in a directory that the worker's setting {} allows ({})", path, setting_,
                              allowed.empty() ? "it is empty" : allowed));
 }

@@ -21,6 +21,10 @@ using cdc::reread_end_header;
 // schema's default, with which converters and transforms would replace null.
 inline constexpr std::string_view default_parameter = "__highwater.default";
 
+// Of a record that describes an empty table. The worker registers its schemas and creates its topic, but does not send
+// it.
+inline constexpr std::string_view schemas_only_header = "__highwater.schemas.only";
+
 // -- From a sink's transform to the connector; they never reach Kafka --
 
 // The row before an update.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 
@@ -99,8 +100,7 @@ void Config::set(const ConfigKey& key, const std::string& name, std::string_view
 }
 
 std::string Config::full_name(std::string_view key) const {
-  const auto older = older_names_.find(key);
-  return prefix_ + (older == older_names_.end() ? std::string(key) : older->second);
+  return prefix_ + value_or_default(older_names_, key, std::string(key));
 }
 
 const std::string& Config::text(std::string_view key) const {
@@ -146,11 +146,7 @@ std::string_view trimmed_value(const Properties& properties, std::string_view ke
   return found == properties.end() ? std::string_view() : trim(found->second);
 }
 
-std::string_view trim(std::string_view text) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
-}
+std::string_view trim(std::string_view text) { return trimmed(text); }
 
 std::string replace_all(std::string_view text, std::string_view pattern, std::string_view replacement) {
   std::string out;

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/foundation/base/properties.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect {
 

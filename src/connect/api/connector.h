@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "common/foundation/base/log.h"
-#include "common/foundation/json/json.h"
 #include "connect/api/allowed_paths.h"
+#include "connect/api/clocks.h"
 #include "connect/api/config.h"
 #include "connect/api/record.h"
 
@@ -40,14 +40,16 @@ class TaskContext {
   virtual bool is_cancelled() const = 0;
   // For an operation in the middle of a put() that cannot be repeated as a whole: shows the reason in the status and
   // waits for the back-off. That holds a thread, so it fails unless the wait is short; return that error.
-  virtual TaskResult<> back_off(std::string_view reason, Milliseconds at_least = {}) = 0;
+  virtual TaskResult<> back_off(std::string_view reason, Milliseconds /*at_least*/ = {}) {
+    return retriable(std::string(reason));
+  }
   // Shows in the status why the task makes no progress, without counting as a failure. An empty reason ends that.
   virtual void report_waiting(std::string_view /*reason*/) {}
   // Replaces the gaps that the status and the metrics show; a table may have several. It logs nothing. A task that
   // starts reports those again that still exist.
   virtual void report_gaps(std::span<const TableGap> /*gaps*/) {}
   // Commits offsets after the current call instead of at the next interval.
-  virtual void request_commit() = 0;
+  virtual void request_commit() {}
 
  protected:
   ~TaskContext() = default;
@@ -114,6 +116,8 @@ class SinkTask {
 struct SourceOffset {
   Json partition;
   Json offset;
+
+  Json to_json() const { return Json::object({{"partition", partition}, {"offset", offset}}); }
 };
 
 struct SourceBatch {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "connect/api/config.h"
 
@@ -35,23 +36,20 @@ std::string without_hash_comments(std::string_view text) {
 }  // namespace
 
 Result<Json> parse_connector_file(std::string_view bytes) {
-  const auto saved = decode_saved_text(bytes);
-  if (!saved) return std::unexpected(saved.error());
+  HW_ASSIGN(const auto saved, decode_saved_text(bytes));
   Json json = Json::object();
-  const std::string blanked = without_hash_comments(saved->text);
+  const std::string blanked = without_hash_comments(saved.text);
   const std::string_view text = trim(blanked);
   if (text.empty()) return failure("the file is empty");
   // No key begins with these: it is JSON, possibly in an array, after a comment or in a Markdown fence.
   if (std::string_view("{[/`").contains(text.front())) {
-    auto parsed = Json::parse(blanked, {.allow_comments = true});
-    if (!parsed) return parsed;
-    if (!parsed->is_object()) return failure("the JSON must be one object, for one connector");
-    json = std::move(*parsed);
+    HW_ASSIGN(auto parsed, Json::parse(blanked, {.allow_comments = true}));
+    if (!parsed.is_object()) return failure("the JSON must be one object, for one connector");
+    json = std::move(parsed);
   } else {
-    const auto properties =
-        parse_properties(saved->text, is_utf8(saved->text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
-    if (!properties) return std::unexpected(properties.error());
-    for (const auto& [key, value] : *properties) json.add(key, key == "name" ? trim(value) : value);
+    HW_ASSIGN(const auto properties,
+              parse_properties(saved.text, is_utf8(saved.text) ? TextEncoding::utf_8 : TextEncoding::latin_1));
+    for (const auto& [key, value] : properties) json.add(key, key == "name" ? trim(value) : value);
   }
   if (!json["config"].is_object()) json = Json::object({{"config", json}});
   if (json["name"].is_null()) json.set("name", json["config"]["name"]);

@@ -15,8 +15,8 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
-#include "connect/api/and_then.h"
 #include "connect/api/config.h"
+#include "connect/api/results.h"
 
 namespace highwater::services {
 namespace {

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "connect/api/scanning.h"
+
 namespace highwater::connect::verify {
 
 DroppedChanges dropped_changes(std::string_view skipped, std::string_view unpublished) {
@@ -40,7 +42,7 @@ Json repair_request(const std::string& schema, const std::string& table, std::sp
     Json& row = values.push(Json::array());
     for (std::size_t i = 0; i < columns.size(); ++i) {
       std::string text = key[i].value_or("");
-      if (columns[i].type.kind == comparison::Kind::bytes) comparison::append_hex(text = "\\x", key[i].value_or(""));
+      if (columns[i].type.kind == comparison::Kind::bytes) append_hex(text = "\\x", key[i].value_or(""));
       row.push(std::move(text));
     }
   }

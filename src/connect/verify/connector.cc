@@ -18,9 +18,7 @@ Connector::Connector(const TaskEnvironment& environment, std::string name, Conne
       cancellation_(std::move(cancellation)) {}
 
 TaskResult<std::vector<SourceOffset>> Connector::offsets() const {
-  auto offsets = read_offsets(environment_, *state_);
-  if (!offsets) return retriable(offsets.error().text);
-  return std::move(*offsets);
+  return on_error(read_offsets(environment_, *state_), [](const ApiError& error) { return retriable(error.text); });
 }
 
 std::vector<TableGap> Connector::gaps() const {

@@ -36,11 +36,9 @@ class Connector final : public SinkContext {
   const AllowedPaths& files() const override { return config_.files; }
   bool is_cancelled() const override { return cancellation_.stop_requested(); }
   bool is_restricted() const override { return config_.is_restricted; }
-  TaskResult<> back_off(std::string_view reason, Milliseconds) override { return retriable(std::string(reason)); }
 
  private:
   // A verification has no records and no offsets.
-  void request_commit() override {}
   TaskResult<> reject(const Record&, std::string_view reason) override { return fatal(std::string(reason)); }
   TaskResult<> discard(const Record&, std::string_view reason) override { return fatal(std::string(reason)); }
   void seek(const kafka::Partition&, const kafka::Position&) override {}

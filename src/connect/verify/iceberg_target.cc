@@ -7,11 +7,13 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/iceberg/scan/table_snapshot.h"
 #include "connect/connectors/iceberg/sink/change_events.h"
 #include "connect/connectors/iceberg/sink/options.h"
 #include "connect/connectors/iceberg/sink/rest_catalog.h"
 #include "connect/connectors/iceberg/sink/routing.h"
+#include "connect/connectors/iceberg/sink/stored_rows.h"
 #include "connect/verify/connector.h"
 #include "connect/verify/probe.h"
 #include "connect/verify/target.h"
@@ -64,7 +66,7 @@ Cell stored_cell(const Value& value, const StoredColumn& column, std::string& bu
   if (const auto wkb = child_of(column, "wkb", Stored::binary); wkb && value.size() == column.children.size()) {
     const auto srid = child_of(column, "srid", Stored::integer);
     buffer = fmt::format("SRID={};", srid && !value[*srid].is_null() ? value[*srid].as_int() : 0);
-    if (!value[*wkb].is_null()) comparison::append_hex(buffer, value[*wkb].as_string());
+    if (!value[*wkb].is_null()) append_hex(buffer, value[*wkb].as_string());
     return buffer;
   }
   const bool has_nanoseconds = column.type == Stored::timestamp_ns || column.type == Stored::timestamptz_ns;
@@ -96,17 +98,14 @@ Cell stored_cell(const Value& value, const StoredColumn& column, std::string& bu
       comparison::append_timestamp(buffer, value.as_int(), has_nanoseconds ? 1 : 1000);
       break;
     case Stored::uuid:
-      comparison::append_hex(buffer, value.as_string());
-      for (const std::size_t at : {8U, 13U, 18U, 23U})
-        if (at < buffer.size()) buffer.insert(at, 1, '-');
-      break;
+      return buffer = uuid_text_of(value.as_string());
     case Stored::list:
       buffer = "{";
       for (std::string inner; const Value& item : value.items()) {
         if (&item != value.items().data()) buffer += ',';
         Cell element = stored_cell(item, column.children.front(), inner);
         if (element && column.children.front().type == Stored::binary) {
-          comparison::append_hex(inner = "\\x", item.as_string());
+          append_hex(inner = "\\x", item.as_string());
           element = inner;
         }
         comparison::append_element(buffer, element);
@@ -122,7 +121,7 @@ Cell stored_cell(const Value& value, const StoredColumn& column, std::string& bu
 }
 
 // Each scan reads the latest snapshot.
-class IcebergTable final : public comparison::Table, private iceberg_scan::TableFiles {
+class IcebergTable final : public comparison::Table {
  public:
   IcebergTable(std::unique_ptr<iceberg::CatalogTable> table, std::string branch)
       : table_(std::move(table)), branch_(std::move(branch)) {}
@@ -152,35 +151,16 @@ class IcebergTable final : public comparison::Table, private iceberg_scan::Table
   TaskResult<> scan(std::span<const std::size_t> wanted, const comparison::OnRow& on_row) override {
     HW_ASSIGN(const std::optional<Json> metadata, table_->load(iceberg::Snapshots::heads));
     if (!metadata) return fatal("The table " + name + " no longer exists");
-    failure_ = {};
-    const Result<void> read = read_rows(*metadata, wanted, on_row);
-    HW_TRY(failure_);
-    if (!read) return fatal(fmt::format("The table {} cannot be read: {}", name, read.error().text));
+    iceberg::ScannedFiles files(*table_);
+    const Result<void> read = read_rows(*metadata, wanted, files, on_row);
+    if (!read) return files.error_or(fmt::format("The table {} cannot be read: {}", name, read.error().text));
     return {};
   }
 
  private:
-  // The scan knows only one kind of error, so the real one is kept.
-  template <class T>
-  Result<T> noting(TaskResult<T> result) {
-    if (!result) {
-      failure_ = std::unexpected(result.error());
-      return failure(result.error().text);
-    }
-    if constexpr (std::is_void_v<T>) {
-      return {};
-    } else {
-      return std::move(*result);
-    }
-  }
-
-  Result<std::string> read(const std::string& location) override { return noting(table_->read_file(location)); }
-  Result<std::string> read_range(const std::string& location, std::int64_t offset, std::size_t size) override {
-    return noting(table_->read_range(location, offset, size));
-  }
-
-  Result<void> read_rows(const Json& metadata, std::span<const std::size_t> wanted, const comparison::OnRow& on_row) {
-    HW_ASSIGN(const auto snapshot, iceberg_scan::TableSnapshot::open(metadata, branch_, *this));
+  Result<void> read_rows(const Json& metadata, std::span<const std::size_t> wanted, iceberg::ScannedFiles& files,
+                         const comparison::OnRow& on_row) {
+    HW_ASSIGN(const auto snapshot, iceberg_scan::TableSnapshot::open(metadata, branch_, files));
     std::vector<std::size_t> places, sources;  // each column is read once
     for (const std::size_t column : wanted) {
       const auto found = std::ranges::find(snapshot.columns(), stored_[column].id, &StoredColumn::id);
@@ -194,14 +174,13 @@ class IcebergTable final : public comparison::Table, private iceberg_scan::Table
     return snapshot.scan(places, [&](std::span<const Value> row) {
       for (std::size_t i = 0; i < cells.size(); ++i)
         cells[i] = stored_cell(row[sources[i]], snapshot.columns()[places[sources[i]]], buffers[i]);
-      return noting(on_row(cells));
+      return files.noted(on_row(cells));
     });
   }
 
   std::unique_ptr<iceberg::CatalogTable> table_;
   std::string branch_;
   std::vector<StoredColumn> stored_;
-  TaskResult<> failure_;
 };
 
 class IcebergTarget final : public Target {
@@ -253,8 +232,7 @@ class IcebergTarget final : public Target {
   }
 
   std::string column_name(const std::string& field) const override {
-    const auto found = mapped_names_.find(field);
-    return found == mapped_names_.end() ? field : found->second;
+    return value_or_default(mapped_names_, field, field);
   }
 
  private:

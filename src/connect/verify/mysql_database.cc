@@ -146,10 +146,9 @@ class Mysql final : public MysqlDatabase {
       const auto quoted = [&](const mysql_catalog::ForeignKey::End& end) {
         return MysqlName{end.database, end.table, name.ignores_case}.quoted();
       };
-      std::vector<ForeignKey> keys;
-      for (const mysql_catalog::ForeignKey& key : listed)
-        keys.push_back({quoted(key.child), quoted(key.parent), key.child.columns, key.parent.columns});
-      return keys;
+      return map_items(listed, [&](const mysql_catalog::ForeignKey& key) {
+        return ForeignKey{quoted(key.child), quoted(key.parent), key.child.columns, key.parent.columns};
+      });
     });
   }
 

@@ -1,7 +1,5 @@
 #include <fmt/core.h>
 
-#include <utility>
-
 #include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/tls_files.h"
 #include "connect/connectors/mysql/source/server.h"

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "common/http/message.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/postgres/catalog/tables.h"
+#include "connect/connectors/postgres/client/value_text.h"
 #include "connect/verify/database.h"
 
 namespace highwater::connect::verify {
@@ -70,8 +72,7 @@ TaskResult<Definition> read_definition(postgres::Connection& connection, const s
   Definition definition;
   HW_ASSIGN(const auto columns, postgres_catalog::read_columns(connection, table));
   if (columns.empty()) return definition;
-  std::vector<postgres_catalog::TypeUse> uses;
-  for (const postgres_catalog::Column& column : columns) uses.push_back(column.type);
+  const auto uses = map_items(columns, &postgres_catalog::Column::type);
   HW_ASSIGN(const auto types, postgres_catalog::resolve_types(connection, uses));
   if (types.size() != columns.size()) return fatal("the server sent too few types of " + quoted_table);
   for (std::size_t i = 0; i < columns.size(); ++i) definition.columns.push_back(postgres_column(columns[i], types[i]));
@@ -90,30 +91,6 @@ TaskResult<Definition> read_definition(postgres::Connection& connection, const s
 
 std::string quoted_relation(const postgres_catalog::RelationName& relation) {
   return postgres::quote_name(relation.schema) + "." + postgres::quote_name(relation.name);
-}
-
-// A line of COPY's text format. The cells point into the line or the buffer.
-void split_copy_line(std::string_view line, std::string& buffer, std::vector<Cell>& cells) {
-  cells.clear();
-  buffer.clear();
-  buffer.reserve(line.size());
-  line.remove_suffix(1);
-  for (std::size_t start = 0; start <= line.size();) {
-    const std::string_view text = line.substr(start, line.find('\t', start) - start);
-    start += text.size() + 1;
-    if (text == "\\N" || !text.contains('\\')) {
-      cells.push_back(text == "\\N" ? Cell() : text);
-      continue;
-    }
-    constexpr std::string_view letters = "bfnrtv", meanings = "\b\f\n\r\t\v";
-    const std::size_t first = buffer.size();
-    for (std::size_t i = 0; i < text.size(); ++i) {
-      const bool is_escape = text[i] == '\\' && i + 1 < text.size();
-      const std::size_t meaning = is_escape ? letters.find(text[++i]) : std::string_view::npos;
-      buffer += meaning == std::string_view::npos ? text[i] : meanings[meaning];
-    }
-    cells.emplace_back(std::string_view(buffer).substr(first));
-  }
 }
 
 class Postgres final : public PostgresDatabase {
@@ -151,7 +128,8 @@ class Postgres final : public PostgresDatabase {
         HW_ASSIGN(const auto data, connection.read_copy(Milliseconds(1000)));
         if (data.is_end) return connection.execute("COMMIT");
         if (data.bytes.empty()) continue;
-        split_copy_line(data.bytes, buffer, cells);
+        cells.clear();
+        postgres::split_copy_line(data.bytes, buffer, [&](Cell cell) { cells.push_back(cell); });
         HW_TRY(on_row(cells));
       }
     });
@@ -168,10 +146,9 @@ class Postgres final : public PostgresDatabase {
     HW_ASSIGN(const auto listed, in_transaction([&](postgres::Connection& connection) {
                 return postgres_catalog::read_foreign_keys(connection, TableId(quoted_table));
               }));
-    std::vector<ForeignKey> keys;
-    for (const postgres_catalog::ForeignKey& key : listed)
-      keys.push_back({quoted_relation(key.child), quoted_relation(key.parent), key.child_columns, key.parent_columns});
-    return keys;
+    return map_items(listed, [&](const postgres_catalog::ForeignKey& key) {
+      return ForeignKey{quoted_relation(key.child), quoted_relation(key.parent), key.child_columns, key.parent_columns};
+    });
   }
 
   bool is_postgres() const override { return true; }
@@ -181,7 +158,7 @@ class Postgres final : public PostgresDatabase {
     // No text of PostgreSQL has a zero byte, and it would end the statement.
     if (kind != Kind::bytes) return cell.contains('\0') ? "NULL" : jdbc::literal(cell);
     std::string text = "\\x";
-    comparison::append_hex(text, cell);
+    append_hex(text, cell);
     return jdbc::literal(text);
   }
 

@@ -74,8 +74,7 @@ void TableRoute::make_readers() {
 }
 
 std::string TableRoute::name() const {
-  std::string text;
-  for (const Feed& feed : feeds()) text += (text.empty() ? "" : " + ") + feed.table.full_name();
+  const auto text = join_items(feeds(), " + ", [&](const Feed& feed) { return feed.table.full_name(); });
   return text + " -> " + replace_all(replace_all(feeds().front().copy, "\"", ""), "`", "");
 }
 
@@ -91,11 +90,10 @@ TaskResult<comparison::Plan> TableRoute::plan() {
     traces.push_back(std::move(traced));
   }
   HW_ASSIGN(std::shared_ptr<comparison::Table> copy, feeds().front().target->open(feeds().front().copy));
-  auto planned = make_plan(traces, std::move(copy));
-  if (!planned) return fatal("the pipeline cannot be judged, because " + planned.error().text);
-  layouts_ = std::move(planned->layouts);
-  planned->plan.other_writers = writers_.others;
-  return std::move(planned->plan);
+  HW_ASSIGN(auto planned, or_fatal(make_plan(traces, std::move(copy)), "the pipeline cannot be judged, because "));
+  layouts_ = std::move(planned.layouts);
+  planned.plan.other_writers = writers_.others;
+  return std::move(planned.plan);
 }
 
 bool TableRoute::find_other_writers() {

@@ -1,7 +1,6 @@
 #include "connect/verify/topics.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "common/foundation/base/try.h"
 
@@ -11,8 +10,7 @@ namespace {
 constexpr Milliseconds request_timeout{10'000};
 
 std::int64_t offset_in(const kafka::Offsets& offsets, const kafka::Partition& partition) {
-  const auto found = offsets.find(partition);
-  return found == offsets.end() ? 0 : found->second;
+  return value_or_default(offsets, partition);
 }
 
 }  // namespace

@@ -277,8 +277,7 @@ std::string Verification::redacted(std::string text) const {
 
 void Verification::set_result(std::size_t place, const std::string& name, const Outcome& outcome,
                               const std::vector<std::string>& gaps) {
-  Json findings = Json::array();
-  for (const std::string& note : outcome.notes) findings.push(redacted(note));
+  auto findings = json_array(outcome.notes, [&](const std::string& note) { return redacted(note); });
   for (const std::string& gap : gaps) findings.push(redacted(gap));
   for (const std::string& finding : outcome.findings) findings.push(finding);
   const std::scoped_lock lock(mutex_);

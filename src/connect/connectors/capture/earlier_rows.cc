@@ -12,10 +12,7 @@
 namespace highwater::connect::capture {
 namespace {
 
-std::unexpected<TaskError> lookup_error(const kafka::Error& error) {
-  std::string text = "Looking for the connector's earlier records failed: " + error.text;
-  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
-}
+constexpr std::string_view lookup = "Looking for the connector's earlier records";
 
 // A snapshot query may leave out rows that are right.
 bool may_replace(const std::string& table, TableEvent event, const Options& options) {
@@ -31,18 +28,16 @@ TaskResult<EarlierEvents> EarlierEvents::find(const Options& options, SourceCont
   // The producer's user may describe the topics that it writes.
   kafka::Config settings = worker.worker_client(ClientKind::producer);
   settings["default.api.timeout.ms"] = settings["request.timeout.ms"] = "10000";
-  auto admin = kafka::Admin::open(settings, worker.runtime());
-  if (!admin) return lookup_error(admin.error());
-  const auto metadata = admin->describe_all_topics();
-  if (!metadata) return lookup_error(metadata.error());
+  HW_ASSIGN(auto admin, task_result(lookup, kafka::Admin::open(settings, worker.runtime())));
+  HW_ASSIGN(const auto metadata, task_result(lookup, admin.describe_all_topics()));
   kafka::Partitions partitions;
-  for (const auto& [topic, facts] : metadata->topics)
+  for (const auto& [topic, facts] : metadata.topics)
     if (facts && (topic == state_topic || topic.starts_with(options.prefix + ".")))
       for (const kafka::PartitionFacts& partition : facts->partitions) partitions.insert({topic, partition.index});
   EarlierEvents events{.has_transforms = worker.has_transforms()};
   if (!partitions.empty()) {
-    for (const auto& [partition, end] : admin->list_offsets(partitions, kafka::latest)) {
-      if (!end && end.error().is_transient()) return lookup_error(end.error());
+    for (const auto& [partition, end] : admin.list_offsets(partitions, kafka::latest)) {
+      if (!end && end.error().is_transient()) return kafka_error(lookup, end.error());
       if (end && *end > 0) events.topics.insert(partition.topic);
     }
   }

@@ -1,7 +1,5 @@
 #include "connect/connectors/capture/envelope.h"
 
-#include <chrono>
-
 #include "connect/connectors/capture/semantic_types.h"
 
 namespace highwater::connect::capture {
@@ -84,11 +82,6 @@ Value envelope(char operation, Value before, Value after, Value source, std::int
   fields[envelope_field::ts_us] = Value::int64(now_us);
   fields[envelope_field::ts_ns] = Value::int64(nanoseconds(now_us));
   return event;
-}
-
-std::int64_t wall_clock_us() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
 }
 
 }  // namespace highwater::connect::capture

@@ -1,7 +1,6 @@
 // Debezium's envelope of a change, and the fields with which the source block of every database begins.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -30,7 +29,5 @@ void set_source_time(std::span<Value> source, std::int64_t time_us);
 
 Schema envelope_schema(const std::string& name, const Schema& row, const Schema& source);
 Value envelope(char operation, Value before, Value after, Value source, std::int64_t now_us);
-
-std::int64_t wall_clock_us();
 
 }  // namespace highwater::connect::capture

@@ -130,7 +130,9 @@ Keys unused_keys() {
 
 }  // namespace
 
-Keys with_common_keys(Keys own) {
+Keys with_common_keys(std::initializer_list<Keys> parts) {
+  Keys own;
+  for (const Keys& part : parts) own.insert(own.end(), part.begin(), part.end());
   for (const Keys& part : {selection_keys(), event_keys(), older_and_refused_keys(), unused_keys()})
     for (const ConfigKey& key : part)
       if (std::ranges::count(own, key.name, &ConfigKey::name) == 0) own.push_back(key);

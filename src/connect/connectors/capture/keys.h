@@ -9,7 +9,7 @@ namespace highwater::connect::capture {
 
 // Adds those that Options reads, their older spellings, and the common ones that are refused or unused. A key of `own`
 // replaces the common one of that name.
-std::vector<ConfigKey> with_common_keys(std::vector<ConfigKey> own);
+std::vector<ConfigKey> with_common_keys(std::initializer_list<std::vector<ConfigKey>> parts);
 
 // For ConnectorClass::other_topics.
 OtherTopics heartbeat_and_signal_topics(const Config& config);

@@ -14,6 +14,27 @@ namespace highwater::connect::capture {
 
 Record heartbeat_record(const Options& options, std::int64_t now_ms);
 
+// Runs heartbeat.action.query and appends a heartbeat, at the interval of the options.
+template <class Connection>
+struct Heartbeats {
+  TaskResult<> beat(const Options& options, std::vector<Record>& records, auto open) {
+    if (options.heartbeat_topic.empty() || std::chrono::steady_clock::now() < due) return {};
+    if (!options.heartbeat_query.empty()) {
+      if (!connection || connection->is_closed()) {
+        HW_ASSIGN(connection, open());
+      }
+      if (const auto done = connection->execute(options.heartbeat_query); !done)
+        return std::unexpected(TaskError{done.error().kind, "heartbeat.action.query failed: " + done.error().text});
+    }
+    records.push_back(heartbeat_record(options, wall_clock_ms()));
+    due = std::chrono::steady_clock::now() + options.heartbeat_interval;
+    return {};
+  }
+
+  std::optional<Connection> connection;
+  std::chrono::steady_clock::time_point due;
+};
+
 // For provide.transaction.metadata. A transaction without events has no bounds.
 class TransactionRecords {
  public:

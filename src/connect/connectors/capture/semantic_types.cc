@@ -3,6 +3,7 @@
 #include <cctype>
 
 #include "common/foundation/crypto/base64.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::capture {
 
@@ -77,8 +78,7 @@ Value binary_value(BinaryMode mode, std::string_view bytes) {
     text = crypto::encode_base64url(bytes);
     text.append((4 - (text.size() % 4)) % 4, '=');
   } else {
-    constexpr std::string_view digits = "0123456789abcdef";
-    for (const char byte : bytes) text += {digits[byte >> 4 & 15], digits[byte & 15]};
+    append_hex(text, bytes);
   }
   return Value::string(text);
 }

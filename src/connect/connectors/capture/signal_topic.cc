@@ -5,14 +5,8 @@
 #include "common/foundation/base/try.h"
 
 namespace highwater::connect::capture {
-namespace {
 
-std::unexpected<TaskError> signal_error(const kafka::Error& error) {
-  std::string text = "Reading signal.kafka.topic failed: " + error.text;
-  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
-}
-
-}  // namespace
+constexpr std::string_view reading_signals = "Reading signal.kafka.topic";
 
 TaskResult<SignalTopic> SignalTopic::open(const Json& offset, const Options& options, SourceContext& context) {
   HW_ASSIGN(kafka::Consumer consumer, context.open_consumer());
@@ -23,36 +17,30 @@ TaskResult<SignalTopic> SignalTopic::open(const Json& offset, const Options& opt
 }
 
 TaskResult<> SignalTopic::assign(std::int32_t partition_count) {
-  kafka::Partitions partitions;
-  for (std::int32_t index = 0; index < partition_count; ++index) partitions.insert({options_->signal_topic, index});
-  if (const auto assigned = consumer_.assign(partitions); !assigned) return signal_error(assigned.error());
-  for (const auto& [index, position] : positions_) {
-    if (index >= partition_count) continue;
-    if (const auto sought = consumer_.seek_to({options_->signal_topic, index}, position); !sought)
-      return signal_error(sought.error());
-  }
+  HW_TRY(task_result(reading_signals, consumer_.assign(partitions_of_topic(options_->signal_topic, partition_count))));
+  for (const auto& [index, position] : positions_)
+    if (index < partition_count)
+      HW_TRY(task_result(reading_signals, consumer_.seek_to({options_->signal_topic, index}, position)));
   return {};
 }
 
 TaskResult<std::vector<Signal>> SignalTopic::read() {
   const std::string& topic = options_->signal_topic;
   if (!knows_partitions_ && !consumer_.topic_id({topic, 0}).empty()) {
-    const auto count = consumer_.partition_count(topic);
-    if (!count) return signal_error(count.error());
-    if (*count > 1) HW_TRY(assign(*count));
+    HW_ASSIGN(const auto count, task_result(reading_signals, consumer_.partition_count(topic)));
+    if (count > 1) HW_TRY(assign(count));
     knows_partitions_ = true;
   }
-  const auto records = consumer_.poll(Milliseconds(0));
-  if (!records) return signal_error(records.error());
+  HW_ASSIGN(const auto records, task_result(reading_signals, consumer_.poll(Milliseconds(0))));
   std::vector<Signal> signals;
-  for (const kafka::Received& record : *records) {
+  for (const kafka::Received& record : records) {
     positions_[record.partition] = {consumer_.topic_id({topic, record.partition}), record.offset + 1};
     if (record.key != options_->prefix || !record.value) continue;
     const Json value = Json::parse(*record.value).value_or(Json());
     signals.push_back(
         {fmt::format("{}-{}@{}", topic, record.partition, record.offset), value["type"].text(), value["data"]});
   }
-  has_more_ = !records->empty();
+  has_more_ = !records.empty();
   return signals;
 }
 

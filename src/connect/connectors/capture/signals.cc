@@ -7,19 +7,14 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
-#include "connect/api/json_forms.h"
 #include "connect/connectors/capture/options.h"
 
 namespace highwater::connect::capture {
 namespace {
 
-using Requests = std::deque<SnapshotRequest>;
+std::vector<std::string> from_array(const Json& array) { return map_items(array.items(), &Json::text); }
 
-std::vector<std::string> from_array(const Json& array) {
-  std::vector<std::string> texts;
-  for (const Json& item : array.items()) texts.push_back(item.text());
-  return texts;
-}
+using Requests = std::deque<SnapshotRequest>;
 
 Result<KeyList> read_keys(const Json& given) {
   KeyList keys{from_array(given["columns"])};
@@ -37,8 +32,7 @@ Json to_json(const SnapshotRequest& request) {
   if (!request.is_required && request.keys.columns.empty() && !has_marks) return json;
   json.push(request.is_required);
   if (request.keys.columns.empty() && !has_marks) return json;
-  Json values = Json::array();
-  for (const std::vector<std::string>& key : request.keys.values) values.push(json_array(key));
+  auto values = json_array(request.keys.values, [&](const std::vector<std::string>& key) { return json_array(key); });
   json.push(request.keys.columns.empty()
                 ? Json()
                 : Json::object({{"columns", json_array(request.keys.columns)}, {"values", std::move(values)}}));

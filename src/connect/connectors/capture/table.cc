@@ -9,7 +9,6 @@
 
 #include "common/foundation/base/utf8.h"
 #include "connect/api/change_headers.h"
-#include "connect/api/schemas_only.h"
 #include "connect/connectors/capture/gaps.h"
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"

@@ -68,9 +68,8 @@ TaskResult<std::string> read_schema_file(const std::string& path, const TaskCont
     if (count < 0) return file_error("read", path, errno);
     bytes.append(chunk.data(), static_cast<std::size_t>(count));
     if (count > 0) continue;
-    auto saved = decode_saved_text(bytes);
-    if (!saved) return fatal(fmt::format("Cannot read {}: {}", path, saved.error().text));
-    return std::move(saved->text);
+    HW_ASSIGN(auto saved, or_fatal(decode_saved_text(bytes), "Cannot read " + path + ": "));
+    return std::move(saved.text);
   }
   return fatal(fmt::format("The schema {} is larger than {} MiB", path, serde::max_schema_bytes >> 20));
 }
@@ -78,9 +77,7 @@ TaskResult<std::string> read_schema_file(const std::string& path, const TaskCont
 TaskResult<std::unique_ptr<SourceTask>> start_datagen(const Config& config, SourceContext& context) {
   Quickstart source{.name = "schema.string", .schema = config.text("schema.string")};
   if (is_given(config, "quickstart")) {
-    auto found = find_quickstart(config.text("quickstart"));
-    if (!found) return fatal(found.error().text);
-    source = std::move(*found);
+    HW_ASSIGN(source, or_fatal(find_quickstart(config.text("quickstart"))));
   } else if (is_given(config, "schema.filename")) {
     source.name = config.text("schema.filename");
     HW_ASSIGN(source.schema, read_schema_file(config.text("schema.filename"), context));

@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/results.h"
 #include "serde/avro/binary.h"
 
 namespace highwater::connect::datagen {
@@ -200,30 +201,25 @@ class Generator::Writer {
 
 Result<Generator> Generator::create(std::string_view schema_text) {
   Generator generator;
-  const auto avro = serde::avro::AvroSchema::parse(schema_text);
-  if (!avro) return failure(avro.error().text);
-  generator.avro_ = *avro;
-  if ((*avro)->root().kind != Kind::record) return failure("the schema must be a record");
-  const auto model = (*avro)->to_model({});
-  if (!model) return failure(model.error().text);
-  generator.model_ = *model;
-  const auto decoder = (*avro)->decoder(*model, {});
-  if (!decoder) return failure(decoder.error().text);
-  generator.decoder_ = *decoder;
-  HW_TRY(generator.add_type((*avro)->root(), std::string((*avro)->root().short_name()), 0));
+  HW_ASSIGN(const auto avro, or_failure(serde::avro::AvroSchema::parse(schema_text)));
+  generator.avro_ = avro;
+  if (avro->root().kind != Kind::record) return failure("the schema must be a record");
+  HW_ASSIGN(const auto model, or_failure(avro->to_model({})));
+  generator.model_ = model;
+  HW_ASSIGN(generator.decoder_, or_failure(avro->decoder(model, {})));
+  HW_TRY(generator.add_type(avro->root(), std::string(avro->root().short_name()), 0));
   return generator;
 }
 
 Result<void> Generator::add_rule(const void* owner, const Node& type, const Json& annotations,
                                  const std::string& path) {
   std::vector<std::string> ignored;
-  auto rule = read_rule(type, annotations, ignored);
-  if (!rule) return failure(fmt::format("{}: {}", path, rule.error().text));
+  HW_ASSIGN(auto rule, or_failure(read_rule(type, annotations, ignored), path + ": "));
   for (const std::string& name : ignored)
     warnings_.push_back(fmt::format("The annotation {} has no effect on {}", name, path));
-  if (rule->iterates()) rule->counter = counter_count_++;
-  if (rule->keys && rule->keys->iterates()) rule->keys->counter = counter_count_++;
-  rules_.emplace(owner, std::move(*rule));
+  if (rule.iterates()) rule.counter = counter_count_++;
+  if (rule.keys && rule.keys->iterates()) rule.keys->counter = counter_count_++;
+  rules_.emplace(owner, std::move(rule));
   return {};
 }
 
@@ -253,9 +249,7 @@ Result<serde::Value> Generator::next(Position& position) const {
   Writer writer(*this, position);
   HW_TRY(writer.write(avro_->root(), rules_.at(&avro_->root()), 0));
   position.seed = writer.next_seed();
-  auto value = decoder_->decode(writer.bytes());
-  if (!value) return failure(value.error().text);
-  return std::move(*value);
+  return or_failure(decoder_->decode(writer.bytes()));
 }
 
 }  // namespace highwater::connect::datagen

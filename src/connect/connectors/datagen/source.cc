@@ -90,13 +90,12 @@ class DatagenSource final : public SourceTask {
  private:
   TaskResult<Record> next_record() {
     const Clock::time_point start = Clock::now();
-    auto value = generator_.next(position_);
-    if (!value) return fatal("Cannot generate a record: " + value.error().text);
+    HW_ASSIGN(auto value, or_fatal(generator_.next(position_), "Cannot generate a record: "));
     if (timeout_.count() > 0 && Clock::now() - start > timeout_)
       return fatal(fmt::format("Generating a record took longer than generate.timeout, {} ms", timeout_.count()));
     Record record{.topic = topic_, .key = {Schema(Type::string).optional()}};
-    if (key_index_) record.key = {generator_.schema().fields()[*key_index_].schema, (*value)[*key_index_]};
-    record.value = {generator_.schema(), std::move(*value)};
+    if (key_index_) record.key = {generator_.schema().fields()[*key_index_].schema, value[*key_index_]};
+    record.value = {generator_.schema(), std::move(value)};
     const auto add_header = [&](std::string_view name, std::int64_t number) {
       record.headers.push_back({std::string(name), {Type::int64, Value::int64(number)}});
     };

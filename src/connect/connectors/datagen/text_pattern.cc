@@ -8,6 +8,8 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/results.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::datagen {
 namespace {
@@ -49,11 +51,7 @@ class RegexParser {
   }
 
  private:
-  bool accept(std::string_view text) {
-    if (!rest_.starts_with(text)) return false;
-    rest_.remove_prefix(text.size());
-    return true;
-  }
+  bool accept(std::string_view text) { return skip_prefix(rest_, text); }
 
   Result<Term> read_atom(int depth) {
     if (accept("(?:") || accept("(")) return read_group(depth + 1);
@@ -160,10 +158,9 @@ bool append_term(const Term& term, Random& random, std::size_t extra, std::size_
 }  // namespace
 
 Result<TextPattern> TextPattern::compile(std::string_view regex) {
-  auto root = RegexParser(regex).read_group(0);
-  if (!root) return failure("the regex has " + root.error().text);
+  HW_ASSIGN(auto root, or_failure(RegexParser(regex).read_group(0), "the regex has "));
   TextPattern pattern;
-  pattern.root_ = std::move(*root);
+  pattern.root_ = std::move(root);
   return pattern;
 }
 

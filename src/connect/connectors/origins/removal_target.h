@@ -57,7 +57,7 @@ class RemovalTarget {
   // Begins an attempt, without marks.
   virtual TaskResult<Facts> inspect() = 0;
   // A cheap way to remove all rows, also those after the truncate event. Returns false if there is none.
-  virtual TaskResult<bool> remove_all(const Scope& scope) = 0;
+  virtual TaskResult<bool> remove_all(const Scope& /*scope*/) { return false; }
   // Remembers the mark for the record's key. Marks may be repeated.
   virtual TaskResult<> mark(std::span<const MarkedRow> rows) = 0;
   // Removes rows by fate_of(). It calls `catch_up` once no further row can reach what it removes from; that marks the

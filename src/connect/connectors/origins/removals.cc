@@ -88,16 +88,15 @@ TaskResult<> Removals::add_truncate(const Record& event, const std::string& tabl
   return {};
 }
 
-bool Removals::add_reread_end(const Record& record) {
+void Removals::add_reread_end(const Record& record) {
   const std::string_view id = header_text(record, reread_end_header);
-  if (id.empty()) return false;
+  if (id.empty()) return;
   const kafka::Partition partition = partition_of(record);
   const auto is_known = [&](const Entry& entry) {
     return entry.partition == partition && entry.offset == record.origin->offset && entry.search;
   };
   if (std::ranges::none_of(entries_, is_known))
     entries_.push_back({.partition = partition, .offset = record.origin->offset, .search = Search{std::string(id)}});
-  return true;
 }
 
 // Of two truncate events of an origin, the later one removes all that the other would.
@@ -190,8 +189,7 @@ TaskResult<bool> Removals::on_begin_found(const Entry& entry, const Record& even
 TaskResult<bool> Removals::is_committed_everywhere(const Truncation& truncation) {
   if (truncation.boundary.size() == 1) return true;
   const std::string topic(truncation.event.origin->topic);
-  kafka::Partitions partitions;
-  for (std::int32_t index = 0; index < std::ssize(truncation.boundary); ++index) partitions.insert({topic, index});
+  const kafka::Partitions partitions = partitions_of_topic(topic, std::ssize(truncation.boundary));
   HW_ASSIGN(kafka::Offsets committed, context_.committed_offsets(partitions));
   return std::ranges::all_of(partitions, [&](const kafka::Partition& partition) {
     return committed[partition] >= truncation.boundary[static_cast<std::size_t>(partition.index)];
@@ -249,11 +247,6 @@ TaskResult<bool> Removals::on_swept(Entry& entry, const Sweep::Result& result) {
 void Removals::pause(Entry& entry, std::int64_t longest_ms) {
   entry.pause_ms = std::clamp(2 * entry.pause_ms, first_pause_ms, longest_ms);
   entry.due_ms = clock_() + entry.pause_ms;
-}
-
-std::int64_t Removals::now_us() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
 }
 
 // -- For the task --

@@ -38,8 +38,8 @@ class Removals {
   // These two may be repeated. The first fails if it is unknown which records precede the event; `remedy` ends the
   // error.
   TaskResult<> add_truncate(const Record& event, const std::string& table, Timing timing, std::string_view remedy);
-  // For any record. Returns whether it ends a re-read.
-  bool add_reread_end(const Record& record);
+  // For any record.
+  void add_reread_end(const Record& record);
 
   // Within put(). After a repeatable error, the next call continues.
   TaskResult<> run();
@@ -49,8 +49,6 @@ class Removals {
   std::string obstacle() const;
 
   TableGaps& gaps() { return gaps_; }
-  // The wall clock, for TableOrigins::since_us.
-  static std::int64_t now_us();
 
   void hold_back(kafka::Offsets& offsets) const;
   void close(const kafka::Partitions& removed);

@@ -4,10 +4,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
 
 #include "common/foundation/base/check.h"
-#include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
 
 namespace highwater::connect::table_copy {
@@ -25,11 +23,6 @@ bool begins_reread(const Record& record) { return !origins::header_text(record, 
 bool ends_reread(const Record& record) { return !origins::header_text(record, reread_end_header).empty(); }
 
 }  // namespace
-
-Time system_time() {
-  const auto steady = std::chrono::steady_clock::now().time_since_epoch();
-  return {std::chrono::duration_cast<Milliseconds>(steady).count(), origins::Removals::now_us() / 1000};
-}
 
 std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason) {
   const kafka::Received& origin = *record.origin;
@@ -193,8 +186,7 @@ TaskResult<> CopyMachine::write_between_truncates() {
       const auto next = std::ranges::find_if(rest.subspan(1), &RowChange::truncates);
       HW_TRY(write_rows(written_ + static_cast<std::size_t>(next - rest.begin())));
     } else {
-      const TaskResult<> added = add_truncate(rest.front());
-      if (!added) return added.error().is_retriable() ? repeatable(added.error().text) : added;
+      HW_TRY(as_repeatable(add_truncate(rest.front())));
       ++written_;
       is_at_truncate_ = options_.has_transactions;
     }
@@ -222,10 +214,9 @@ TaskResult<> CopyMachine::add_truncate(const RowChange& change) {
 
 std::vector<std::string> CopyMachine::tables_of(const Record& truncate) {
   is_rereading_ = false;
-  std::vector<std::string> tables;
-  for (RowChange& change : changes_of(truncate))
-    if (change.truncates()) tables.push_back(std::move(change.table));
-  return tables;
+  const std::vector<RowChange> changes = changes_of(truncate);
+  return changes.empty() || !changes[0].truncates() ? std::vector<std::string>()
+                                                    : map_items(changes, &RowChange::table);
 }
 
 origins::Effect CopyMachine::effect_of(const Record& record, const std::string& table) {

@@ -24,7 +24,7 @@ namespace highwater::connect::table_copy {
 
 using Clock = std::function<Time()>;
 // The Clock of a real task.
-Time system_time();
+inline Time system_time() { return {monotonic_ms(), wall_clock_ms()}; }
 
 // An error that errors.tolerance does not skip.
 std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason);

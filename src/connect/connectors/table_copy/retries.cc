@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "common/foundation/base/try.h"
 #include "connect/connectors/table_copy/copy_machine.h"
 
 namespace highwater::connect::table_copy {

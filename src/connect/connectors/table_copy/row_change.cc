@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
 #include "connect/api/config.h"
 #include "connect/api/value_text.h"

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 
 #include "common/foundation/base/try.h"
@@ -15,13 +14,6 @@ namespace {
 
 using services::Endpoint;
 using Instances = std::map<std::string, Instance>;
-
-Properties properties_of(const Json& object) {
-  Properties properties;
-  for (const auto& [key, value] : object.members())
-    if (!value.is_null()) properties[key] = value.text();
-  return properties;
-}
 
 Result<Cluster> read_cluster(const Endpoint& worker) {
   Cluster cluster;
@@ -83,8 +75,8 @@ Result<Assessment> assess(const Endpoint& worker, const Evidence& evidence, cons
   body.add("offsets", evidence.offsets.value_or(Json()));
   HW_ASSIGN(const Json checked,
             call_worker(worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check", body));
-  for (const Json& text : checked["obstacles"].items()) assessment.obstacles.push_back(text.text());
-  for (const Json& text : checked["notes"].items()) assessment.notes.push_back(text.text());
+  assessment.obstacles = map_items(checked["obstacles"].items(), &Json::text);
+  assessment.notes = map_items(checked["notes"].items(), &Json::text);
   return assessment;
 }
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "connect/api/json_forms.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect::migration {
 

@@ -16,10 +16,6 @@ class CheckContext final : public TaskContext {
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return config_.files; }
   bool is_cancelled() const override { return monotonic_ms() > deadline_ms_; }
-  TaskResult<> back_off(std::string_view reason, Milliseconds /*at_least*/) override {
-    return retriable(std::string(reason));
-  }
-  void request_commit() override {}
 
  private:
   const ConnectorConfig& config_;

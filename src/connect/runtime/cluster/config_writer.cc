@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
-#include "connect/api/and_then.h"
 #include "connect/runtime/cluster/server_check.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/tasks/source_offsets.h"
@@ -39,15 +38,11 @@ int task_count(const ConnectorConfig& parsed) {
 }
 
 ApiResult<> ConfigWriter::begin() {
-  const auto current = environment_.configs.log().begin_write();
-  if (!current) return api_error(500, "Cannot read the config topic: " + current.error().text);
-  return {};
+  return or_status(500, environment_.configs.log().begin_write(), "Cannot read the config topic: ");
 }
 
 ApiResult<> ConfigWriter::write(const std::vector<LogRecord>& records) {
-  const auto written = environment_.configs.log().write(records);
-  if (!written) return api_error(500, "Cannot write to the config topic: " + written.error().text);
-  return {};
+  return or_status(500, environment_.configs.log().write(records), "Cannot write to the config topic: ");
 }
 
 ApiResult<> ConfigWriter::check_limits(const Change& change, const ConnectorConfig& parsed) const {

@@ -24,6 +24,9 @@ using ApiResult = Result<T, ApiError>;
 inline std::unexpected<ApiError> api_error(int status, std::string text) {
   return std::unexpected(ApiError{status, std::move(text)});
 }
+auto or_status(int status, auto result, const std::string& prefix = {}) {
+  return on_error(std::move(result), [&](const auto& error) { return api_error(status, prefix + error.text); });
+}
 inline std::unexpected<ApiError> connector_not_found(const std::string& name) {
   return api_error(404, "Connector " + name + " not found");
 }

@@ -46,17 +46,11 @@ ApiResult<ConnectorConfig> parse_for_reading(const TaskEnvironment& environment,
 
 template <class T, class Error>
 ApiResult<T> checked(const ConnectorConfig& config, Result<T, Error> result) {
-  if (!result) return failed(config, result.error());
-  if constexpr (std::is_void_v<T>) {
-    return {};
-  } else {
-    return std::move(*result);
-  }
+  return on_error(std::move(result), [&](const Error& error) { return failed(config, error); });
 }
 
 ApiResult<kafka::Admin> open_admin(const TaskEnvironment& environment, const ConnectorConfig& config) {
-  return checked(config, kafka::Admin::open(with_defaults(config.admin, {{"default.api.timeout.ms", "30000"}}),
-                                            environment.runtime));
+  return checked(config, open_task_admin(config.admin, environment.runtime, Milliseconds(30'000)));
 }
 
 ApiResult<Offsets> read_sink(const TaskEnvironment& environment, const ConnectorConfig& config) {
@@ -71,10 +65,8 @@ ApiResult<Offsets> read_sink(const TaskEnvironment& environment, const Connector
 
 ApiResult<Offsets> read_source(const TaskEnvironment& environment, const ConnectorConfig& config) {
   HW_ASSIGN(const auto store, checked(config, open_offset_store(environment, config)));
-  HW_ASSIGN(SourceOffsets stored, checked(config, store->read(config.common.text("name"))));
-  Offsets offsets;
-  for (auto& entry : stored) offsets.push_back(std::move(entry.second));
-  return offsets;
+  HW_ASSIGN(const SourceOffsets stored, checked(config, store->read(config.common.text("name"))));
+  return map_items(stored, [](const auto& entry) { return entry.second; });
 }
 
 std::string commit_log_message(const ConnectorConfig& config) {
@@ -157,10 +149,9 @@ ApiResult<> change_offsets(const TaskEnvironment& environment, const ConnectorSt
   if (config.type->is_sink())
     return changes ? alter_sink(environment, config, *changes) : reset_sink(environment, config);
   if (!changes) {
-    auto stored = read_source(environment, config);
-    if (!stored) return std::unexpected(stored.error());
-    for (SourceOffset& entry : *stored) entry.offset = {};
-    changes = std::move(*stored);
+    HW_ASSIGN(auto stored, read_source(environment, config));
+    for (SourceOffset& entry : stored) entry.offset = {};
+    changes = std::move(stored);
   }
   return alter_source(environment, state, config, *changes);
 }

@@ -50,8 +50,7 @@ void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed)
       risks +=
           fmt::format(" The transform {} drops them; remove it, or let the consumers flatten the events.", step.alias);
   const auto compacts = [](const TopicRule& rule) {
-    const auto policy = rule.topic.settings.find("cleanup.policy");
-    return policy != rule.topic.settings.end() && policy->second.contains("compact");
+    return value_or_default(rule.topic.settings, "cleanup.policy").contains("compact");
   };
   if (std::ranges::any_of(parsed.topic_rules, compacts))
     risks += " topic.creation gives compacted topics, which refuse them for their null key; use cleanup.policy=delete.";

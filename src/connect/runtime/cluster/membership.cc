@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "common/protocol/api/error_code.h"
+#include "connect/api/clocks.h"
 #include "connect/runtime/cluster/assignor.h"
 
 namespace highwater::connect {
@@ -19,9 +20,7 @@ using ViewPtr = std::shared_ptr<const ClusterView>;
 constexpr const char* protocol_name = "highwater-1";
 
 Json jobs_to_json(const Jobs& jobs) {
-  Json json = Json::array();
-  for (const JobId& job : jobs) json.push(Json::array({job.connector, job.task}));
-  return json;
+  return json_array(jobs, [&](const JobId& job) { return Json::array({job.connector, job.task}); });
 }
 
 Jobs jobs_from_json(const Json& json) {

@@ -178,8 +178,7 @@ void read_parts(ConfigReader& reader, ConnectorConfig& config, const WorkerConfi
 }  // namespace
 
 std::string unknown_connector_message(std::string_view name) {
-  std::string known;
-  for (const ConnectorClass& type : connector_classes()) known.append(known.empty() ? "" : ", ").append(type.name);
+  const auto known = join_items(connector_classes(), ", ", &ConnectorClass::name);
   return fmt::format(
       "Failed to find any class that implements Connector and which name matches {}, available connectors are: {}. "
       "Java plugins need Apache Kafka's Connect runtime.",
@@ -210,9 +209,7 @@ ConnectorConfig parse_worker_converters(const WorkerConfig& worker) {
 }
 
 std::string ConnectorConfig::error_text() const {
-  std::string text;
-  for (const auto& entry : errors) text.append(text.empty() ? "" : "\n").append(entry.second);
-  return text;
+  return join_items(errors, "\n", [&](const auto& entry) { return entry.second; });
 }
 
 std::string ConnectorConfig::group() const {

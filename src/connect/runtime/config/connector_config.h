@@ -2,8 +2,6 @@
 // config providers, but uses no network.
 #pragma once
 
-#include <map>
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -3,6 +3,7 @@
 #include <cctype>
 #include <utility>
 
+#include "common/foundation/base/try.h"
 #include "common/http/message.h"
 
 namespace highwater::connect {
@@ -30,10 +31,9 @@ void add_secrets(std::string_view resolved, const auth::ResolvedValue::Substitut
 
 Result<std::string> resolve_references(const auth::ConfigProviders& providers, std::string_view key,
                                        std::string_view value, Secrets& secrets) {
-  auto resolved = providers.resolve(key, value);
-  if (!resolved) return std::unexpected(resolved.error());
-  for (const auto& substitution : resolved->substitutions) add_secrets(resolved->text, substitution, secrets);
-  return std::move(resolved->text);
+  HW_ASSIGN(auto resolved, providers.resolve(key, value));
+  for (const auto& substitution : resolved.substitutions) add_secrets(resolved.text, substitution, secrets);
+  return std::move(resolved.text);
 }
 
 }  // namespace highwater::connect

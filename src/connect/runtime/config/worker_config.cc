@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
 #include "connect/runtime/config/internal_topics.h"

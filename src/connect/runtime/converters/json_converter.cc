@@ -2,7 +2,6 @@
 #include <map>
 #include <unordered_map>
 
-#include "connect/api/and_then.h"
 #include "connect/api/change_headers.h"
 #include "connect/runtime/converters/converter.h"
 #include "serde/plain/envelope_schema.h"
@@ -46,16 +45,14 @@ class JsonConverter final : public Converter {
     if (!bytes || (bytes->empty() && !has_envelope_)) return TypedValue{};
     if (fixed_) return fixed_->read(*bytes);
     if (auto value = decode_compact(*bytes)) return std::move(*value);
-    const auto envelope = Json::parse(*bytes);
-    if (!envelope) return fatal("the bytes are not JSON: " + envelope.error().text);
-    if (envelope->size() != 2 || !envelope->contains("schema") || !envelope->contains("payload"))
+    HW_ASSIGN(const auto envelope, or_fatal(Json::parse(*bytes), "the bytes are not JSON: "));
+    if (envelope.size() != 2 || !envelope.contains("schema") || !envelope.contains("payload"))
       return fatal(
           R"(with schemas.enable=true, the JSON must have exactly the members "schema" and "payload"; )"
           "for plain JSON, set the converter's schemas.enable=false, which a connector can do only if it also names "
           "the class in key.converter or value.converter");
-    const auto reader = reader_for((*envelope)["schema"].dump());
-    if (!reader) return fatal("invalid schema in the envelope: " + reader.error().text);
-    return (*reader)->read((*envelope)["payload"].dump());
+    HW_ASSIGN(const auto reader, or_fatal(reader_for(envelope["schema"].dump()), "invalid schema in the envelope: "));
+    return reader->read(envelope["payload"].dump());
   }
 
  private:
@@ -69,9 +66,8 @@ class JsonConverter final : public Converter {
     serde::DecoderPtr decoder;
 
     TaskResult<TypedValue> read(std::string_view json) const {
-      auto value = decoder->decode(json);
-      if (!value) return fatal(value.error().text);
-      return TypedValue{schema, std::move(*value)};
+      HW_ASSIGN(auto value, or_fatal(decoder->decode(json)));
+      return TypedValue{schema, std::move(value)};
     }
   };
 

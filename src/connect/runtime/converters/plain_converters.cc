@@ -66,9 +66,8 @@ class PrimitiveConverter final : public Converter {
 
   TaskResult<TypedValue> decode(NullableBytes bytes, const kafka::Received& /*source*/) override {
     if (!bytes) return TypedValue{schema_, {}};
-    auto value = decoder_->decode(*bytes);
-    if (!value) return fatal(value.error().text);
-    return TypedValue{schema_, std::move(*value)};
+    HW_ASSIGN(auto value, or_fatal(decoder_->decode(*bytes)));
+    return TypedValue{schema_, std::move(value)};
   }
 
  private:

@@ -2,8 +2,6 @@
 #include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
-#include <algorithm>
-
 #include "connect/api/change_headers.h"
 #include "connect/runtime/converters/converter.h"
 

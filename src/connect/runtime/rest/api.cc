@@ -75,12 +75,11 @@ Result<http::Response, http::ClientError> Api::forward(const http::Request& requ
                            Duration::from_seconds(90)};
   if (const auto credentials = request.header("Authorization"))
     copy.headers.push_back({"Authorization", std::string(*credentials)});
-  auto response = peers_.send(copy);
-  if (!response) return response;
-  http::Response relayed{response->status, response->content_type, std::move(response->body)};
-  if (const auto location = response->header("Location"))
+  HW_ASSIGN(auto response, peers_.send(copy));
+  http::Response relayed{response.status, response.content_type, std::move(response.body)};
+  if (const auto location = response.header("Location"))
     relayed.headers.push_back({"Location", replace_all(*location, url, request.base_url())});
-  if (const auto cause = response->header(http::error_cause_header))
+  if (const auto cause = response.header(http::error_cause_header))
     relayed.headers.push_back({http::error_cause_header, std::string(*cause)});
   return relayed;
 }
@@ -92,9 +91,8 @@ Reply Api::run_at(const http::Request& request, const std::function<std::string(
   constexpr const char* rebalancing_cause = "rebalancing";
   const std::int64_t deadline = monotonic_ms() + forward_limit_ms;
   for (;;) {
-    const auto view = worker_.join();
-    if (!view) return std::unexpected(view.error());
-    const std::string url = locate(**view);
+    HW_ASSIGN(const auto view, worker_.join());
+    const std::string url = locate(*view);
     if (url == environment().worker.url) return here();
     if (request.query("forward") == "false") {
       http::Response refusal = http::json_error(409, rebalancing);

@@ -219,9 +219,8 @@ ApiResult<ConfigWriter::Change> parse_creation(const Json& body) {
       return api_error(400,
                        fmt::format(R"(Unrecognized field "{}"; expected {{"name": ..., "config": {{...}}}})", key));
   if (!body["config"].is_object()) return api_error(400, "The request needs the object \"config\"");
-  auto config = parse_config(body["config"]);
-  if (!config) return std::unexpected(config.error());
-  ConfigWriter::Change change{std::string(trim(body["name"].text())), Mode::create, std::move(*config)};
+  HW_ASSIGN(auto config, parse_config(body["config"]));
+  ConfigWriter::Change change{std::string(trim(body["name"].text())), Mode::create, std::move(config)};
   const std::string state = http::to_lower(body["initial_state"].text());
   if (state == "paused" || state == "stopped") {
     change.initial_state = state == "paused" ? TargetState::paused : TargetState::stopped;

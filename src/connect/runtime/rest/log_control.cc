@@ -1,6 +1,6 @@
 #include "connect/runtime/rest/log_control.h"
 
-#include "connect/runtime/storage/job.h"
+#include "connect/api/clocks.h"
 
 namespace highwater::connect {
 

@@ -33,10 +33,9 @@ Json last_progress(const Api& api, const std::string& name) {
 }
 
 Reply list_migrations(Api& api, const Request& /*request*/) {
-  const auto stored = api.environment().offsets.read(progress_owner);
-  if (!stored) return api_error(503, stored.error().text);
+  HW_ASSIGN(const auto stored, or_status(503, api.environment().offsets.read(progress_owner)));
   Json connectors = Json::object();
-  for (const auto& [id, entry] : *stored) connectors.add(entry.partition["connector"].text(), entry.offset);
+  for (const auto& [id, entry] : stored) connectors.add(entry.partition["connector"].text(), entry.offset);
   const WorkerConfig& worker = api.environment().worker;
   Json settings =
       Json::object({{"consumer.auto.offset.reset", "earliest"}, {"consumer.isolation.level", "read_committed"}});
@@ -110,8 +109,7 @@ TaskResult<> copy_signal_position(kafka::Admin& admin, const Config& config, con
     if (!uses_group || own.topic_id != facts->id) return {};
     return task_result("Committing to the group " + group, admin.set_group_offsets(group, {{first, own.offset}}));
   }
-  kafka::Partitions partitions;
-  for (std::int32_t index = 0; index < std::ssize(facts->partitions); ++index) partitions.insert({topic, index});
+  const kafka::Partitions partitions = partitions_of_topic(topic, std::ssize(facts->partitions));
   capture::SignalPositions positions;
   for (const auto& [partition, end] : admin.list_offsets(partitions, kafka::latest)) {
     HW_ASSIGN(const std::int64_t next, task_result("Looking up topic " + topic, end));
@@ -185,15 +183,10 @@ Reply take_handover_step(Api& api, const Request& request) {
   if (!taken && (!taken.error().is_retriable() || handover.step == Handover::Step::check))
     return api_error(500, "On the new worker: " + config.secrets.redact(taken.error().text));
   if (!taken) handover.awaited = "the end of an error: " + taken.error().text;
-  Json offsets = Json::array();
-  for (const auto& [partition, offset] : handover.offsets)
-    offsets.push(Json::object({{"partition", partition}, {"offset", offset}}));
   const auto redacted = [&](const std::vector<std::string>& texts) {
-    Json list = Json::array();
-    for (const std::string& text : texts) list.push(config.secrets.redact(text));
-    return list;
+    return json_array(texts, [&](const std::string& text) { return config.secrets.redact(text); });
   };
-  return ok(Json::object({{"offsets", offsets},
+  return ok(Json::object({{"offsets", json_array(handover.offsets, &SourceOffset::to_json)},
                           {"mark", handover.mark},
                           {"awaited", config.secrets.redact(handover.awaited)},
                           {"obstacles", redacted(handover.obstacles)},

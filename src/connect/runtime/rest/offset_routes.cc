@@ -17,10 +17,7 @@ constexpr std::int64_t task_stop_limit_ms = 30'000;
 Reply get_offsets(Api& api, const Request& request) {
   HW_ASSIGN(const ConnectorPtr state, api.connector(request));
   HW_ASSIGN(const auto offsets, read_offsets(api.environment(), *state));
-  Json list = Json::array();
-  for (const auto& [partition, offset] : offsets)
-    list.push(Json::object({{"partition", partition}, {"offset", offset}}));
-  return ok(Json::object({{"offsets", list}}));
+  return ok(Json::object({{"offsets", json_array(offsets, &SourceOffset::to_json)}}));
 }
 
 // A stopping task still commits, which would undo the change.
@@ -72,10 +69,9 @@ Reply change(Api& api, const Request& request, const std::optional<std::vector<S
 }
 
 Reply alter_offsets(Api& api, const Request& request) {
-  const auto body = parse_body(request);
-  if (!body) return std::unexpected(body.error());
+  HW_ASSIGN(const auto body, parse_body(request));
   std::vector<SourceOffset> changes;
-  for (const Json& entry : (*body)["offsets"].items()) {
+  for (const Json& entry : body["offsets"].items()) {
     if (!entry.contains("partition") || !entry.contains("offset"))
       return api_error(400, "Each entry of \"offsets\" needs a partition and an offset, which may be null");
     changes.push_back({entry["partition"], entry["offset"]});

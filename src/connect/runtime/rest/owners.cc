@@ -115,18 +115,12 @@ services::OwnerAccounts::Principals Owners::principals() const {
 ApiResult<Owners::Topics> Owners::list_topics() {
   std::unique_lock lock(mutex_);
   if (!admin_) {
-    auto opened =
-        kafka::Admin::open(with_defaults(worker_.environment().worker.admin,
-                                         {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
-                           context_.runtime());
-    if (!opened) return api_error(500, opened.error().text);
-    admin_ = std::move(*opened);
+    const kafka::Config& settings = worker_.environment().worker.admin;
+    HW_ASSIGN(admin_, or_status(500, open_task_admin(settings, context_.runtime(), Milliseconds(5000))));
   }
   kafka::Admin& admin = *admin_;
   lock.unlock();
-  auto topics = admin.list_topics();
-  if (!topics) return api_error(503, "Cannot list the topics: " + topics.error().text);
-  return std::move(*topics);
+  return or_status(503, admin.list_topics(), "Cannot list the topics: ");
 }
 
 ApiResult<> Owners::require_uses(const services::User& user, const ConnectorConfig& parsed) {
@@ -176,9 +170,8 @@ ApiResult<> Owners::check_share(const std::string& user, const std::string& name
 }
 
 ApiResult<Owner> Owners::record(const services::User& user, std::span<const services::Permission> permissions) {
-  const auto recorded = rights_.record(user, permissions);
-  if (!recorded) return api_error(503, recorded.error().text);
-  return Owner{user.principal(), recorded->to_stored_json()};
+  HW_ASSIGN(const auto recorded, or_status(503, rights_.record(user, permissions)));
+  return Owner{user.principal(), recorded.to_stored_json()};
 }
 
 ApiResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& requested,
@@ -303,8 +296,7 @@ ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optio
     // The ACLs or the account may have changed since the first review, so the loss may have another cause.
     if (found && found->lost_grant >= named) found->loss = excluded_topic_message(grants.principal);
   }
-  if (!found) return api_error(503, found.error().text);
-  return std::move(*found);
+  return or_status(503, std::move(found));
 }
 
 // The pause comes first, because a new owner record makes hold() do nothing.

@@ -21,9 +21,7 @@ std::string group_of(const std::string& name) { return "connect-" + name; }
 // No connector has the empty name. A right that covers it too was not granted for some connectors: it is on every
 // group, or comes from allow.everyone.if.no.acl.found.
 ApiResult<bool> has_blanket_right(const services::User& user, Use use) {
-  const auto allowed = user.may({name_operation(use), AclResource::group, group_of("")});
-  if (!allowed) return api_error(503, allowed.error().text);
-  return *allowed;
+  return or_status(503, user.may({name_operation(use), AclResource::group, group_of("")}));
 }
 
 }  // namespace
@@ -35,16 +33,13 @@ services::Permission cluster_permission(Use use) {
 bool is_restricted(const ConnectorState& state) { return state.config.contains(restricted_key); }
 
 ApiResult<> require(const services::User& user, const services::Permission& permission) {
-  const auto allowed = user.may(permission);
-  if (!allowed) return api_error(503, allowed.error().text);
-  if (!*allowed) return api_error(403, services::denial_message(user, permission));
+  HW_ASSIGN(const auto allowed, or_status(503, user.may(permission)));
+  if (!allowed) return api_error(403, services::denial_message(user, permission));
   return {};
 }
 
 ApiResult<bool> has_cluster_right(const services::User& user, Use use) {
-  const auto allowed = user.may(cluster_permission(use));
-  if (!allowed) return api_error(503, allowed.error().text);
-  return *allowed;
+  return or_status(503, user.may(cluster_permission(use)));
 }
 
 ApiResult<> require_name(const services::User& user, Use use, const std::string& name) {
@@ -83,13 +78,11 @@ ApiResult<Connectors> visible_connectors(const services::User& user, Connectors 
   HW_ASSIGN(const bool is_blanket, has_blanket_right(user, Use::read));
   if (is_blanket) return Connectors{};
   std::erase_if(all, [](const auto& entry) { return !is_restricted(*entry.second); });
-  std::vector<std::string> groups;
-  for (const auto& entry : all) groups.push_back(group_of(entry.first));
-  const auto allowed = user.may_each(name_operation(Use::read), AclResource::group, groups);
-  if (!allowed) return api_error(503, allowed.error().text);
+  const auto groups = map_items(all, [&](const auto& entry) { return group_of(entry.first); });
+  HW_ASSIGN(const auto allowed, or_status(503, user.may_each(name_operation(Use::read), AclResource::group, groups)));
   Connectors visible;
   for (std::size_t index = 0; const auto& entry : all)
-    if ((*allowed)[index++]) visible.insert(entry);
+    if (allowed[index++]) visible.insert(entry);
   return visible;
 }
 

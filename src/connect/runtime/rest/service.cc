@@ -1,5 +1,4 @@
 // The service `highwater connect`: a worker, its REST API and its metrics.
-#include <fmt/core.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -16,11 +15,9 @@ namespace highwater::connect {
 namespace {
 
 Result<ConfigWriter::Change> read_connector_file(const std::string& path, const WorkerConfig& worker) {
-  const auto text = program::read_text_file(path);
-  if (!text) return std::unexpected(text.error());
-  const auto body = parse_connector_file(*text);
-  if (!body) return failure(path + ": " + body.error().text);
-  auto change = parse_creation(*body);
+  HW_ASSIGN(const auto text, program::read_text_file(path));
+  HW_ASSIGN(const auto body, or_failure(parse_connector_file(text), path + ": "));
+  auto change = parse_creation(body);
   const std::string error = change ? parse_connector_config(change->config, worker).error_text() : change.error().text;
   if (!error.empty()) return failure(path + ": " + error);
   return std::move(*change);
@@ -114,9 +111,8 @@ Result<std::unique_ptr<services::Service>> create_service(services::Context& con
     return failure("Only connect-standalone takes connector files; use `highwater connector create FILE`");
   std::vector<ConfigWriter::Change> connectors;
   for (const std::string& path : context.extra_files()) {
-    auto connector = read_connector_file(path, config);
-    if (!connector) return std::unexpected(connector.error());
-    connectors.push_back(std::move(*connector));
+    HW_ASSIGN(auto connector, read_connector_file(path, config));
+    connectors.push_back(std::move(connector));
   }
   return std::make_unique<ConnectService>(context, std::move(config), std::move(connectors));
 }

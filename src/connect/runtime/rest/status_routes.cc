@@ -123,10 +123,9 @@ Reply set_target(Api& api, const Request& request) {
 
 Reply restart_connector(Api& api, const Request& request) {
   const std::string& name = request.parameter("connector");
-  const auto state = find_connector(api, request, "Unknown connector: " + name);
-  if (!state) return std::unexpected(state.error());
+  HW_ASSIGN(const auto state, find_connector(api, request, "Unknown connector: " + name));
   const RestartRequest restart{request.query_flag("includeTasks"), request.query_flag("onlyFailed")};
-  Json plan = connector_status(api, name, **state);
+  Json plan = connector_status(api, name, *state);
   const auto mark = [&](Json& status) {
     if (restart.only_failed && status["state"].text() != state_name(JobState::failed)) return;
     status.set("state", state_name(JobState::restarting));
@@ -162,14 +161,12 @@ Reply get_report(Api& api, const Request& request) {
 }
 
 Reply restart_task(Api& api, const Request& request) {
-  const auto id = parse_task(request);
-  if (!id) return std::unexpected(id.error());
-  const auto state = find_connector(api, request, "Unknown connector: " + id->connector);
-  if (!state) return std::unexpected(state.error());
-  if (std::cmp_greater_equal(id->task, (*state)->tasks.size())) return api_error(404, "Unknown task: " + id->text());
-  const auto owner = [&](const ClusterView& view) { return url_of_worker(api, *id, view); };
+  HW_ASSIGN(const auto id, parse_task(request));
+  HW_ASSIGN(const auto state, find_connector(api, request, "Unknown connector: " + id.connector));
+  if (std::cmp_greater_equal(id.task, state->tasks.size())) return api_error(404, "Unknown task: " + id.text());
+  const auto owner = [&](const ClusterView& view) { return url_of_worker(api, id, view); };
   return api.run_at(request, owner, [&]() -> Reply {
-    HW_TRY(api.worker().restart_task(*id));
+    HW_TRY(api.worker().restart_task(id));
     return no_body(204);
   });
 }

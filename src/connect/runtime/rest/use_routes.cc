@@ -20,26 +20,22 @@ struct ClusterTopics {
   std::set<std::string> names;
 };
 
-kafka::Result<kafka::Admin> open_worker_admin(const Api& api) {
-  return kafka::Admin::open(with_defaults(api.environment().worker.admin,
-                                          {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
-                            api.context().runtime());
+TaskResult<kafka::Admin> open_worker_admin(const Api& api) {
+  return open_task_admin(api.environment().worker.admin, api.context().runtime(), Milliseconds(5000));
 }
 
 ApiResult<ClusterTopics> list_cluster_topics(const Api& api) {
-  auto admin = open_worker_admin(api);
-  if (!admin) return api_error(500, admin.error().text);
-  const auto cluster = admin->describe_cluster();
-  const auto topics = cluster ? admin->list_topics() : std::unexpected(cluster.error());
+  HW_ASSIGN(auto admin, or_status(500, open_worker_admin(api)));
+  const auto cluster = admin.describe_cluster();
+  const auto topics = cluster ? admin.list_topics() : std::unexpected(cluster.error());
   if (!topics) return api_error(503, "Cannot list the topics: " + topics.error().text);
   return ClusterTopics{cluster->id, {topics->begin(), topics->end()}};
 }
 
 // From its state (docs/formats/mirror.md). A topic that was promoted or failed over is no longer the mirror's.
 ApiResult<> add_mirrored_topics(const Api& api, Dependent& mirror) {
-  const auto offsets = api.environment().offsets.read(mirror.name);
-  if (!offsets) return api_error(503, offsets.error().text);
-  for (const auto& [id, entry] : *offsets) {
+  HW_ASSIGN(const auto offsets, or_status(503, api.environment().offsets.read(mirror.name)));
+  for (const auto& [id, entry] : offsets) {
     const auto& [partition, offset] = entry;
     if (partition.contains("mirror")) mirror.source_cluster_id = offset["source_cluster_id"].text();
     const std::string& state = offset["state"].text();

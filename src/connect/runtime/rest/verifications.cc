@@ -25,8 +25,7 @@ ApiResult<Verifications::Pointer> Verifications::start(const TaskEnvironment& en
 
 Verifications::Pointer Verifications::find(const std::string& sink) const {
   const std::scoped_lock lock(mutex_);
-  const auto found = by_sink_.find(sink);
-  return found == by_sink_.end() ? nullptr : found->second;
+  return value_or_default(by_sink_, sink);
 }
 
 void Verifications::stop() {

@@ -14,10 +14,8 @@ namespace {
 using http::Request;
 
 Reply get_root(Api& api, const Request& /*request*/) {
-  auto admin = kafka::Admin::open(with_defaults(api.context().client_config(),
-                                                {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
-                                  api.context().runtime());
-  const auto cluster = admin ? admin->describe_cluster() : std::unexpected(admin.error());
+  auto admin = open_task_admin(api.context().client_config(), api.context().runtime(), Milliseconds(5000));
+  const auto cluster = admin ? admin->describe_cluster() : std::unexpected(kafka::Error());
   // Tools choose their requests by the version, so it is that of Apache's API.
   Reply reply = ok(Json::object({{"version", "4.4.0"},
                                  {"commit", fmt::format("highwater-{}", plugin_version())},
@@ -43,14 +41,13 @@ Reply get_logger(Api& api, const Request& request) {
 }
 
 Reply set_logger(Api& api, const Request& request) {
-  const auto body = parse_body(request);
-  if (!body) return std::unexpected(body.error());
-  if (!(*body)["level"].is_string()) return api_error(400, "Desired 'level' parameter was not specified in request.");
-  std::string text = (*body)["level"].text();
+  HW_ASSIGN(const auto body, parse_body(request));
+  if (!body["level"].is_string()) return api_error(400, "Desired 'level' parameter was not specified in request.");
+  std::string text = body["level"].text();
   std::ranges::transform(text, text.begin(),
                          [](unsigned char letter) { return static_cast<char>(std::toupper(letter)); });
   const auto level = log_level(text);
-  if (!level) return api_error(404, fmt::format("invalid log level '{}'.", (*body)["level"].text()));
+  if (!level) return api_error(404, fmt::format("invalid log level '{}'.", body["level"].text()));
   const std::string& name = request.parameter("logger");
   if (http::equals_ignoring_case(request.query("scope").value_or(""), "cluster"))
     return api.run_on_leader(request, [&]() -> Reply {

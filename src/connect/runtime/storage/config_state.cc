@@ -4,15 +4,14 @@
 #include <ranges>
 #include <utility>
 
+#include "common/foundation/base/try.h"
+
 namespace highwater::connect {
 namespace {
 
 Result<Properties> read_properties(const Json& value) {
   if (!value["properties"].is_object()) return failure("it has no object \"properties\"");
-  Properties properties;
-  for (const auto& [key, text] : value["properties"].members())
-    if (!text.is_null()) properties.emplace(key, text.text());
-  return properties;
+  return properties_of(value["properties"]);
 }
 
 void update_has_current_tasks(ConnectorState& state) {
@@ -43,10 +42,9 @@ Result<void> ConfigState::apply(std::string_view key, std::optional<std::string_
       {"restart-connector-", &ConfigState::apply_restart}};
   offset_ = offset;
   if (key == "session-key" || key.starts_with(logger_key_prefix)) return {};
-  const auto json = value ? Json::parse(*value) : Json();
-  if (!json) return std::unexpected(json.error());
+  HW_ASSIGN(const auto json, value ? Json::parse(*value) : Json());
   for (const auto& [prefix, handler] : handlers)
-    if (key.starts_with(prefix)) return (this->*handler)(key.substr(prefix.size()), *json);
+    if (key.starts_with(prefix)) return (this->*handler)(key.substr(prefix.size()), json);
   return failure("its key is unknown");
 }
 
@@ -65,10 +63,9 @@ Result<void> ConfigState::apply_connector(std::string_view name, const Json& val
     if (state.fenced_task_count == 0) entries_.erase(std::string(name));
     return {};
   }
-  auto config = read_properties(value);
-  if (!config) return std::unexpected(config.error());
+  HW_ASSIGN(auto config, read_properties(value));
   ConnectorState& state = edit(name);
-  state.config = std::move(*config);
+  state.config = std::move(config);
   state.owner = {value["owner"].text(), value[value.contains("grants") ? "grants" : "ownerAccount"]};
   state.config_offset = offset_;
   update_has_current_tasks(state);
@@ -79,9 +76,8 @@ Result<void> ConfigState::apply_task(std::string_view id, const Json& value) {
   if (value.is_null()) return {};
   const auto task = JobId::parse_task(id);
   if (!task) return failure("its key has no task index");
-  auto config = read_properties(value);
-  if (!config) return std::unexpected(config.error());
-  uncommitted_[task->connector][task->task] = std::move(*config);
+  HW_ASSIGN(auto config, read_properties(value));
+  uncommitted_[task->connector][task->task] = std::move(config);
   return {};
 }
 

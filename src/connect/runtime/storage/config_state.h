@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "connect/api/json_forms.h"
+#include "connect/api/lists.h"
 #include "connect/runtime/storage/job.h"
 #include "connect/runtime/storage/state_log.h"
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <compare>
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,9 +22,5 @@ struct JobId {
   auto operator<=>(const JobId&) const = default;
 };
 using Jobs = std::set<JobId>;
-
-// In milliseconds.
-std::int64_t monotonic_ms();
-std::int64_t wall_clock_ms();
 
 }  // namespace highwater::connect

@@ -4,6 +4,8 @@
 #include <optional>
 #include <vector>
 
+#include "connect/api/scanning.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -31,11 +33,7 @@ struct Parser {
   bool is_valid = true;
   std::vector<std::string_view> arrays = {};
 
-  bool skip(std::string_view prefix) {
-    if (!rest.starts_with(prefix)) return false;
-    rest.remove_prefix(prefix.size());
-    return true;
-  }
+  bool skip(std::string_view prefix) { return skip_prefix(rest, prefix); }
 
   void expect(std::string_view prefix) { is_valid = skip(prefix) && is_valid; }
 
@@ -46,11 +44,7 @@ struct Parser {
     return taken;
   }
 
-  std::uint32_t integer() {
-    std::uint32_t number = 0;
-    for (const char byte : take(4)) number = number << 8 | static_cast<unsigned char>(byte);
-    return number;
-  }
+  std::uint32_t integer() { return static_cast<std::uint32_t>(read_big_endian(take(4))); }
 
   std::optional<std::string_view> array() {
     if (skip(null_reference)) return std::nullopt;

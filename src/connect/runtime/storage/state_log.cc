@@ -23,8 +23,7 @@ namespace {
 
 template <class T>
 Result<void> outcome(const kafka::Result<T>& result) {
-  if (!result) return failure(result.error().text);
-  return {};
+  return result ? Result<void>() : failure(result.error().text);
 }
 
 class TopicStateLog final : public StateLog {

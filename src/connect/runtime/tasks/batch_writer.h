@@ -4,7 +4,7 @@
 
 #include "common/protocol/api/error_code.h"
 #include "connect/api/capture_task.h"
-#include "connect/api/schemas_only.h"
+#include "connect/api/change_headers.h"
 #include "connect/api/value_text.h"
 #include "connect/runtime/tasks/delivery_reports.h"
 #include "connect/runtime/tasks/source_context.h"
@@ -166,7 +166,8 @@ class BatchWriter {
     if (pipeline_.transform(record) != Verdict::keep) return;
     const std::string topic = std::exchange(record.topic, record.topic + cdc::empty_table_suffix);
     if (const auto encoded = pipeline_.encode(record); !encoded)
-      runner_.log().warn("SQL cannot infer the columns of {} before its first row: {}", topic, encoded.error().describe());
+      runner_.log().warn("SQL cannot infer the columns of {} before its first row: {}", topic,
+                         encoded.error().describe());
     if (const auto created = topics_.create(topic); !created)
       runner_.log().warn("Topic {} is created with its first row: {}", topic, created.error().text);
   }

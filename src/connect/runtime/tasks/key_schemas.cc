@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <vector>
 
 #include "common/foundation/base/try.h"
 #include "serde/plain/envelope_schema.h"
@@ -107,8 +106,7 @@ TaskResult<> KeySchemas::note(const std::string& stream, const Record& record,
 
 Result<void> KeySchemas::clear() {
   HW_ASSIGN(const SourceOffsets stored, store_.read(name_));
-  std::vector<SourceOffset> removed;
-  for (const auto& [id, entry] : stored) removed.push_back({entry.partition, Json()});
+  const auto removed = map_items(stored, [](const auto& entry) { return SourceOffset{entry.second.partition}; });
   return removed.empty() ? Result<void>() : store_.write(name_, removed);
 }
 

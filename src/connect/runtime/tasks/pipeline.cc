@@ -100,9 +100,8 @@ Verdict Pipeline::route_truncate(Record& record) {
 }
 
 Result<Verdict> Pipeline::apply(Step& step, Record& record) {
-  const auto selected = step.predicate ? step.predicate->test(record) : true;
-  if (!selected) return std::unexpected(selected.error());
-  return *selected == step.config->negates ? Verdict::keep : step.transform->apply(record);
+  HW_ASSIGN(const auto selected, step.predicate ? step.predicate->test(record) : true);
+  return selected == step.config->negates ? Verdict::keep : step.transform->apply(record);
 }
 
 Result<Verdict, RecordError> Pipeline::apply_all(Record& record) {

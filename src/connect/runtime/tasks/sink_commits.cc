@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "connect/api/lists.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -53,8 +55,7 @@ void SinkCommits::request_reread(const kafka::Partition& partition, const kafka:
 
 // INT64_MAX if there is none.
 std::int64_t SinkCommits::reread_offset(const kafka::Partition& partition, const std::string& topic_id) const {
-  const auto found = rereads_.find(partition);
-  return found != rereads_.end() && found->second.contains(topic_id) ? found->second.at(topic_id) : INT64_MAX;
+  return value_or_default(value_or_default(rereads_, partition), topic_id, INT64_MAX);
 }
 
 std::optional<std::int64_t> SinkCommits::take_reread(const kafka::Partition& partition,

@@ -1,7 +1,6 @@
 // The consumer of a sink task: its settings and membership, which of its partitions give records, and its lag.
 #pragma once
 
-#include "common/foundation/base/try.h"
 #include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {

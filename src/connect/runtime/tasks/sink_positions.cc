@@ -53,8 +53,7 @@ TaskResult<std::int64_t> first_offset(kafka::Consumer& consumer, const kafka::Pa
 
 // Earlier releases and Apache's workers commit only the partitions that had records.
 bool has_other_offsets(kafka::Consumer& consumer, const kafka::TopicEvent& event) {
-  kafka::Partitions all;
-  for (std::int32_t index = 0; index < event.partition_count; ++index) all.insert({event.partition.topic, index});
+  const kafka::Partitions all = partitions_of_topic(event.partition.topic, event.partition_count);
   return !consumer.committed(all).value_or(kafka::Offsets()).empty();
 }
 
@@ -244,8 +243,7 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
 }
 
 bool SinkPositions::resets_to_earliest() const {
-  const auto policy = config_.consumer.find("auto.offset.reset");
-  return policy == config_.consumer.end() || http::equals_ignoring_case(policy->second, "earliest");
+  return http::equals_ignoring_case(value_or_default(config_.consumer, "auto.offset.reset", "earliest"), "earliest");
 }
 
 // Where a task that gets the partition now begins. INT64_MAX if only auto.offset.reset can tell.

@@ -2,7 +2,6 @@
 // connectors.
 #pragma once
 
-#include "common/foundation/base/try.h"
 #include "connect/api/kafka_source.h"
 #include "connect/runtime/tasks/source_commits.h"
 #include "connect/runtime/tasks/task_runner.h"
@@ -14,8 +13,7 @@ class WorkerSourceContext : public TaskRunner, public KafkaSourceContext {
   using TaskRunner::TaskRunner;
 
   Json offset(const Json& partition) const override {
-    const auto found = start_offsets_.find(partition_id(partition));
-    return found == start_offsets_.end() ? Json() : found->second.offset;
+    return value_or_default(start_offsets_, partition_id(partition)).offset;
   }
 
   TaskResult<> reject(std::string_view reason) override { return tolerate(std::string(reason)); }
@@ -59,9 +57,7 @@ class WorkerSourceContext : public TaskRunner, public KafkaSourceContext {
     return kind == ClientKind::producer ? config().producer : config().consumer;
   }
   std::vector<SourceOffset> stored_offsets() const override {
-    std::vector<SourceOffset> offsets;
-    for (const auto& entry : start_offsets_) offsets.push_back(entry.second);
-    return offsets;
+    return map_items(start_offsets_, [&](const auto& entry) { return entry.second; });
   }
   Result<OtherConnector> other_connector(const std::string& name) override {
     HW_ASSIGN(const SourceOffsets stored, environment_.offsets.read(name));

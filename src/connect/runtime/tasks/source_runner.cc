@@ -27,9 +27,7 @@ class SourceRunner final : public WorkerSourceContext {
   TaskResult<> start() override {
     HW_TRY(connect());
     if (!store_) {
-      auto store = open_offset_store(environment_, config());
-      if (!store) return fatal(store.error().text);
-      store_ = std::move(*store);
+      HW_ASSIGN(store_, or_fatal(open_offset_store(environment_, config())));
     }
     const kafka::BlockingScope scope;
     if (const auto created = store_->log().create(); !created)

@@ -1,7 +1,6 @@
 // The topics that a source's producer has used. Creates them by the connector's rules, and notices their deletion.
 #pragma once
 
-#include "common/foundation/base/try.h"
 #include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/tasks/source_commits.h"
 #include "connect/runtime/tasks/task_runner.h"

@@ -45,11 +45,6 @@ Milliseconds time_between(Instant now, Instant deadline) {
 
 }  // namespace
 
-std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error) {
-  std::string text = fmt::format("{} failed: {}", action, error.text);
-  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
-}
-
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults) {
   base.merge(defaults);
   return base;

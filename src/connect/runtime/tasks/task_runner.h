@@ -14,7 +14,6 @@
 #include <string_view>
 
 #include "common/machines/supervisor/supervisor.h"
-#include "connect/api/and_then.h"
 #include "connect/api/task_report.h"
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/config_store.h"
@@ -178,15 +177,6 @@ class TaskRunner : public virtual TaskContext, private LogSink {
 auto blocking(auto call) {
   const kafka::BlockingScope scope;
   return call();
-}
-// Retriable if the error is transient. `action` is like "Committing offsets".
-std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error);
-// The same for a result. A Failure, as of the worker's stores, is always retriable.
-template <class Value, class Error>
-TaskResult<Value> task_result(std::string_view action, std::expected<Value, Error> result) {
-  if (result) return on_success(TaskResult<>(), [&] { return *std::move(result); });
-  if constexpr (std::is_same_v<Error, kafka::Error>) return kafka_error(action, result.error());
-  return retriable(std::string(action) + " failed: " + result.error().text);
 }
 // `base` with those of `defaults` that it lacks.
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults);

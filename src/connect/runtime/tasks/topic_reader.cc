@@ -29,10 +29,9 @@ class KafkaTopicReader final : public TopicReader {
   TaskResult<std::vector<std::string>> topics() override {
     std::vector<std::string> names = config_.common.list("topics");
     if (!names.empty()) return names;
-    const auto pattern = Regex::compile(config_.common.text("topics.regex"));
-    if (!pattern) return fatal(pattern.error().text);
+    HW_ASSIGN(const auto pattern, or_fatal(Regex::compile(config_.common.text("topics.regex"))));
     HW_ASSIGN(names, all_topics());
-    std::erase_if(names, [&](const std::string& name) { return !pattern->matches(name).value_or(false); });
+    std::erase_if(names, [&](const std::string& name) { return !pattern.matches(name).value_or(false); });
     return names;
   }
 
@@ -44,8 +43,7 @@ class KafkaTopicReader final : public TopicReader {
     const auto facts = admin_.describe_topic(topic);
     if (!facts && is_unknown_topic(facts.error())) return Extent();
     if (!facts) return kafka_error("Looking up topic " + topic, facts.error());
-    kafka::Partitions partitions;
-    for (std::int32_t index = 0; index < std::ssize(facts->partitions); ++index) partitions.insert({topic, index});
+    const kafka::Partitions partitions = partitions_of_topic(topic, std::ssize(facts->partitions));
     Extent found{.topic_id = facts->id};
     HW_ASSIGN(found.starts, offsets_at(partitions, kafka::earliest));
     HW_ASSIGN(found.ends, offsets_at(partitions, kafka::latest));
@@ -78,9 +76,7 @@ class KafkaTopicReader final : public TopicReader {
   TaskResult<std::vector<std::int64_t>> offsets_at(const kafka::Partitions& partitions, std::int64_t time) {
     HW_ASSIGN(const kafka::Offsets found, task_result("Looking up offsets", consumer_.offsets_for(partitions, time)));
     if (found.size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
-    std::vector<std::int64_t> offsets;
-    for (const auto& [partition, offset] : found) offsets.push_back(offset);
-    return offsets;
+    return map_items(found, &kafka::Offsets::value_type::second);
   }
 
   TaskResult<> move_to(const kafka::Partition& partition, std::int64_t offset) {

@@ -61,8 +61,7 @@ TaskResult<TruncateEvents::Outcome> TruncateEvents::prepare(Record& record, Kind
       settings && (*settings)["cleanup.policy"].value.value_or("").contains("compact"))
     return Outcome::compacted;
   if (facts.partitions.size() == 1) return Outcome::ready;
-  kafka::Partitions partitions;
-  for (std::int32_t index = 0; index < std::ssize(facts.partitions); ++index) partitions.insert({record.topic, index});
+  const kafka::Partitions partitions = partitions_of_topic(record.topic, std::ssize(facts.partitions));
   std::string text = "topic:" + facts.id;
   if (!partitions.empty()) {
     for (const auto& [partition, end] : admin_->list_offsets(partitions, kafka::latest)) {

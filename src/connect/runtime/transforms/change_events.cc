@@ -73,21 +73,18 @@ class ExtractNewRecordState final : public FieldTransform {
     if (!record.value.schema) return failure(needs_schema);
     if (!is_change_event(record.value)) return Verdict::keep;
     const TypedValue event = record.value;
-    const auto operation = member(event, "op");
-    if (!operation) return std::unexpected(operation.error());
-    const bool is_delete = operation->value.as_string() == "d";
-    if (hides(operation->value.as_string(), record))
-      record.headers.push_back({std::string(operation_header), *operation});
-    if (operation->value.as_string() == "t" || (is_delete && drops_deletes_)) return Verdict::drop;
-    auto row = member(event, is_delete && rewrites_ ? "before" : "after");
-    if (!row) return std::unexpected(row.error());
+    HW_ASSIGN(const auto operation, member(event, "op"));
+    const bool is_delete = operation.value.as_string() == "d";
+    if (hides(operation.value.as_string(), record))
+      record.headers.push_back({std::string(operation_header), operation});
+    if (operation.value.as_string() == "t" || (is_delete && drops_deletes_)) return Verdict::drop;
+    HW_ASSIGN(auto row, member(event, is_delete && rewrites_ ? "before" : "after"));
     for (const Addition& header : headers_) {
-      auto value = added_value(event, header);
-      if (!value) return std::unexpected(value.error());
-      record.headers.push_back({header.name, std::move(*value)});
+      HW_ASSIGN(auto value, added_value(event, header));
+      record.headers.push_back({header.name, std::move(value)});
       if (is_delete) last_headers_.push_back(record.headers.back());
     }
-    record.value = std::move(*row);
+    record.value = std::move(row);
     if (record.value.value.is_null()) return Verdict::keep;
     record.value.schema = record.value.schema.with_optional(false);
     if (fields_.empty() && !rewrites_) return Verdict::keep;
@@ -104,17 +101,15 @@ class ExtractNewRecordState final : public FieldTransform {
 
   Result<Verdict> extend(TypedValue& row, const TypedValue& event, std::string_view deleted) {
     if (row.value.type() != Type::structure) return failure("the row of the change event is not a struct");
-    auto fields = read(row);
-    if (!fields) return std::unexpected(fields.error());
+    HW_ASSIGN(auto fields, read(row));
     // Debezium replaces nulls with defaults only when it rewrites.
-    for (std::size_t i = 0; !rewrites_ && i < fields->size(); ++i) (*fields)[i].value = row.value[i];
-    if (rewrites_) fields->push_back({"__deleted", Schema(Type::string).optional(), Value::string(deleted)});
+    for (std::size_t i = 0; !rewrites_ && i < fields.size(); ++i) fields[i].value = row.value[i];
+    if (rewrites_) fields.push_back({"__deleted", Schema(Type::string).optional(), Value::string(deleted)});
     for (const Addition& field : fields_) {
-      const auto value = added_value(event, field);
-      if (!value) return std::unexpected(value.error());
-      fields->push_back({field.name, value->schema.optional(), value->value});
+      HW_ASSIGN(const auto value, added_value(event, field));
+      fields.push_back({field.name, value.schema.optional(), value.value});
     }
-    return write(row, *fields);
+    return write(row, fields);
   }
 
   std::vector<Addition> fields_;

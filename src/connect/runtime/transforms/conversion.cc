@@ -3,7 +3,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <cmath>
 #include <limits>
 #include <map>
@@ -90,17 +89,16 @@ class ValueConversion : public FieldTransform {
   virtual Result<void> convert(NamedValue& field) const = 0;
 
   Result<Verdict> convert_fields(TypedValue& edited) {
-    auto fields = read(edited);
-    if (!fields) return std::unexpected(fields.error());
+    HW_ASSIGN(auto fields, read(edited));
     for (const std::string& name : names_) {
-      NamedValue* field = find_field(*fields, name);
+      NamedValue* field = find_field(fields, name);
       if (field == nullptr) {
-        if (!edited.schema) fields->push_back({name});
+        if (!edited.schema) fields.push_back({name});
       } else if (const auto converted = convert(*field); !converted) {
         return failure(fmt::format("field {}: {}", name, converted.error().text));
       }
     }
-    return write(edited, *fields, edited.schema);
+    return write(edited, fields, edited.schema);
   }
 
   std::vector<std::string> names_;
@@ -175,9 +173,7 @@ class MaskField final : public ValueConversion {
   Result<void> convert(NamedValue& field) const override {
     const Type type = field.value.type();
     if (type == Type::null) return {};
-    auto masked = replacement_.is_null() ? empty_value(type) : replaced_value(type);
-    if (!masked) return std::unexpected(masked.error());
-    field.value = std::move(*masked);
+    HW_ASSIGN(field.value, replacement_.is_null() ? empty_value(type) : replaced_value(type));
     if (type != Type::decimal || !field.schema) return {};
     const auto scaled = field.value.as_decimal().with_scale(field.schema.scale());
     if (!scaled) return failure("the replacement has more decimal places than the field");
@@ -257,9 +253,8 @@ class TimestampConverter final : public ValueConversion {
     if (is_container(field.schema.type())) return failure("a struct, map or array is no time");
     if (field.schema) field.schema = Schema(type_).with_optional(field.schema.is_optional());
     if (field.value.is_null()) return {};
-    const auto ms = milliseconds_of(field.value);
-    if (!ms) return std::unexpected(ms.error());
-    field.value = value_at(*ms);
+    HW_ASSIGN(const auto ms, milliseconds_of(field.value));
+    field.value = value_at(ms);
     return {};
   }
 

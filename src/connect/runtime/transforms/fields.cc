@@ -71,8 +71,7 @@ Result<Fields> FieldTransform::read(const TypedValue& source) const {
 Result<void> FieldTransform::update_schema(const Fields& fields, const Schema& pattern) {
   const auto same = [](const NamedValue& a, const serde::Field& b) { return a.name == b.name && a.schema == b.schema; };
   if (pattern == pattern_ && std::ranges::equal(fields, result_.fields(), same)) return {};
-  std::vector<serde::Field> described;
-  for (const NamedValue& field : fields) described.push_back({field.name, field.schema});
+  auto described = map_items(fields, [&](const NamedValue& field) { return serde::Field{field.name, field.schema}; });
   Schema schema = with_metadata(Schema::structure(std::move(described)), pattern).with_optional(pattern.is_optional());
   for (std::size_t i = 0; i < fields.size(); ++i)
     if (schema.field_index(fields[i].name) != i) return failure("two fields would be named " + fields[i].name);

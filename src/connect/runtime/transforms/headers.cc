@@ -45,16 +45,15 @@ class HeaderFrom final : public FieldTransform {
 
   Result<Verdict> apply(Record& record) override {
     TypedValue& edited = target(record);
-    auto fields = read(edited);
-    if (!fields) return std::unexpected(fields.error());
+    HW_ASSIGN(auto fields, read(edited));
     for (std::size_t i = 0; i < names_.size(); ++i) {
-      const NamedValue* field = find_field(*fields, names_[i]);
+      const NamedValue* field = find_field(fields, names_[i]);
       if (field == nullptr && edited.schema) return failure("the schema has no field " + names_[i]);
       record.headers.push_back({keys_[i], field != nullptr ? TypedValue{field->schema, field->value} : TypedValue{}});
     }
     if (!moves_) return Verdict::keep;
-    std::erase_if(*fields, [&](const NamedValue& field) { return std::ranges::count(names_, field.name) > 0; });
-    return write(edited, *fields);
+    std::erase_if(fields, [&](const NamedValue& field) { return std::ranges::count(names_, field.name) > 0; });
+    return write(edited, fields);
   }
 
  private:

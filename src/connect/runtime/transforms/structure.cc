@@ -98,9 +98,8 @@ class Flatten final : public FieldTransform {
   }
 
   Result<void> add_map(const std::string& prefix, const Value& map, Fields& flat) const {
-    auto fields = read({{}, map});
-    if (!fields) return std::unexpected(fields.error());
-    for (NamedValue& field : *fields) {
+    HW_ASSIGN(auto fields, read({{}, map}));
+    for (NamedValue& field : fields) {
       field.name = joined(prefix, field.name);
       if (field.value.type() != Type::map) {
         flat.push_back(std::move(field));
@@ -149,16 +148,15 @@ class InsertField final : public FieldTransform {
   Result<Verdict> apply(Record& record) override {
     TypedValue& edited = target(record);
     if (edited.value.is_null()) return Verdict::keep;
-    auto fields = read(edited);
-    if (!fields) return std::unexpected(fields.error());
+    HW_ASSIGN(auto fields, read(edited));
     for (const auto& [source, name, schema] : insertions_) {
       if (source == Source::offset && !record.origin) return failure("only the records of a sink have an offset");
       Value value = value_of(source, record);
       if (!edited.schema && value.is_null()) continue;
       if (!edited.schema && source == Source::timestamp) value = Value::int64(value.as_int());
-      fields->push_back({name, schema, std::move(value)});
+      fields.push_back({name, schema, std::move(value)});
     }
-    return write(edited, *fields);
+    return write(edited, fields);
   }
 
  private:
@@ -211,14 +209,13 @@ class ReplaceField final : public FieldTransform {
   Result<Verdict> apply(Record& record) override {
     TypedValue& edited = target(record);
     if (edited.value.is_null()) return Verdict::keep;
-    auto fields = read(edited);
-    if (!fields) return std::unexpected(fields.error());
-    std::erase_if(*fields, [&](const NamedValue& field) {
+    HW_ASSIGN(auto fields, read(edited));
+    std::erase_if(fields, [&](const NamedValue& field) {
       return excluded_.contains(field.name) || (!included_.empty() && !included_.contains(field.name));
     });
-    for (NamedValue& field : *fields)
+    for (NamedValue& field : fields)
       if (const auto renamed = renames_.find(field.name); renamed != renames_.end()) field.name = renamed->second;
-    return write(edited, *fields);
+    return write(edited, fields);
   }
 
  private:
@@ -232,11 +229,10 @@ class ValueToKey final : public FieldTransform {
   explicit ValueToKey(Config& config) : FieldTransform(config, Part::value), names_(config.list("fields")) {}
 
   Result<Verdict> apply(Record& record) override {
-    auto fields = read(record.value);
-    if (!fields) return std::unexpected(fields.error());
+    HW_ASSIGN(auto fields, read(record.value));
     Fields key;
     for (const std::string& name : names_) {
-      const NamedValue* found = find_field(*fields, name);
+      const NamedValue* found = find_field(fields, name);
       if (found == nullptr && record.value.schema) return failure("the schema has no field " + name);
       key.push_back(found != nullptr ? *found : NamedValue{name});
     }

@@ -12,7 +12,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
-#include "connect/verify/comparison/values.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::comparison {
 namespace {
@@ -22,14 +22,10 @@ constexpr std::uint64_t point_type = 1;
 // In the type code of extended WKB.
 constexpr std::uint64_t z_flag = 1U << 31, m_flag = 1U << 30, srid_flag = 1U << 29;
 
-void append_wkb_number(std::string& out, std::uint64_t number, std::size_t bytes) {
-  for (std::size_t i = 0; i < bytes; ++i) out += static_cast<char>(number >> (8 * i));
-}
-
 // An empty point has NaN as its coordinates, whose bits differ between systems.
 void append_coordinate(std::string& out, double number) {
   if (std::isnan(number)) number = std::numeric_limits<double>::quiet_NaN();
-  append_wkb_number(out, std::bit_cast<std::uint64_t>(number), 8);
+  append_little_endian(out, std::bit_cast<std::uint64_t>(number), 8);
 }
 
 class WkbReader {
@@ -57,7 +53,7 @@ class WkbReader {
 
   std::uint64_t copy_count() {
     const std::uint64_t count = take(4);
-    append_wkb_number(result_, count, 4);
+    append_little_endian(result_, count, 4);
     return count;
   }
 
@@ -76,7 +72,7 @@ class WkbReader {
         ((code & 0xffff) / 1000) | ((code & z_flag) != 0 ? 1 : 0) | ((code & m_flag) != 0 ? 2 : 0);
     const std::uint64_t dimensions = 2 + (axes & 1) + ((axes >> 1) & 1);
     result_ += '\1';
-    append_wkb_number(result_, type + (1000 * axes), 4);
+    append_little_endian(result_, type + (1000 * axes), 4);
     const bool is_line = type == 2 || type == 8, has_rings = type == 3 || type == 17;
     if (type == point_type || is_line) return copy_coordinates(dimensions * (is_line ? copy_count() : 1));
     for (std::uint64_t parts = copy_count(); parts > 0 && is_valid_; --parts)
@@ -93,7 +89,7 @@ class WkbReader {
 // (X,Y)
 std::optional<std::string> wkb_of_point(std::string_view text) {
   std::string wkb = "\1";
-  append_wkb_number(wkb, point_type, 4);
+  append_little_endian(wkb, point_type, 4);
   const char* next = text.data();
   const char* const last = text.data() + text.size();
   for (const char delimiter : {',', ')'}) {
@@ -104,17 +100,6 @@ std::optional<std::string> wkb_of_point(std::string_view text) {
     next = end;
   }
   return next + 1 == last ? std::optional(wkb) : std::nullopt;
-}
-
-std::optional<std::string> wkb_of_digits(std::string_view digits) {
-  if (digits.size() % 2 != 0) return std::nullopt;
-  std::string wkb;
-  for (const char* pair = digits.data(); pair != digits.data() + digits.size(); pair += 2) {
-    unsigned byte = 0;
-    if (std::from_chars(pair, pair + 2, byte, 16).ptr != pair + 2) return std::nullopt;
-    wkb += static_cast<char>(byte);
-  }
-  return wkb;
 }
 
 }  // namespace
@@ -131,9 +116,9 @@ bool append_geometry(std::string& out, std::string_view text) {
     wkb = crypto::decode_base64(object["wkb"].text());
   } else if (const std::size_t end = text.find(';'); text.starts_with(prefix) && end != std::string_view::npos) {
     srid = whole_number<std::int64_t>(text.substr(prefix.size(), end - prefix.size()));
-    wkb = wkb_of_digits(text.substr(end + 1));
+    wkb = bytes_of_hex(text.substr(end + 1));
   } else {
-    wkb = wkb_of_digits(text);
+    wkb = bytes_of_hex(text);
   }
   return srid && wkb && WkbReader(*wkb, *srid).append_to(out);
 }

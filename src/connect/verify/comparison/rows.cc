@@ -2,20 +2,15 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/random.h"
 #include "common/foundation/base/try.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::comparison {
 namespace {
 
 constexpr std::uint64_t null_digest = 0x9e3779b97f4a7c15;
 constexpr std::size_t length_bytes = 4;
-
-// The finalizer of SplitMix64.
-std::uint64_t mixed(std::uint64_t bits) {
-  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
-  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
-  return bits ^ (bits >> 31);
-}
 
 std::uint64_t digest_of(Cell text) { return text ? std::hash<std::string_view>()(*text) : null_digest; }
 
@@ -39,14 +34,14 @@ class RowReader {
     if (end_.deleted_column && (cells.back() == "true" || cells.back() == "t" || cells.back() == "1")) return {};
     row_.key.clear();
     for (std::size_t i = 0; i < plan_.key_count; ++i) append_key_part(row_.key, text_of(i, cells));
-    row_.digest = row_.key_hash = mixed(digest_of(row_.key));
+    row_.digest = row_.key_hash = Random(digest_of(row_.key)).next();
     if (!visitor_.wants(row_)) return {};
     for (std::size_t i = plan_.key_count; i < end_.fields.size(); ++i) {
       const std::uint64_t digest = digest_of(text_of(i, cells));
       row_.column_digests[i] = static_cast<std::uint32_t>(digest);
-      row_.digest = mixed(row_.digest + null_digest) ^ digest;
+      row_.digest = Random(row_.digest + null_digest).next() ^ digest;
     }
-    row_.digest = mixed(row_.digest);
+    row_.digest = Random(row_.digest).next();
     visitor_.visit(row_);
     return {};
   }
@@ -77,8 +72,7 @@ void append_key_part(std::string& key, Cell part) {
 Key split_key(std::string_view key) {
   Key parts;
   while (!key.empty()) {
-    std::size_t length = 0;
-    for (const char byte : key.substr(0, length_bytes)) length = (length << 8) | static_cast<unsigned char>(byte);
+    const std::size_t length = read_big_endian(key.substr(0, length_bytes));
     key.remove_prefix(length_bytes);
     parts.emplace_back();
     if (length == 0) continue;
@@ -134,7 +128,7 @@ TaskResult<> find_rows(const Plan& plan, const End& end, std::span<const Key> ke
 
 std::size_t DifferenceFilter::place(std::uint64_t key_hash, std::uint64_t which) const {
   const std::size_t part = sums_.size() / sums_per_key;
-  return (which * part) + (mixed(key_hash + which) % part);
+  return (which * part) + (Random(key_hash + which).next() % part);
 }
 
 void DifferenceFilter::change(std::uint64_t key_hash, std::uint64_t amount) {

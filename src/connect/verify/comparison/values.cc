@@ -14,6 +14,8 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
 #include "common/http/message.h"
+#include "connect/api/lists.h"
+#include "connect/api/scanning.h"
 #include "connect/verify/comparison/geometry.h"
 #include "serde/datetime/calendar.h"
 
@@ -40,35 +42,14 @@ Moment moment_of(std::int64_t count, std::int64_t unit_ns) {
   return {floor_div(count, per_second), floor_mod(count, per_second) * unit_ns};
 }
 
-bool take_letter(std::string_view& text, char letter) {
-  if (!text.starts_with(letter)) return false;
-  text.remove_prefix(1);
-  return true;
-}
-
-// -1 without digits.
-std::int64_t take_digits(std::string_view& text) {
-  std::size_t count = 0;
-  std::int64_t number = 0;
-  for (; count < std::min<std::size_t>(text.size(), 9) && text[count] >= '0' && text[count] <= '9'; ++count)
-    number = (number * 10) + (text[count] - '0');
-  text.remove_prefix(count);
-  return count == 0 ? -1 : number;
-}
-
 // HH:MM[:SS[.FRACTION]][OFFSET]
 std::optional<Moment> parse_clock(std::string_view text) {
   const std::int64_t hours = take_digits(text);
-  const std::int64_t minutes = take_letter(text, ':') ? take_digits(text) : -1;
-  const std::int64_t seconds = take_letter(text, ':') ? take_digits(text) : 0;
+  const std::int64_t minutes = skip_prefix(text, ':') ? take_digits(text) : -1;
+  const std::int64_t seconds = skip_prefix(text, ':') ? take_digits(text) : 0;
   if (hours < 0 || minutes < 0 || seconds < 0) return std::nullopt;
-  Moment moment{(hours * 3600) + (minutes * 60) + seconds};
-  if (take_letter(text, '.')) {
-    const std::size_t before = text.size();
-    moment.nanos = take_digits(text);
-    if (moment.nanos < 0) return std::nullopt;
-    for (std::size_t digits = before - text.size(); digits < 9; ++digits) moment.nanos *= 10;
-  }
+  Moment moment{(hours * 3600) + (minutes * 60) + seconds, take_fraction(text, 9)};
+  if (moment.nanos < 0) return std::nullopt;
   if (!text.empty()) moment.seconds -= datetime::take_utc_offset(text).value_or(0);
   return text.empty() ? std::optional(moment) : std::nullopt;
 }
@@ -78,7 +59,7 @@ Moment negated(Moment moment) {
 }
 
 std::optional<Moment> parse_duration(std::string_view text) {
-  const bool is_negative = take_letter(text, '-');
+  const bool is_negative = skip_prefix(text, '-');
   const auto moment = parse_clock(text);
   return moment && is_negative ? negated(*moment) : moment;
 }
@@ -87,15 +68,15 @@ std::optional<Moment> parse_duration(std::string_view text) {
 std::optional<Moment> parse_moment(std::string_view text) {
   const bool is_before_christ = text.ends_with(" BC");
   if (is_before_christ) text.remove_suffix(3);
-  const bool is_negative = !take_letter(text, '+') && take_letter(text, '-');
+  const bool is_negative = !skip_prefix(text, '+') && skip_prefix(text, '-');
   datetime::CivilDate date{take_digits(text)};
-  date.month = take_letter(text, '-') ? take_digits(text) : -1;
-  date.day = take_letter(text, '-') ? take_digits(text) : -1;
+  date.month = skip_prefix(text, '-') ? take_digits(text) : -1;
+  date.day = skip_prefix(text, '-') ? take_digits(text) : -1;
   if (date.year < 0 || date.month < 1 || date.month > 12 || date.day < 1 || date.day > 31) return std::nullopt;
   date.year = is_before_christ ? 1 - date.year : is_negative ? -date.year : date.year;
   const std::int64_t days = datetime::days_from_civil(date);
   if (date.day > 28 && datetime::civil_from_days(days).day != date.day) return std::nullopt;
-  auto moment = take_letter(text, ' ') || take_letter(text, 'T') ? parse_clock(text)
+  auto moment = skip_prefix(text, ' ') || skip_prefix(text, 'T') ? parse_clock(text)
                 : text.empty()                                   ? std::optional(Moment())
                                                                  : std::nullopt;
   if (moment) moment->seconds += days * day_seconds;
@@ -165,18 +146,18 @@ struct Interval {
 // PnYnMnDTnHnMn.nS, where each number may be negative.
 std::optional<Interval> parse_interval(std::string_view text) {
   constexpr std::int64_t max_count = std::int64_t{1} << 40;
-  if (!take_letter(text, 'P')) return std::nullopt;
+  if (!skip_prefix(text, 'P')) return std::nullopt;
   Interval interval;
   bool is_in_time = false;
   for (int parts = 0; !text.empty(); ++parts) {
-    is_in_time = take_letter(text, 'T') || is_in_time;
+    is_in_time = skip_prefix(text, 'T') || is_in_time;
     const std::size_t end = text.find_first_of(is_in_time ? "HMS" : "YMD");
     if (end == std::string_view::npos || parts == 6) return std::nullopt;
     const char unit = text[end];
     std::string_view number = text.substr(0, end);
     text.remove_prefix(end + 1);
     if (unit == 'S') {
-      const bool is_negative = take_letter(number, '-');
+      const bool is_negative = skip_prefix(number, '-');
       const auto seconds = parse_clock("0:0:" + std::string(number));
       if (!seconds || !text.empty()) return std::nullopt;
       const Moment rest = is_negative ? negated(*seconds) : *seconds;
@@ -211,7 +192,7 @@ bool append_interval(std::string& out, std::string_view text, const Rule& rule) 
 
 bool is_plain_integer(std::string_view text) {
   if (text == "0") return true;
-  take_letter(text, '-');
+  skip_prefix(text, '-');
   return !text.empty() && text.front() != '0' &&
          std::ranges::all_of(text, [](char letter) { return letter >= '0' && letter <= '9'; });
 }
@@ -288,8 +269,7 @@ void append_document(std::string& out, const Json& json) {
     for (const Json& item : json.items()) append_document(out += &item == json.items().data() ? "" : ",", item);
     out += ']';
   } else if (json.is_object()) {
-    std::vector<const Json::Member*> members;
-    for (const Json::Member& member : json.members()) members.push_back(&member);
+    auto members = map_items(json.members(), [&](const Json::Member& member) { return &member; });
     std::ranges::sort(members, {}, &Json::Member::key);
     out += '{';
     for (const Json::Member* member : members) {
@@ -361,17 +341,17 @@ using Elements = std::vector<std::optional<std::string>>;
 
 // Nothing for several dimensions, or a lower bound other than 1.
 std::optional<Elements> parse_array(std::string_view text) {
-  if (!take_letter(text, '{') || text.starts_with('{')) return std::nullopt;
+  if (!skip_prefix(text, '{') || text.starts_with('{')) return std::nullopt;
   Elements elements;
   while (text.size() > 1) {
     std::string element;
-    const bool is_quoted = take_letter(text, '"');
+    const bool is_quoted = skip_prefix(text, '"');
     for (; text.size() > 1 && text.front() != (is_quoted ? '"' : ','); text.remove_prefix(1)) {
-      if (is_quoted) take_letter(text, '\\');
+      if (is_quoted) skip_prefix(text, '\\');
       element += text.front();
     }
-    if (is_quoted) take_letter(text, '"');
-    take_letter(text, ',');
+    if (is_quoted) skip_prefix(text, '"');
+    skip_prefix(text, ',');
     elements.push_back(!is_quoted && element == "NULL" ? std::nullopt : std::optional(std::move(element)));
   }
   return elements;
@@ -380,10 +360,9 @@ std::optional<Elements> parse_array(std::string_view text) {
 std::optional<Elements> parse_json_array(std::string_view text) {
   const auto json = Json::parse(text);
   if (!json || !json->is_array()) return std::nullopt;
-  Elements elements;
-  for (const Json& item : json->items())
-    elements.push_back(item.is_null() ? std::nullopt : std::optional(item.is_string() ? item.text() : item.dump()));
-  return elements;
+  return map_items(json->items(), [&](const Json& item) {
+    return item.is_null() ? std::nullopt : std::optional(item.is_string() ? item.text() : item.dump());
+  });
 }
 
 bool append_list(std::string& out, std::string_view text, Rule rule) {
@@ -572,22 +551,9 @@ void append_timestamp(std::string& out, std::int64_t count, std::int64_t unit_ns
   }
 }
 
-void append_hex(std::string& out, std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (const char byte : bytes) {
-    out += digits[static_cast<unsigned char>(byte) >> 4];
-    out += digits[static_cast<unsigned char>(byte) & 15];
-  }
-}
-
 void append_element(std::string& out, Cell element) {
-  out += element ? "\"" : "NULL";
-  if (!element) return;
-  for (const char letter : *element) {
-    if (letter == '"' || letter == '\\') out += '\\';
-    out += letter;
-  }
-  out += '"';
+  if (element) return append_element_text(out, *element);
+  out += "NULL";
 }
 
 }  // namespace highwater::connect::comparison

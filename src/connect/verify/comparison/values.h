@@ -121,7 +121,6 @@ Rules rules_for(const ColumnType& source, const ColumnType& copy, const Conversi
 void append_date(std::string& out, std::int64_t days);
 void append_time(std::string& out, std::int64_t count, std::int64_t unit_ns);
 void append_timestamp(std::string& out, std::int64_t count, std::int64_t unit_ns);
-void append_hex(std::string& out, std::string_view bytes);
 // An element of an array.
 void append_element(std::string& out, Cell element);
 

@@ -1,9 +1,7 @@
 #include "connect/verify/repair/extra_rows.h"
 
 #include <algorithm>
-#include <span>
 #include <string_view>
-#include <utility>
 
 #include "common/foundation/base/try.h"
 #include "connect/verify/comparison/rows.h"

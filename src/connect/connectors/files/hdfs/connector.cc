@@ -43,10 +43,8 @@ void validate_hdfs(Config& config) {
 }
 
 TaskResult<std::unique_ptr<SinkTask>> start_hdfs(const Config& config, SinkContext& context) {
-  auto files = hdfs::open_file_system(config, context);
-  if (!files) return std::unexpected(files.error());
-  return storage::make_file_sink(config, context, std::move(*files),
-                                 {.part_bytes = 8 << 20, .names_last_offset = true});
+  HW_ASSIGN(auto files, hdfs::open_file_system(config, context));
+  return storage::make_file_sink(config, context, std::move(files), {.part_bytes = 8 << 20, .names_last_offset = true});
 }
 
 }  // namespace

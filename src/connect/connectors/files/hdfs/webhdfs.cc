@@ -69,8 +69,7 @@ class FileSystem final : public storage::Store {
   }
 
   TaskResult<bool> publish(const Upload& upload) override {
-    if (auto made = expect_ok(call("PUT", upload.path.substr(0, upload.path.rfind('/')), "MKDIRS")); !made)
-      return std::unexpected(made.error());
+    HW_TRY(expect_ok(call("PUT", upload.path.substr(0, upload.path.rfind('/')), "MKDIRS")));
     auto response = call("PUT", upload.id, rename_to(upload.path) + "&renameoptions=OVERWRITE");
     if (!response || (!response->ok() && response->status != 404)) return error_of(response);
     // HttpFS ignores the option, and reports a failure as false.
@@ -139,8 +138,7 @@ class FileSystem final : public storage::Store {
         return response;
       active_ = (active_ + 1) % nodes_.origins.size();
       if (failures % nodes_.origins.size() != 0) continue;
-      if (auto waited = context_.back_off(error_of(response).error().text); !waited)
-        return std::unexpected(waited.error());
+      HW_TRY(context_.back_off(error_of(response).error().text));
     }
   }
 
@@ -188,16 +186,14 @@ Result<NameNodes> parse_name_nodes(const Config& config) {
 }
 
 TaskResult<std::unique_ptr<storage::Store>> open_file_system(const Config& config, TaskContext& context) {
-  auto nodes = parse_name_nodes(config);
-  if (!nodes) return fatal(nodes.error().text);
-  auto target = web::Target::create(config, "hdfs.", {.timeout = Duration::from_seconds(120)}, context);
-  if (!target) return std::unexpected(target.error());
+  HW_ASSIGN(auto nodes, or_fatal(parse_name_nodes(config)));
+  HW_ASSIGN(auto target, web::Target::create(config, "hdfs.", {.timeout = Duration::from_seconds(120)}, context));
   std::string user = config.text("hdfs.user.name");
   for (const char* variable : {"HADOOP_USER_NAME", "USER"}) {
     const char* value = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): nothing sets variables
     if (user.empty() && value != nullptr) user = value;
   }
-  return std::make_unique<FileSystem>(context, std::move(*target), std::move(*nodes), std::move(user));
+  return std::make_unique<FileSystem>(context, std::move(target), std::move(nodes), std::move(user));
 }
 
 }  // namespace highwater::connect::hdfs

@@ -31,12 +31,11 @@ std::unexpected<TaskError> file_error(std::string_view action, const std::string
 }
 
 TaskResult<io::Descriptor> open_allowed_file(const TaskContext& context, const std::string& path, int flags) {
-  const auto resolved = context.files().resolve(path);
-  if (!resolved) return fatal(resolved.error().text);
+  HW_ASSIGN(const auto resolved, or_fatal(context.files().resolve(path)));
   const bool creates = (flags & O_CREAT) != 0;
   if (std::error_code reported_by_open; creates)
-    std::filesystem::create_directories(std::filesystem::path(*resolved).parent_path(), reported_by_open);
-  const auto opened = open_resolved(*resolved, flags | O_NONBLOCK);  // a FIFO would block
+    std::filesystem::create_directories(std::filesystem::path(resolved).parent_path(), reported_by_open);
+  const auto opened = open_resolved(resolved, flags | O_NONBLOCK);  // a FIFO would block
   if (!opened && opened.error() == ENOENT && !creates) return io::Descriptor();
   if (!opened) return file_error("open", path, opened.error());
   io::Descriptor file(*opened);

@@ -41,9 +41,7 @@ class FileSource final : public SourceTask {
 
  private:
   TaskResult<> open_file(SourceBatch& batch) {
-    auto file = open_allowed_file(context_, path_, O_RDONLY);
-    if (!file) return std::unexpected(file.error());
-    file_ = std::move(*file);
+    HW_ASSIGN(file_, open_allowed_file(context_, path_, O_RDONLY));
     context_.report_waiting(file_.valid() ? "" : fmt::format("The file {} does not exist yet", path_));
     if (!file_.valid()) batch.idle_time = idle_wait;
     return {};
@@ -98,9 +96,8 @@ class FileSource final : public SourceTask {
   TaskResult<> skip_long_line() {
     if (unread().size() <= max_line_bytes) return {};
     if (!std::exchange(is_skipping_, true)) {
-      auto tolerated = context_.reject(
-          fmt::format("The line at byte {} of {} is longer than {} bytes", position_, path_, max_line_bytes));
-      if (!tolerated) return tolerated;
+      HW_TRY(context_.reject(
+          fmt::format("The line at byte {} of {} is longer than {} bytes", position_, path_, max_line_bytes)));
     }
     consume(unread().size() - 1);
     return {};

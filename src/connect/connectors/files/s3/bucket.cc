@@ -96,15 +96,8 @@ class Bucket final : public storage::Store {
     for (;;) {
       auto outcome = attempt();
       is_reachable_ = outcome || outcome.error().kind != Error::Kind::unreachable;
-      if (outcome) {
-        if constexpr (std::is_void_v<typename decltype(outcome)::value_type>) {
-          return {};
-        } else {
-          return std::move(*outcome);
-        }
-      }
+      if (outcome || !outcome.error().is_retriable()) return or_fatal(std::move(outcome));
       const Error& error = outcome.error();
-      if (!error.is_retriable()) return fatal(error.text);
       HW_TRY(context_.back_off(error.text, Milliseconds(error.retry_after.ms())));
     }
   }
@@ -120,16 +113,14 @@ class Bucket final : public storage::Store {
 
 TaskResult<std::unique_ptr<storage::Store>> open_bucket(const Config& config, TaskContext& context) {
   if (const auto directory = local_bucket(config)) {
-    const auto resolved = context.files().resolve(*directory);
-    if (!resolved) return fatal(resolved.error().text);
-    auto files = object_store::open_directory(*resolved);
+    HW_ASSIGN(const auto resolved, or_fatal(context.files().resolve(*directory)));
+    auto files = object_store::open_directory(resolved);
     if (!files) return fatal("The bucket's directory must exist and be writable: " + files.error().text);
-    return std::make_unique<Bucket>(std::move(*files), context, *resolved);
+    return std::make_unique<Bucket>(std::move(*files), context, resolved);
   }
-  auto options = access_options(config);
-  if (!options) return fatal(options.error().text);
-  options->connection.is_cancelled = [&context] { return context.is_cancelled(); };
-  return as_file_store(object_store::open_s3(std::move(*options)), context);
+  HW_ASSIGN(auto options, or_fatal(access_options(config)));
+  options.connection.is_cancelled = [&context] { return context.is_cancelled(); };
+  return as_file_store(object_store::open_s3(std::move(options)), context);
 }
 
 TaskResult<std::unique_ptr<storage::Store>> as_file_store(StoreResult<std::unique_ptr<object_store::Store>> objects,

@@ -78,20 +78,18 @@ TaskResult<std::vector<std::int64_t>> CommitLog::list_numbers() {
 }
 
 TaskResult<std::optional<kafka::Position>> CommitLog::recover() {
-  const auto numbers = list_numbers();
-  if (!numbers) return std::unexpected(numbers.error());
-  if (numbers->empty()) return std::nullopt;
-  const auto text = store_->read(path_of(numbers->back()));
-  if (!text) return std::unexpected(text.error());
-  if (!*text) return overtaken(directory_);
-  const Json commit = Json::parse(**text).value_or(Json());
+  HW_ASSIGN(const auto numbers, list_numbers());
+  if (numbers.empty()) return std::nullopt;
+  HW_ASSIGN(const auto text, store_->read(path_of(numbers.back())));
+  if (!text) return overtaken(directory_);
+  const Json commit = Json::parse(*text).value_or(Json());
   const auto next_offset = commit["next_offset"].as_int();
   if (commit["format"].as_int() != commit_format || !next_offset)
-    return fatal(fmt::format("{} is damaged or was written by a later release", path_of(numbers->back())));
+    return fatal(fmt::format("{} is damaged or was written by a later release", path_of(numbers.back())));
   const kafka::Position next{commit["topic_id"].text(), *next_offset};
-  next_number_ = numbers->back() + 1;
+  next_number_ = numbers.back() + 1;
   is_empty_ = false;
-  if (numbers->size() > 1) HW_TRY(finish(uploads_of(commit), *numbers, next));
+  if (numbers.size() > 1) HW_TRY(finish(uploads_of(commit), numbers, next));
   return next;
 }
 
@@ -104,25 +102,22 @@ TaskResult<> CommitLog::commit(std::span<const Upload> uploads, std::int64_t fir
   }
   if (auto created = create(next_number_, uploads, next); !created) return created;
   // The number may have been free only because later commits removed it.
-  const auto numbers = list_numbers();
-  if (!numbers) return std::unexpected(numbers.error());
-  if (numbers->empty() || numbers->back() != next_number_) return overtaken(directory_);
+  HW_ASSIGN(const auto numbers, list_numbers());
+  if (numbers.empty() || numbers.back() != next_number_) return overtaken(directory_);
   ++next_number_;
-  return finish(uploads, *numbers, next);
+  return finish(uploads, numbers, next);
 }
 
 TaskResult<> CommitLog::create(std::int64_t number, std::span<const Upload> uploads, const kafka::Position& next) {
-  const auto created = store_->create(path_of(number), encode_commit(uploads, next), staging());
-  if (!created) return std::unexpected(created.error());
-  return *created ? TaskResult<>() : overtaken(directory_);
+  HW_ASSIGN(const auto created, store_->create(path_of(number), encode_commit(uploads, next), staging()));
+  return created ? TaskResult<>() : overtaken(directory_);
 }
 
 TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const std::int64_t> numbers,
                                const kafka::Position& next) {
   for (const Upload& upload : uploads) {
-    const auto published = store_->publish(upload);
-    if (!published) return std::unexpected(published.error());
-    if (!*published) {
+    HW_ASSIGN(const auto published, store_->publish(upload));
+    if (!published) {
       return fatal(
           fmt::format("the upload of {} was removed before it was published; to write the files of its "
                       "commit again, delete them and {}",

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 

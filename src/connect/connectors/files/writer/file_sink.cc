@@ -21,10 +21,6 @@ constexpr std::size_t max_open_files = 1000;  // of a Kafka partition
 constexpr std::size_t buffered_parts = 4;     // of a task, but at least:
 constexpr std::size_t min_buffer_bytes = 64 << 20;
 
-std::int64_t wall_clock_ms() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
 struct OpenFile {
   FileEncoder encoder;
   Upload upload;
@@ -200,9 +196,8 @@ class FileSink final : public SinkTask {
   }
 
   Result<std::string> directory_of(const Record& record, std::int64_t time_ms) const {
-    auto below = partitioner_.directory_of(record, time_ms);
-    if (!below) return below;
-    return fmt::format("{}{}/{}", root_, escape_name(record.topic), *below);
+    HW_ASSIGN(auto below, partitioner_.directory_of(record, time_ms));
+    return fmt::format("{}{}/{}", root_, escape_name(record.topic), below);
   }
 
   bool needs_commit_before(const PartitionFiles& partition, const Record& record, const std::string& directory,
@@ -218,9 +213,8 @@ class FileSink final : public SinkTask {
     auto found = partition.files.find(directory);
     const bool is_new = found == partition.files.end();
     if (is_new) {
-      auto file = open_file(record, directory);
-      if (!file) return std::unexpected(file.error());
-      found = partition.files.emplace(directory, std::move(*file)).first;
+      HW_ASSIGN(auto file, open_file(record, directory));
+      found = partition.files.emplace(directory, std::move(file)).first;
     }
     FileEncoder& encoder = found->second.encoder;
     const std::size_t before = is_new ? 0 : encoder.memory_bytes();
@@ -234,10 +228,9 @@ class FileSink final : public SinkTask {
   }
 
   Result<OpenFile> open_file(const Record& record, const std::string& directory) const {
-    auto encoder = FileEncoder::create(format_, record.value.schema);
-    if (!encoder) return std::unexpected(encoder.error());
+    HW_ASSIGN(auto encoder, FileEncoder::create(format_, record.value.schema));
     const kafka::Received& origin = *record.origin;
-    OpenFile file{.encoder = std::move(*encoder)};
+    OpenFile file{.encoder = std::move(encoder)};
     file.stem = fmt::format("{}/{}{}{}{}", directory, origin.topic, config_.text("file.delim"), origin.partition,
                             offset_suffix(origin.offset));
     file.upload.path = path_of(file, INT64_MAX);

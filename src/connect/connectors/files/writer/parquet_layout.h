@@ -5,7 +5,6 @@
 #include <highwater/serde/parsed_schema.h>
 
 #include <memory>
-#include <string>
 
 #include "connect/api/record.h"
 #include "serde/parquet/writer.h"

@@ -76,12 +76,11 @@ Result<std::int64_t> Partitioner::time_of(const Record& record, std::int64_t now
   if (extractor_ == "Wallclock") return now_ms;
   std::optional<std::int64_t> time = record.timestamp;
   if (extractor_ == "RecordField") {
-    const auto value = find_field(record.value, time_field_);
-    if (!value) return std::unexpected(value.error());
+    HW_ASSIGN(const auto value, find_field(record.value, time_field_));
     time.reset();
-    if (serde::is_integer(value->type())) time = value->as_int();
-    if (serde::is_temporal(value->type())) time = epoch_milliseconds(*value);
-    if (value->type() == Type::string) time = datetime::parse_iso_timestamp(value->as_string());
+    if (serde::is_integer(value.type())) time = value.as_int();
+    if (serde::is_temporal(value.type())) time = epoch_milliseconds(value);
+    if (value.type() == Type::string) time = datetime::parse_iso_timestamp(value.as_string());
   }
   if (time && *time > -max_time_ms && *time < max_time_ms) return *time;
   return failure(extractor_ == "Record"
@@ -96,13 +95,11 @@ Result<std::string> Partitioner::directory_of(const Record& record, std::int64_t
   if (fields_.empty()) return fmt::format("partition={}", record.origin->partition);
   std::string directory;
   for (const std::string& field : fields_) {
-    const auto value = find_field(record.value, field);
-    if (!value) return std::unexpected(value.error());
-    if (serde::is_container(value->type()) || value->type() == Type::bytes)
-      return failure(
-          fmt::format("cannot partition by the field {} of type {}", field, serde::type_name(value->type())));
+    HW_ASSIGN(const auto value, find_field(record.value, field));
+    if (serde::is_container(value.type()) || value.type() == Type::bytes)
+      return failure(fmt::format("cannot partition by the field {} of type {}", field, serde::type_name(value.type())));
     if (!directory.empty()) directory += '/';
-    directory += escape_name(field) + "=" + (value->is_null() ? "null" : escape_name(literal_text(*value)));
+    directory += escape_name(field) + "=" + (value.is_null() ? "null" : escape_name(literal_text(value)));
   }
   return directory;
 }

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {
@@ -59,17 +59,6 @@ Result<Column> parse_column(const std::string& name, const Json& id, const Json&
     }
   }
   return column;
-}
-
-std::optional<Value> bytes_from_hex(std::string digits) {
-  std::erase(digits, '-');
-  std::string bytes;
-  for (const char* pair = digits.data(); bytes.size() * 2 < digits.size(); pair += 2) {
-    std::uint8_t byte = 0;
-    if (digits.size() % 2 != 0 || std::from_chars(pair, pair + 2, byte, 16).ptr != pair + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return Value::bytes(bytes);
 }
 
 // The digits at a fixed place of a date or time.
@@ -165,7 +154,7 @@ std::optional<Value> from_json(const Column& column, const Json& json) {
       return Value::string(json.text());
     case ColumnType::uuid:
     case ColumnType::binary:
-      return bytes_from_hex(json.text());
+      return bytes_of_hex(replace_all(json.text(), "-", "")).transform(Value::bytes);
     case ColumnType::structure:
     case ColumnType::list:
     case ColumnType::map:

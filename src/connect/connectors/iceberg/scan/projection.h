@@ -7,7 +7,6 @@
 #include <map>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "connect/connectors/iceberg/scan/columns.h"
 #include "connect/connectors/iceberg/scan/content_files.h"

@@ -3,13 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstring>
 #include <utility>
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
+#include "connect/api/clocks.h"
 #include "connect/api/config.h"
 #include "connect/connectors/iceberg/sink/history.h"
 
@@ -41,13 +41,12 @@ void count_files(std::map<std::string, std::int64_t>& counts, FileContent conten
 }
 
 Json snapshot_json(const TableMetadata& base, const Snapshot& snapshot) {
-  const auto now = std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   // Catalogs refuse a snapshot that is older than the last change, and clocks differ.
   Json json = Json::object({{"snapshot-id", snapshot.id},
                             {"sequence-number", snapshot.sequence_number},
-                            {"timestamp-ms", std::max<std::int64_t>(now.count(), base.last_updated_ms)},
+                            {"timestamp-ms", std::max<std::int64_t>(wall_clock_ms(), base.last_updated_ms)},
                             {"manifest-list", snapshot.manifest_list},
-                            {"summary", to_json(snapshot.summary)},
+                            {"summary", json_object(snapshot.summary)},
                             {"schema-id", base.schema.id}});
   if (snapshot.parent_id) json.add("parent-snapshot-id", *snapshot.parent_id);
   return json;
@@ -251,7 +250,7 @@ TaskResult<CommitOutcome> Append::send(const TableMetadata& base, const Snapshot
       Json::array({Json::object({{"type", "assert-table-uuid"}, {"uuid", base.uuid}}),
                    Json::object({{"type", "assert-ref-snapshot-id"}, {"ref", branch_}, {"snapshot-id", expected}})});
   Json updates = Json::array({Json::object({{"action", "add-snapshot"}, {"snapshot", added}}), move,
-                              Json::object({{"action", "set-properties"}, {"updates", to_json(properties)}})});
+                              Json::object({{"action", "set-properties"}, {"updates", json_object(properties)}})});
   rows_.added.files->keep();
   if (has_deletes_) deletes_->added.files->keep();
   was_sent_ = true;

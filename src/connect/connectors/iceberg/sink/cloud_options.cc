@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "common/foundation/base/try.h"
 #include "common/foundation/json/json.h"
 #include "connect/api/config.h"
 
@@ -52,9 +53,8 @@ StoreResult<object_store::AzureOptions> azure_options(const std::string& authori
   if (account.sas.empty() && !account.url.contains('?'))
     account.key = trimmed_value(settings, "adls.auth.shared-key.account.key");
   if (!account.key.empty()) account.name = trimmed_value(settings, "adls.auth.shared-key.account.name");
-  auto checked = object_store::checked_account(account);
-  if (!checked) return std::unexpected(checked.error());
-  return object_store::AzureOptions{.container = authority.substr(0, at), .account = std::move(*checked)};
+  HW_ASSIGN(auto checked, object_store::checked_account(account));
+  return object_store::AzureOptions{.container = authority.substr(0, at), .account = std::move(checked)};
 }
 
 }  // namespace highwater::connect::iceberg

@@ -12,6 +12,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
 #include "connect/api/config.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/web/client/target.h"
 
 namespace highwater::connect::iceberg {
@@ -144,8 +145,7 @@ Result<FileLayout> FileLayout::create(const TableMetadata& table, const Properti
     if (const auto valid = check_property(name, value); !valid)
       return failure(fmt::format("its property {}; iceberg.tables.write-props can override it", valid.error().text));
   const Field& root = key != nullptr ? key->root() : table.schema.root;
-  const auto schema = parquet::FileSchema::create(to_parquet(root));
-  if (!schema) return failure(schema.error().text);
+  HW_ASSIGN(const auto schema, or_failure(parquet::FileSchema::create(to_parquet(root))));
   const auto path = [&](std::string_view name, const std::string& otherwise) {
     const std::string given = web::without_final_slashes(trimmed_value(properties, name));
     return given.empty() ? otherwise : given;
@@ -172,7 +172,7 @@ Result<FileLayout> FileLayout::create(const TableMetadata& table, const Properti
       .file_bytes = positive_property(properties, file_bytes_key, 512 << 20),
       .manifest_bytes = std::min<std::int64_t>(positive_property(properties, manifest_bytes_key, 8 << 20), 32 << 20),
       .merge_count = merges ? positive_property(properties, merge_count_key, 100) : INT64_MAX,
-      .parquet_schema = *schema,
+      .parquet_schema = schema,
       .parquet_options = std::make_shared<const parquet::WriterOptions>(parquet::WriterOptions{
           .codec = parse_codec(trimmed_value(properties, codec_key)).value_or(parquet::Codec::zstd),
           .compression_level = whole_number<int>(trimmed_value(properties, level_key)),
@@ -181,7 +181,7 @@ Result<FileLayout> FileLayout::create(const TableMetadata& table, const Properti
           .page_rows = size(page_rows_key, 20'000),
           .dictionary_bytes = size(dictionary_key, 2 << 20),
           .bound_bytes = max_bound_length}),
-      .bound_lengths = bound_lengths_of(**schema, root, table.sorted_ids, properties)};
+      .bound_lengths = bound_lengths_of(*schema, root, table.sorted_ids, properties)};
 }
 
 std::string FileLayout::file_path(const Value& partition, const std::string& name) const {
@@ -226,7 +226,7 @@ DataFile FileLayout::describe(std::string path, Value partition, parquet::FileMe
 
 std::string unique_name() {
   std::string name;
-  for (const char byte : crypto::secure_random(16)) name += fmt::format("{:02x}", static_cast<std::uint8_t>(byte));
+  append_hex(name, crypto::secure_random(16));
   return fmt::format("{}-{}-4{}-8{}-{}", name.substr(0, 8), name.substr(8, 4), name.substr(13, 3), name.substr(17, 3),
                      name.substr(20));
 }

@@ -21,9 +21,7 @@ constexpr std::size_t inflated_piece_bytes = 64 << 10;
 
 TaskResult<std::vector<ManifestEntry>> entries_of(CatalogTable& table, const ManifestFile& manifest) {
   HW_ASSIGN(const std::string content, table.read_file(manifest.path));
-  auto entries = read_entries(manifest, content);
-  if (!entries) return fatal(fmt::format("Cannot read {}: {}", manifest.path, entries.error().text));
-  return std::move(*entries);
+  return or_fatal(read_entries(manifest, content), "Cannot read " + manifest.path + ": ");
 }
 
 bool has_global_deletes(const TableMetadata& metadata, const ManifestFile& manifest) {
@@ -158,15 +156,14 @@ TaskResult<LastRows> find_last_rows(CatalogTable& table, const Snapshot& head, c
 TaskResult<std::vector<ManifestFile>> read_manifests(CatalogTable& table, const Snapshot& snapshot) {
   if (snapshot.manifest_list.empty()) return fatal(fmt::format("The snapshot {} has no manifest list", snapshot.id));
   HW_ASSIGN(const std::string list, table.read_file(snapshot.manifest_list));
-  auto manifests = read_manifest_list(list);
-  if (!manifests) return fatal(fmt::format("Cannot read {}: {}", snapshot.manifest_list, manifests.error().text));
-  for (ManifestFile& manifest : *manifests) {
+  HW_ASSIGN(auto manifests, or_fatal(read_manifest_list(list), "Cannot read " + snapshot.manifest_list + ": "));
+  for (ManifestFile& manifest : manifests) {
     if (manifest.has_counts()) continue;
     HW_ASSIGN(const std::string content, table.read_file(manifest.path));
     if (const auto counted = count_entries(manifest, content); !counted)
       return fatal(fmt::format("Cannot read {}: {}", manifest.path, counted.error().text));
   }
-  return std::move(*manifests);
+  return std::move(manifests);
 }
 
 std::int64_t min_data_sequence_number(const std::vector<ManifestFile>& manifests) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "common/foundation/base/utf8.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/foundation/regex/regex.h"
 #include "connect/connectors/iceberg/sink/file_layout.h"
 #include "connect/connectors/iceberg/sink/request_signer.h"

@@ -1,7 +1,6 @@
 #include "connect/connectors/iceberg/sink/request_signer.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "common/http/url.h"
@@ -58,12 +57,11 @@ TaskResult<> RequestSigner::sign(http::ClientRequest& request) const {
     const std::string text = "There are no AWS credentials for the catalog: " + credentials.error().text;
     return credentials.error().is_retriable() ? repeatable(text) : fatal(text);
   }
-  const auto url = http::Url::parse(request.url);
-  if (!url) return fatal("The catalog's URL is invalid: " + url.error().text);
-  const std::size_t mark = std::min(url->target.find('?'), url->target.size());
+  HW_ASSIGN(const auto url, or_fatal(http::Url::parse(request.url), "The catalog's URL is invalid: "));
+  const std::size_t mark = std::min(url.target.find('?'), url.target.size());
   object_store::Request covered{
       .method = request.method,
-      .query = parse_query(std::string_view(url->target).substr(std::min(mark + 1, url->target.size()))),
+      .query = parse_query(std::string_view(url.target).substr(std::min(mark + 1, url.target.size()))),
       .body = request.body};
   http::Headers headers;
   for (const auto& [name, value] : request.headers) {
@@ -74,11 +72,10 @@ TaskResult<> RequestSigner::sign(http::ClientRequest& request) const {
       headers.push_back({lower == "authorization" ? "Original-Authorization" : name, value});
     }
   }
-  const auto now = std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   // For all services but S3, the path is encoded a second time.
   for (const auto& header :
-       object_store::sign(covered, url->authority(), object_store::encode_key(url->target.substr(0, mark)),
-                          *credentials, {region_, service_, now.count()}))
+       object_store::sign(covered, url.authority(), object_store::encode_key(url.target.substr(0, mark)), *credentials,
+                          {region_, service_, wall_clock_ms()}))
     headers.push_back(header);
   request.headers = std::move(headers);
   return {};

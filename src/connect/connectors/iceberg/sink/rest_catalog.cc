@@ -21,10 +21,6 @@ namespace {
 constexpr std::string_view tls_prefix = "highwater.iceberg.";
 constexpr std::string_view expiry_key = "s3.session-token-expires-at-ms";
 
-std::int64_t wall_clock_ms() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
 std::int64_t earliest_expiry_ms(const Properties& settings) {
   std::int64_t earliest = INT64_MAX;
   for (const auto& [key, value] : settings)
@@ -73,7 +69,7 @@ class RestTable final : public CatalogTable {
 
   TaskResult<> create(Json request) override {
     request.set("name", name_);
-    request.set("properties", to_json(creation_properties(to_properties(request["properties"]))));
+    request.set("properties", json_object(creation_properties(properties_of(request["properties"]))));
     const RestSession::Request creation{
         .path = namespace_path() + "/tables", .body = &request, .needs_response = false};
     Json levels;
@@ -89,8 +85,7 @@ class RestTable final : public CatalogTable {
 
   TaskResult<CommitOutcome> commit(Json requirements, Json updates) override {
     Json body = Json::object();
-    Json levels;
-    for (const std::string& level : levels_) levels.push(level);
+    const auto levels = json_array(levels_);
     body.add("identifier", Json::object({{"namespace", levels}, {"name", name_}}));
     body.add("requirements", std::move(requirements));
     body.add("updates", std::move(updates));
@@ -161,7 +156,7 @@ class RestTable final : public CatalogTable {
   std::string table_path() const { return namespace_path() + "/tables/" + http::escape(name_); }
 
   void take_access(const Json& body) {
-    const Properties config = to_properties(body["config"]);
+    const Properties config = properties_of(body["config"]);
     token_ = trimmed_value(config, "token");
     Properties common;
     overlay(common, session_.settings());
@@ -169,7 +164,7 @@ class RestTable final : public CatalogTable {
     settings_ = {{"", common}};
     for (const Json& credential : body["storage-credentials"].items())
       overlay(settings_.try_emplace(credential["prefix"].text(), common).first->second,
-              to_properties(credential["config"]));
+              properties_of(credential["config"]));
     const auto is_credential = [](const auto& entry) {
       return entry.first == "s3.access-key-id" || entry.first == "gcs.oauth2.token" ||
              entry.first.starts_with("adls.sas-token.");
@@ -203,13 +198,7 @@ class RestTable final : public CatalogTable {
         if (!metadata) return retriable(fmt::format("The table {} was dropped or renamed", full_name_));
       }
       auto outcome = operation(settings_for(location));
-      if (outcome) {
-        if constexpr (std::is_void_v<typename decltype(outcome)::value_type>) {
-          return {};
-        } else {
-          return std::move(*outcome);
-        }
-      }
+      if (outcome) return or_fatal(std::move(outcome));
       const object_store::Error& error = outcome.error();
       // Vended credentials may have expired or been revoked.
       if (is_vended_ && !renews && error.kind != object_store::Error::Kind::unreachable) continue;
@@ -251,15 +240,14 @@ class RestCatalog final : public Catalog {
 TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, SinkContext& context) {
   const auto timeout = Duration::from_ms(config.integer("iceberg.catalog.rest.client.socket-timeout-ms"));
   HW_ASSIGN(web::Target target, web::Target::create(config, tls_prefix, {.timeout = timeout}, context));
-  auto tls = http::load_client_tls(config.values(), tls_prefix);
-  if (!tls) return fatal(tls.error().text);
+  HW_ASSIGN(auto tls, or_fatal(http::load_client_tls(config.values(), tls_prefix)));
   Properties settings = settings_below(config, catalog_prefix);
   std::optional<RequestSigner> signer;
   if (wants_signatures(settings)) {
     HW_ASSIGN(signer, RequestSigner::create(settings, context));
   }
   return std::make_unique<RestCatalog>(RestSession(std::move(target), std::move(settings), std::move(signer)),
-                                       Storage(context, std::move(*tls)));
+                                       Storage(context, std::move(tls)));
 }
 
 }  // namespace highwater::connect::iceberg

@@ -17,10 +17,6 @@ namespace {
 
 constexpr std::string_view server_name = "The catalog";
 
-std::int64_t steady_ms() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
-}
-
 bool has_tls(std::string_view url) { return http::to_lower(url).starts_with("https:"); }
 
 // 419 is the specification's status for an expired token.
@@ -31,9 +27,7 @@ std::optional<std::int64_t> seconds_left(std::string_view token) {
   const auto parts = http::split_list(token, '.');
   const auto claims = parts.size() == 3 ? crypto::decode_base64url(parts[1]) : std::nullopt;
   const auto expiry = Json::parse(claims.value_or("")).value_or(Json())["exp"].as_int();
-  const auto now =
-      std::chrono::duration_cast<std::chrono::seconds>(std::chrono::system_clock::now().time_since_epoch());
-  return expiry ? std::optional(std::max<std::int64_t>(*expiry, 0) - now.count()) : std::nullopt;
+  return expiry ? std::optional(std::max<std::int64_t>(*expiry, 0) - (wall_clock_ms() / 1000)) : std::nullopt;
 }
 
 }  // namespace
@@ -56,11 +50,11 @@ TaskResult<> RestSession::connect() {
   const auto body = Json::parse(response.body);
   if (!body || !body->is_object())
     return fatal("The response to /v1/config is no JSON object; check iceberg.catalog.uri");
-  Properties merged = to_properties((*body)["overrides"]);
+  Properties merged = properties_of((*body)["overrides"]);
   // The client's secret is for the endpoint that the user has named.
   if (!setting("oauth2-server-uri").empty()) merged.erase("oauth2-server-uri");
   merged.insert(settings_.begin(), settings_.end());
-  merged.merge(to_properties((*body)["defaults"]));
+  merged.merge(properties_of((*body)["defaults"]));
   const std::string url = web::without_final_slashes(trimmed_value(merged, "uri"));
   const std::string_view issuer =
       setting("oauth2-server-uri").empty() ? trimmed_value(merged, "oauth2-server-uri") : "";
@@ -96,7 +90,7 @@ TaskResult<http::Response> RestSession::send_to(const std::string& url, const Re
   bool is_renewed = false, has_new_keys = false;
   keep_alive();
   for (std::string own_token = request.token;;) {
-    if (has_client && own_token.empty() && steady_ms() >= renew_at_ms_) {
+    if (has_client && own_token.empty() && monotonic_ms() >= renew_at_ms_) {
       HW_TRY(fetch_token());
       is_renewed = true;
     }
@@ -127,7 +121,7 @@ TaskResult<> RestSession::fetch_token() {
   if (colon != std::string::npos) form += "&client_id=" + http::escape(credential.substr(0, colon));
   HW_ASSIGN(const std::optional<std::int64_t> seconds, request_token(std::move(form), ""));
   constexpr std::int64_t max_seconds = 86'400;
-  renew_at_ms_ = steady_ms() + (900 * std::clamp<std::int64_t>(seconds.value_or(max_seconds), 1, max_seconds));
+  renew_at_ms_ = monotonic_ms() + (900 * std::clamp<std::int64_t>(seconds.value_or(max_seconds), 1, max_seconds));
   return {};
 }
 
@@ -166,9 +160,9 @@ void RestSession::plan_exchange(std::optional<std::int64_t> seconds) {
               : std::min(positive_property(settings_, "token-expires-in-ms", 3'600'000), 1000 * max_seconds);
   const bool is_off =
       token_.empty() || setting("token-refresh-enabled") == "false" || setting("token-exchange-enabled") == "false";
-  exchange_at_ms_ = is_off
-                        ? INT64_MAX
-                        : steady_ms() + std::max(min_pause_ms, left_ms - std::min<std::int64_t>(left_ms / 10, 300'000));
+  exchange_at_ms_ =
+      is_off ? INT64_MAX
+             : monotonic_ms() + std::max(min_pause_ms, left_ms - std::min<std::int64_t>(left_ms / 10, 300'000));
 }
 
 void RestSession::keep_alive() {
@@ -177,7 +171,7 @@ void RestSession::keep_alive() {
     token_ = configured_token_ = setting("token");
     plan_exchange(std::nullopt);
   }
-  if (steady_ms() < exchange_at_ms_) return;
+  if (monotonic_ms() < exchange_at_ms_) return;
   const auto seconds =
       request_token(fmt::format("grant_type={}&subject_token={}&subject_token_type={}",
                                 http::escape("urn:ietf:params:oauth:grant-type:token-exchange"), http::escape(token_),
@@ -185,12 +179,12 @@ void RestSession::keep_alive() {
                     std::string(token_));
   if (seconds) return plan_exchange(*seconds);
   constexpr std::int64_t retry_ms = 10'000;
-  exchange_at_ms_ = seconds.error().is_retriable() ? steady_ms() + retry_ms : INT64_MAX;
+  exchange_at_ms_ = seconds.error().is_retriable() ? monotonic_ms() + retry_ms : INT64_MAX;
 }
 
 Milliseconds RestSession::idle_limit() const {
   return exchange_at_ms_ == INT64_MAX ? Milliseconds::max()
-                                      : Milliseconds(std::max<std::int64_t>(0, exchange_at_ms_ - steady_ms()));
+                                      : Milliseconds(std::max<std::int64_t>(0, exchange_at_ms_ - monotonic_ms()));
 }
 
 }  // namespace highwater::connect::iceberg

@@ -43,8 +43,6 @@ class KeyRemover final : public origins::RemovalTarget {
     return facts;
   }
 
-  TaskResult<bool> remove_all(const Scope& /*scope*/) override { return false; }
-
   TaskResult<> mark(std::span<const origins::MarkedRow> rows) override {
     TableWriter& writer = writer_();
     for (const auto& [record, mark] : rows) {

@@ -114,7 +114,7 @@ Result<Json, RowError> creation_request(const TypedValue& value, const std::vect
   if (!spec) return std::unexpected(RowError{spec.error().text, true});
   return Json::object({{"schema", schema.to_json()},
                        {"partition-spec", Json::object({{"spec-id", 0}, {"fields", spec->fields_json()}})},
-                       {"properties", to_json(options.create_properties)}});
+                       {"properties", json_object(options.create_properties)}});
 }
 
 std::optional<std::string> remedy_for(const RowError& error, const TypedValue& value, const TableOptions& options,
@@ -152,7 +152,7 @@ TableUpdate schema_update(const TableMetadata& table, TableSchema schema) {
       extend_name_mapping(trimmed_value(table.properties, name_mapping_key), schema.root, table.last_column_id);
   if (mapping && last_id > table.last_column_id)
     update.updates.push(Json::object(
-        {{"action", "set-properties"}, {"updates", to_json({{std::string(name_mapping_key), *mapping}})}}));
+        {{"action", "set-properties"}, {"updates", json_object({{std::string(name_mapping_key), *mapping}})}}));
   return update;
 }
 

@@ -72,10 +72,8 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
   }
 
   std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
-    const auto topics = task_.marks.find(partition);
-    if (topics == task_.marks.end()) return {};
-    const auto found = topics->second.find(topic_id);
-    return found != topics->second.end() ? found->second.text() : std::string();
+    const auto* topics = find_value(task_.marks, partition);
+    return topics != nullptr && topics->contains(topic_id) ? topics->at(topic_id).text() : "";
   }
 
   TaskResult<> drain(const kafka::Partition& /*partition*/) override { return commit(); }

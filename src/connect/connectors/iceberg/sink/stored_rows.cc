@@ -12,31 +12,6 @@
 namespace highwater::connect::iceberg {
 namespace {
 
-// Remembers whether an error can pass.
-class ScannedFiles final : public iceberg_scan::TableFiles {
- public:
-  explicit ScannedFiles(CatalogTable& table) : table_(table) {}
-
-  Result<std::string> read(const std::string& location) override { return noted(table_.read_file(location)); }
-  Result<std::string> read_range(const std::string& location, std::int64_t offset, std::size_t size) override {
-    return noted(table_.read_range(location, offset, size));
-  }
-
-  std::unexpected<TaskError> error_of(const Failure& reason) const {
-    return error_ ? std::unexpected(*error_) : fatal("Cannot read the unchanged values from the table: " + reason.text);
-  }
-
- private:
-  Result<std::string> noted(TaskResult<std::string> content) {
-    if (content) return std::move(*content);
-    error_ = content.error();
-    return failure(error_->text);
-  }
-
-  CatalogTable& table_;
-  std::optional<TaskError> error_;
-};
-
 bool may_hold(const iceberg_scan::FileBounds& bounds, const WantedValues& wanted) {
   const Field& column = wanted.column;
   // Writers disagree on the order of UUIDs.
@@ -72,10 +47,11 @@ TaskResult<std::optional<std::int64_t>> read_stored_rows(CatalogTable& table, co
     scanned.push_back(static_cast<std::size_t>(found - current.begin()));
   }
   ScannedFiles files(table);
+  const std::string unreadable = "Cannot read the unchanged values from the table: ";
   const auto snapshot = iceberg_scan::TableSnapshot::open(
       *json, metadata->refs.contains(branch) ? branch : "main", files,
       [&](const iceberg_scan::FileBounds& bounds) { return may_hold(bounds, wanted); });
-  if (!snapshot) return files.error_of(snapshot.error());
+  if (!snapshot) return files.error_or(unreadable + snapshot.error().text);
   if (snapshot->stored_rows() > wanted.max_rows) return std::nullopt;
   Value row = Value::container(Type::structure, schema.root.children.size());
   const auto on_row = [&](std::span<const Value> values) {
@@ -87,7 +63,7 @@ TaskResult<std::optional<std::int64_t>> read_stored_rows(CatalogTable& table, co
   const auto done = snapshot->scan(scanned, on_row, [&](const iceberg_scan::ContentFile& file) {
     if (on_file) on_file(file.manifest);
   });
-  if (!done) return files.error_of(done.error());
+  if (!done) return files.error_or(unreadable + done.error().text);
   return head->id;
 }
 

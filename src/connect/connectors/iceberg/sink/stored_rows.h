@@ -9,10 +9,34 @@
 #include <span>
 #include <string>
 
+#include "connect/connectors/iceberg/scan/table_files.h"
 #include "connect/connectors/iceberg/sink/catalog.h"
 #include "connect/connectors/iceberg/table/schema.h"
 
 namespace highwater::connect::iceberg {
+
+// The scan knows only one kind of error, so the real one is kept.
+class ScannedFiles final : public iceberg_scan::TableFiles {
+ public:
+  explicit ScannedFiles(CatalogTable& table) : table_(table) {}
+
+  template <class T>
+  Result<T> noted(TaskResult<T> result) {
+    if (!result) error_ = result.error();
+    return or_failure(std::move(result));
+  }
+  Result<std::string> read(const std::string& location) override { return noted(table_.read_file(location)); }
+  Result<std::string> read_range(const std::string& location, std::int64_t offset, std::size_t size) override {
+    return noted(table_.read_range(location, offset, size));
+  }
+  std::unexpected<TaskError> error_or(std::string text) const {
+    return error_ ? std::unexpected(*error_) : fatal(std::move(text));
+  }
+
+ private:
+  CatalogTable& table_;
+  std::optional<TaskError> error_;
+};
 
 // Files are skipped if their bounds exclude all these values of a column.
 struct WantedValues {

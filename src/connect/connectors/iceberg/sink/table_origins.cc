@@ -143,7 +143,7 @@ TableOrigins TableWriter::with_written(const TableMetadata& table) const {
   const TableOrigins stored = origins_of(table);
   TableOrigins next = stored;
   for (const std::string& origin : written_origins_) next = next.with(origin, content_of(table));
-  if (!stored.first.empty() && !stored.is_shared && next.is_shared) next.since_us = origins::Removals::now_us();
+  if (!stored.first.empty() && !stored.is_shared && next.is_shared) next.since_us = wall_clock_us();
   return next;
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "connect/api/results.h"
 #include "serde/avro/binary.h"
 
 namespace highwater::connect::iceberg {
@@ -68,14 +69,12 @@ void write_optional_long(std::string& out, std::optional<std::int64_t> number) {
 }
 
 Result<RecordReader> RecordReader::open(std::string_view file) {
-  const auto container = avro::ContainerReader::open(file);
-  if (!container) return failure(container.error().text);
-  auto schema = avro::AvroSchema::parse(container->schema_json());
-  if (!schema) return failure("its schema is invalid: " + schema.error().text);
-  if ((*schema)->root().kind != avro::Kind::record) return failure("its schema is no record");
+  HW_ASSIGN(const auto container, or_failure(avro::ContainerReader::open(file)));
+  HW_ASSIGN(auto schema, or_failure(avro::AvroSchema::parse(container.schema_json()), "its schema is invalid: "));
+  if (schema->root().kind != avro::Kind::record) return failure("its schema is no record");
   RecordReader reader;
-  reader.container_ = *container;
-  reader.schema_ = std::move(*schema);
+  reader.container_ = container;
+  reader.schema_ = std::move(schema);
   return reader;
 }
 
@@ -83,9 +82,7 @@ Result<Value> RecordReader::next() {
   while (block_.count == 0) {
     if (end_ != block_.records.size()) return failure("a block has more records than it states");
     if (container_.at_end()) return Value();
-    auto block = container_.next();
-    if (!block) return failure(block.error().text);
-    block_ = std::move(*block);
+    HW_ASSIGN(block_, or_failure(container_.next()));
     end_ = last_field_ = 0;
   }
   avro::Reader in(std::string_view(block_.records).substr(end_));

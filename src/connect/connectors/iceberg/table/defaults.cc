@@ -1,24 +1,14 @@
 #include "connect/connectors/iceberg/table/defaults.h"
 
-#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "connect/api/scanning.h"
 #include "connect/connectors/iceberg/table/scalars.h"
 
 namespace highwater::connect::iceberg {
 namespace {
-
-std::optional<Value> bytes_of_hex(std::string_view text) {
-  std::string bytes;
-  for (; text.size() >= 2; text.remove_prefix(2)) {
-    std::uint8_t byte = 0;
-    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return text.empty() ? std::optional(Value::bytes(bytes)) : std::nullopt;
-}
 
 std::optional<Value> primitive_default(const Field& column, const Json& json) {
   if (json.is_array() || json.is_object()) return std::nullopt;
@@ -26,7 +16,7 @@ std::optional<Value> primitive_default(const Field& column, const Json& json) {
   if (column.kind == Kind::float32 && json.as_double()) return Value::float32(static_cast<float>(*json.as_double()));
   if (column.kind == Kind::float64 && json.as_double()) return Value::float64(*json.as_double());
   const bool is_hex = column.kind == Kind::binary || column.kind == Kind::fixed;
-  const auto given = is_hex ? bytes_of_hex(json.text()) : Value::string(json.text());
+  const auto given = is_hex ? bytes_of_hex(json.text()).transform(Value::bytes) : Value::string(json.text());
   return given ? to_primitive(column, *given, {}) : std::nullopt;
 }
 

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -74,11 +75,7 @@ Result<Value> KeyColumns::key_of(const Value& row) const {
 
 Result<void> KeyColumns::check_key(const Value& key) const { return check_not_null(root_, key); }
 
-std::vector<std::size_t> KeyColumns::top_level_columns() const {
-  std::vector<std::size_t> indexes;
-  for (const Selection& selection : selections_) indexes.push_back(selection.index);
-  return indexes;
-}
+std::vector<std::size_t> KeyColumns::top_level_columns() const { return map_items(selections_, &Selection::index); }
 
 std::vector<std::string> identifier_names(const TableSchema& schema) {
   std::vector<std::string> names;

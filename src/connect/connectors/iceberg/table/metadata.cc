@@ -45,18 +45,6 @@ Result<void> parse_refs(const Json& json, TableMetadata& table) {
 
 }  // namespace
 
-Properties to_properties(const Json& json) {
-  Properties properties;
-  for (const auto& [key, value] : json.members()) properties[key] = value.text();
-  return properties;
-}
-
-Json to_json(const Properties& properties) {
-  Json json = Json::object();
-  for (const auto& [key, value] : properties) json.add(key, value);
-  return json;
-}
-
 std::int64_t positive_property(const Properties& properties, std::string_view key, std::int64_t otherwise) {
   const std::int64_t number = whole_number<std::int64_t>(trimmed_value(properties, key)).value_or(0);
   return number > 0 ? number : otherwise;
@@ -72,7 +60,7 @@ Result<TableMetadata> TableMetadata::parse(const Json& json) {
                       .last_updated_ms = json["last-updated-ms"].as_int().value_or(0),
                       .last_column_id = as_id(json["last-column-id"]).value_or(INT32_MAX),
                       .schemas = json["schemas"],
-                      .properties = to_properties(json["properties"])};
+                      .properties = properties_of(json["properties"])};
   table.location.erase(table.location.find_last_not_of('/') + 1);
   for (const Json& schema : json["schemas"].items())
     table.last_schema_id = std::max(table.last_schema_id, as_id(schema["schema-id"]).value_or(0));
@@ -107,7 +95,7 @@ Result<void> TableMetadata::add_snapshots(const Json& json) {
     // Some writers remove the parent's id when the parent expires.
     const auto parent_id = snapshot.parent_id ? snapshot.parent_id : entry["parent-snapshot-id"].as_int();
     snapshot = {*id, parent_id, entry["sequence-number"].as_int().value_or(0), entry["manifest-list"].text(),
-                to_properties(entry["summary"])};
+                properties_of(entry["summary"])};
   }
   return {};
 }

@@ -58,8 +58,6 @@ struct TableMetadata {
 };
 
 // The members of an object whose values are scalars, and back.
-Properties to_properties(const Json& json);
-Json to_json(const Properties& properties);
 // `otherwise` if the key is missing or no positive number.
 std::int64_t positive_property(const Properties& properties, std::string_view key, std::int64_t otherwise);
 

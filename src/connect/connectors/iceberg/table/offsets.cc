@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -181,9 +182,7 @@ std::int64_t StoredOffsets::last_sequence_number() const {
 
 const PartitionOffsets* StoredOffsets::find(const TopicKey& topic, std::int32_t partition) const {
   const auto found = topics.find(topic);
-  if (found == topics.end()) return nullptr;
-  const auto offsets = found->second.partitions.find(partition);
-  return offsets == found->second.partitions.end() ? nullptr : &offsets->second;
+  return found == topics.end() ? nullptr : find_value(found->second.partitions, partition);
 }
 
 bool StoredOffsets::has_lost(const TopicKey& topic, std::int32_t partition, std::int64_t next) const {

@@ -2,7 +2,6 @@
 
 #include <highwater/serde/codec.h>
 
-#include <charconv>
 #include <cmath>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/http/message.h"
+#include "connect/api/scanning.h"
 #include "connect/api/value_text.h"
 #include "connect/connectors/iceberg/table/logical_types.h"
 #include "serde/plain/iso_time.h"
@@ -145,23 +145,12 @@ std::optional<Value> to_text(const Value& value, const Schema& schema) {
   return Value::string(serde::is_container(value.type()) ? serde::to_json(value, schema) : literal_text(value, schema));
 }
 
-std::optional<std::string> parse_uuid(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); at += 2) {
-    if ((at == 8 || at == 13 || at == 18 || at == 23) && text[at++] != '-') return std::nullopt;
-    std::uint8_t byte = 0;
-    if (std::from_chars(&text[at], &text[at] + 2, byte, 16).ptr != &text[at] + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 std::optional<Value> to_bytes(const Field& column, const Value& value) {
   std::optional<Value> bytes;
   if (value.type() == Type::bytes) bytes = value;
   if (value.type() == Type::string) {
-    bytes = (column.kind == Kind::uuid ? parse_uuid(value.as_string()) : crypto::decode_base64(value.as_string()))
+    bytes = (column.kind == Kind::uuid ? bytes_of_uuid(std::string(value.as_string()))
+                                       : crypto::decode_base64(value.as_string()))
                 .transform(Value::bytes);
   }
   if (!bytes || column.kind == Kind::binary) return bytes;

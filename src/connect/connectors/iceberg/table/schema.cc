@@ -206,8 +206,7 @@ Result<TableSchema> TableSchema::parse(const Json& json) {
 Json TableSchema::to_json() const {
   Json json = type_json(root);
   json.add("schema-id", id);
-  Json identifiers;
-  for (const std::int32_t identifier : identifier_ids) identifiers.push(identifier);
+  auto identifiers = json_array(identifier_ids);
   if (!identifiers.is_null()) json.add("identifier-field-ids", std::move(identifiers));
   return json;
 }

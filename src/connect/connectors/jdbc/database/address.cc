@@ -195,9 +195,9 @@ TaskResult<postgres::Connection> open_connection(const Address& address, const T
   postgres::Settings settings = address.settings;
   for (const char* name : {"sslrootcert", "sslcert", "sslkey"}) {
     if (!settings.contains(name)) continue;
-    const auto path = context.files().resolve(settings[name]);
-    if (!path) return fatal(fmt::format("{} in connection.url: {}", name, path.error().text));
-    settings[name] = *path;
+    HW_ASSIGN(const auto path,
+              or_fatal(context.files().resolve(settings[name]), fmt::format("{} in connection.url: ", name)));
+    settings[name] = path;
   }
   return postgres::Connection::open(std::move(settings), context, address.limits);
 }

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 #include <optional>
 
@@ -84,10 +83,7 @@ class UrlReader {
   }
 
  private:
-  bool is_on(const std::string& name, bool preset = false) const {
-    const auto found = switches_.find(name);
-    return found == switches_.end() ? preset : found->second;
-  }
+  bool is_on(const std::string& name, bool preset = false) const { return value_or_default(switches_, name, preset); }
 
   TlsMode mysql_tls() const {
     if (!is_on("usessl", true) && !is_on("requiressl")) return TlsMode::disabled;
@@ -109,8 +105,7 @@ class UrlReader {
                                                          {"sslcert", &settings.certificate_file},
                                                          {"sslkey", &settings.key_file},
                                                          {"sslpassword", &settings.key_password}};
-    const auto found = texts.find(name);
-    return found == texts.end() ? nullptr : found->second;
+    return value_or_default(texts, name);
   }
 
   // A store's content tells its type.

@@ -68,11 +68,7 @@ Schema inferred_struct(const Value& object, const Schema& last) {
 
 }  // namespace
 
-Result<Value> json_time(const Value& number, Type type) {
-  auto time = serde::convert(number, {}, type);
-  if (!time) return failure(time.error().text);
-  return std::move(*time);
-}
+Result<Value> json_time(const Value& number, Type type) { return or_failure(serde::convert(number, {}, type)); }
 
 void InferredSchemas::add_to(Record& record) {
   const auto lacks_schema = [](const TypedValue& part) { return !part.schema && !part.value.is_null(); };

@@ -114,10 +114,7 @@ class MysqlDatabase final : public Database {
     return std::max<std::size_t>(1, static_cast<std::size_t>(final - changes.begin()));
   }
 
-  const TableState* prepared_state(const std::string& table) const override {
-    const auto found = states_.find(table);
-    return found == states_.end() ? nullptr : &found->second;
-  }
+  const TableState* prepared_state(const std::string& table) const override { return find_value(states_, table); }
 
   TaskResult<std::optional<Outcome>> attempt(std::span<const Change> changes, Ending ending) override {
     if (ending == Ending::stay_open) return send(changes);
@@ -592,11 +589,10 @@ class MysqlDatabase final : public Database {
   }
 
   std::vector<Advice> advice_of(const Statement& named, std::span<const Alteration> advised) const {
-    std::vector<Advice> advice;
-    for (const Alteration& alteration : advised)
-      advice.push_back(
-          {alteration.column->name, "", my::alter_column_sql(named, alteration, connection_->server(), options_)});
-    return advice;
+    return map_items(advised, [&](const Alteration& alteration) {
+      return Advice{alteration.column->name, "",
+                    my::alter_column_sql(named, alteration, connection_->server(), options_)};
+    });
   }
 
   TaskResult<> alter(const Statement& named, const Table& table, std::span<const Column* const> missing,

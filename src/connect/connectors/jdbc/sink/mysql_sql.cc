@@ -26,12 +26,8 @@ constexpr std::size_t max_number_bytes = 32;
 
 // `pattern` has the quoted name as {0}.
 std::string joined(std::span<const Column> columns, const std::string& pattern, std::string_view separator = ", ") {
-  std::string text;
-  for (const Column& column : columns) {
-    if (!text.empty()) text += separator;
-    text += fmt::format(fmt::runtime(pattern), quote_name(column.name));
-  }
-  return text;
+  return join_items(columns, separator,
+                    [&](const Column& column) { return fmt::format(fmt::runtime(pattern), quote_name(column.name)); });
 }
 
 // Around an expression: the bytes of its text. CHAR keeps no spaces at the end.

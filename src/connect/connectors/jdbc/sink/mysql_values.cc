@@ -13,6 +13,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/mysql/client/quoting.h"
@@ -61,13 +62,7 @@ std::optional<Moment> parse_moment(std::string_view text, const datetime::TimeZo
   if (!local_ms || !datetime::format_iso_timestamp(*local_ms).starts_with(whole)) return std::nullopt;
   text.remove_prefix(length);
   Moment moment;
-  if (text.starts_with('.')) {
-    text.remove_prefix(1);
-    for (std::int64_t unit = nano / 10; unit > 0 && !text.empty() && text[0] >= '0' && text[0] <= '9'; unit /= 10) {
-      moment.nanos += (text[0] - '0') * unit;
-      text.remove_prefix(1);
-    }
-  }
+  moment.nanos = std::max(0, take_fraction(text, 9));
   const auto offset = text.empty() ? std::nullopt : datetime::take_utc_offset(text);
   if (!text.empty()) return std::nullopt;
   moment.seconds = offset ? (*local_ms / 1000) - *offset : zone.to_utc(*local_ms) / 1000;
@@ -227,7 +222,7 @@ class Literal {
     if (!wkb || value[*wkb].type() != Type::bytes) return misfit("a geometry without wkb");
     const std::int64_t system = srid && serde::is_integer(value[*srid].type()) ? value[*srid].as_int() : 0;
     std::string stored;
-    for (int shift = 0; shift < 32; shift += 8) stored += static_cast<char>(system >> shift);
+    append_little_endian(stored, static_cast<std::uint64_t>(system), 4);
     mysql::append_bytes(sql_, stored.append(value[*wkb].as_string()));
     return {};
   }
@@ -243,8 +238,7 @@ class Literal {
       std::string shortest;
       serde::append_float(shortest, number);
       if (number != item.as_double() && serde::parse_double(shortest) != item.as_double()) HW_TRY(round());
-      for (int shift = 0; shift < 32; shift += 8)
-        stored += static_cast<char>(std::bit_cast<std::uint32_t>(number) >> shift);
+      append_little_endian(stored, std::bit_cast<std::uint32_t>(number), 4);
     }
     mysql::append_bytes(sql_, stored);
     return {};

@@ -22,21 +22,16 @@ using Terms = std::vector<Term>;
 
 // `pattern` has the quoted name as {0} and the parameter's number as {1}.
 std::string joined(std::span<const Term> terms, std::string_view pattern, std::string_view separator = ", ") {
-  std::string text;
-  for (const Term& term : terms) {
-    if (!text.empty()) text += separator;
-    text += fmt::format(fmt::runtime(pattern), quote_name(term.column->name), term.parameter);
-  }
-  return text;
+  return join_items(terms, separator, [&](const Term& term) {
+    return fmt::format(fmt::runtime(pattern), quote_name(term.column->name), term.parameter);
+  });
 }
 
 // IS NOT DISTINCT FROM would not use an index.
 std::string key_condition(const Terms& keys) {
-  std::string text;
-  for (const Term& key : keys)
-    text += (text.empty() ? "" : " AND ") +
-            joined({&key, 1}, key.is_nullable ? "({0} = ${1} OR {0} IS NULL AND ${1} IS NULL)" : "{0} = ${1}");
-  return text;
+  return join_items(keys, " AND ", [](const Term& key) {
+    return joined({&key, 1}, key.is_nullable ? "({0} = ${1} OR {0} IS NULL AND ${1} IS NULL)" : "{0} = ${1}");
+  });
 }
 
 // The columns of a statement by their use.

@@ -12,6 +12,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "serde/cdc/types.h"
@@ -106,24 +107,6 @@ void append_timestamp(std::string& out, std::int64_t count, std::int64_t per_sec
   append_date(out, floor_div(seconds, 86'400), time);
 }
 
-void append_hex(std::string& out, std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  out += "\\x";
-  for (const char byte : bytes) {
-    out += digits[static_cast<unsigned char>(byte) >> 4];
-    out += digits[static_cast<unsigned char>(byte) & 15];
-  }
-}
-
-void append_quoted(std::string& out, std::string_view text) {
-  out += '"';
-  for (const char letter : text) {
-    if (letter == '"' || letter == '\\') out += '\\';
-    out += letter;
-  }
-  out += '"';
-}
-
 // `bytes` are little-endian.
 Result<void> append_bits(std::string& out, std::string_view bytes, std::size_t length) {
   if (length > max_padded_bits) return failure(fmt::format("it has over {} bits", max_padded_bits));
@@ -156,13 +139,11 @@ Result<void> append_geometry(std::string& out, const Value& value, const Schema&
   if (srid && serde::is_integer(value[*srid].type()) && (flags & has_system) == 0) {
     flags |= has_system;
     std::string system;
-    for (int shift = 0; shift < 32; shift += 8) system += static_cast<char>(value[*srid].as_int() >> shift);
+    append_little_endian(system, static_cast<std::uint64_t>(value[*srid].as_int()), 4);
     if (!is_little_endian) std::ranges::reverse(system);
     bytes.insert(header_bytes, system);
   }
-  const std::size_t start = out.size();
   append_hex(out, bytes);
-  out.erase(start, 2);
   return {};
 }
 
@@ -190,9 +171,9 @@ Result<void> append_hstore(std::string& out, std::string_view text) {
   for (const Json::Member& member : object->members()) {
     if (member.value.is_array() || member.value.is_object()) return failure("hstore cannot hold nested values");
     if (&member != object->members().data()) out += ',';
-    append_quoted(out, member.key);
+    append_element_text(out, member.key);
     out += member.value.is_null() ? "=>NULL" : "=>";
-    if (!member.value.is_null()) append_quoted(out, member.value.text());
+    if (!member.value.is_null()) append_element_text(out, member.value.text());
   }
   return {};
 }
@@ -239,7 +220,7 @@ Result<void> append_plain(std::string& out, const Value& value, const Schema& sc
     case Type::bytes:
       if (kind != Kind::bytea && (kind != Kind::text || holds_text(schema)))
         return append_string(out, value.as_string(), kind);
-      append_hex(out, value.as_string());
+      append_hex(out += "\\x", value.as_string());
       break;
     case Type::boolean:
       if (kind == Kind::bit || kind == Kind::varbit || kind == Kind::number)
@@ -327,7 +308,7 @@ Result<void> append_array(std::string& out, const Value& array, const Schema& el
     Target scalar = target;
     scalar.is_array = false;
     HW_TRY(append_column_text(text, item, element, scalar, options));
-    append_quoted(out, text);
+    append_element_text(out, text);
   }
   out += '}';
   return {};
@@ -403,8 +384,7 @@ Kind Target::kind_of(std::string_view output_function) {
                                                {"sparsevec_out", Kind::sparse_vector},
                                                {"geometry_out", Kind::geometry},
                                                {"geography_out", Kind::geometry}};
-  const auto found = kinds.find(output_function);
-  return found == kinds.end() ? Kind::other : found->second;
+  return value_or_default(kinds, output_function, Kind::other);
 }
 
 std::string column_type(const Schema& schema, const Options& options, const ExtensionTypes& extensions) {
@@ -468,7 +448,7 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
     return append_column_text(out, time, time.type(), target, options);
   }
   if (target.takes_any_text && value.type() == Type::string) {
-    append_hex(out, value.as_string());
+    append_hex(out += "\\x", value.as_string());
     return {};
   }
   const std::size_t start = out.size();

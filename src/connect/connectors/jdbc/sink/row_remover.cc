@@ -16,12 +16,6 @@ namespace {
 
 using origins::RemovalTarget;
 
-template <class T>
-TaskResult<T> as_repeatable(TaskResult<T> result) {
-  if (!result && result.error().is_retriable()) result.error().kind = TaskError::Kind::repeatable;
-  return result;
-}
-
 class RowRemover final : public RemovalTarget {
  public:
   RowRemover(std::string table, bool has_own_name, const Options& options, const TaskContext& context,

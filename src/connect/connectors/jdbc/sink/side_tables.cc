@@ -88,8 +88,7 @@ KeyColumns key_columns_of_list(const TableState& list) {
 }
 
 std::vector<std::string> names_of(const KeyColumns& keys) {
-  std::vector<std::string> names;
-  for (const TableState::Column& key : keys) names.push_back(key.name);
+  auto names = map_items(keys, &TableState::Column::name);
   std::ranges::sort(names);
   return names;
 }
@@ -155,10 +154,9 @@ FateSql::FateSql(std::string table, SideTable list, SideTable marks, std::string
       dialect_(dialect) {}
 
 std::string FateSql::matches(const SideTable& other, const std::string& table) const {
-  std::vector<std::string> equations;
-  for (const TableState::Column& key : other.keys)
-    equations.push_back(fmt::format("{0}.{2} = {1}.{2}", other.name, table, dialect_.quote_name(key.name)));
-  return fmt::format("{}", fmt::join(equations, " AND "));
+  return join_items(other.keys, " AND ", [&](const TableState::Column& key) {
+    return fmt::format("{0}.{2} = {1}.{2}", other.name, table, dialect_.quote_name(key.name));
+  });
 }
 
 // A row's number combines whose it is with its marks. MySQL can open a temporary table only once in a statement.

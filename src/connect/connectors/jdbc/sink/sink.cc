@@ -1,7 +1,5 @@
 #include "connect/connectors/jdbc/sink/sink.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <map>
 #include <set>
@@ -135,17 +133,14 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
   }
 
   TaskResult<bool> repeatable_if_lost(const TaskResult<bool>& is_wider) {
-    if (is_wider || !is_wider.error().is_retriable()) return is_wider;
-    writer_.reset();
-    return repeatable(is_wider.error().text);
+    if (!is_wider && is_wider.error().is_retriable()) writer_.reset();
+    return as_repeatable(is_wider);
   }
 
   // -- Transactions --
 
   TaskResult<table_copy::WriteResult> write(std::span<RowChange> given) override {
-    std::vector<Change> changes;
-    changes.reserve(given.size());
-    for (const RowChange& change : given) changes.push_back(change_of(change));
+    const std::vector<Change> changes = map_items(given, change_of);
     TableWriter::BeforeCommit report;
     if (const RowChange& first = given.front();
         first.spelling == RowChange::Spelling::takes_over && options_.deletes && first.is_captured &&
@@ -171,8 +166,7 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
     if (const auto known = refused_repairs_.find(changes.front().statement);
         known != refused_repairs_.end() && is_repair)
       return Outcome{.refusal = Refusal{0, known->second, Refusal::Cause::table}};
-    if (const auto connected = writer_ ? TaskResult<>() : connect(); !connected)
-      return connected.error().is_retriable() ? repeatable(connected.error().text) : std::unexpected(connected.error());
+    if (!writer_) HW_TRY(as_repeatable(connect()));
     const bool appends = options_.key_mode == KeyMode::none && std::ranges::any_of(changes, [](const Change& change) {
                            return change.statement->is_captured;
                          });

@@ -150,11 +150,10 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
     return failure(fmt::format("a table needs 1 to {} columns", dialect.max_columns));
   std::multiset<std::string> names;
   for (Column& column : statement.columns) {
-    auto name = dialect.checked_name(column.name, options);
-    if (!name) return std::unexpected(name.error());
-    if (names.count(*names.insert(dialect.column_id(*name))) > 1)
-      return failure(fmt::format("two fields are the column {}", printable(*name)));
-    column.name = std::move(*name);
+    HW_ASSIGN(auto name, dialect.checked_name(column.name, options));
+    if (names.count(*names.insert(dialect.column_id(name))) > 1)
+      return failure(fmt::format("two fields are the column {}", printable(name)));
+    column.name = std::move(name);
   }
   if (options.is_debezium) add_source_names(statement.columns, std::move(names), options);
   return statement;
@@ -181,10 +180,8 @@ Statement Statement::named_for(const std::function<bool(const std::string&)>& ha
 }
 
 std::vector<Value> Change::key() const {
-  std::vector<Value> values;
-  for (const Column& column : std::span(statement->columns).first(statement->key_count))
-    values.push_back(column.value_in(*record, *row));
-  return values;
+  return map_items(std::span(statement->columns).first(statement->key_count),
+                   [&](const Column& column) { return column.value_in(*record, *row); });
 }
 
 bool Change::has_null_key() const { return std::ranges::any_of(key(), &Value::is_null); }

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstring>
 #include <tuple>
 #include <utility>
@@ -11,7 +10,6 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/secrets.h"
 #include "common/io/linux/clock.h"
-#include "connect/connectors/origins/removals.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -19,12 +17,8 @@ namespace {
 using origins::TableOrigins;
 
 constexpr int max_table_changes = 20;  // while one transaction is prepared
-constexpr std::int64_t comment_pause_s = 60;
+constexpr std::int64_t comment_pause_ms = 60'000;
 constexpr int cascades_pause_factor = 20;  // of the time that their query takes
-
-std::int64_t steady_seconds() {
-  return std::chrono::duration_cast<std::chrono::seconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
-}
 
 }  // namespace
 
@@ -171,7 +165,7 @@ TaskResult<bool> TableWriter::record_origin(const Change& change, Table& table) 
       wanted.is_shared && (table.list.empty() || is_list_lost) && table.may_create_list && may_list();
   if (is_list_lost || (wanted.is_shared && !is_listed && !needs_list && wanted.first != change.origin.name))
     wanted.first_has_rest = false;
-  if ((wanted == table.origins && !needs_list) || steady_seconds() < table.comment_at_s) return false;
+  if ((wanted == table.origins && !needs_list) || monotonic_ms() < table.comment_at_ms) return false;
   return store_origins(change, table, std::move(wanted), needs_list ? NewList::yes : NewList::no);
 }
 
@@ -210,7 +204,7 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
     }
   }
   if (!table.origins.first.empty() && !table.origins.is_shared) {
-    wanted.since_us = origins::Removals::now_us();
+    wanted.since_us = wall_clock_us();
     // Its deletes so far may have removed the rows of this origin.
     if (!table.origins.first_has_rest && options_.deletes) HW_TRY(gaps_.report_unknown_origins(name));
   }
@@ -229,7 +223,7 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
   // The first origin would take these rows for its own.
   if (commented == Database::Commented::busy && !table.origins.first.empty())
     return retriable(fmt::format("a long transaction or query keeps the sink from setting the comment of {}", name));
-  if (!is_stored) table.comment_at_s = steady_seconds() + comment_pause_s;
+  if (!is_stored) table.comment_at_ms = monotonic_ms() + comment_pause_ms;
   if (!is_stored && !table.origins.first.empty()) {
     context_.report_warning(fmt::format(
         "The sink may not set the comment of the table {}, so a truncate event of {} can also remove the rows of {}",

@@ -53,7 +53,7 @@ class TableWriter {
     bool has_other_origin = false;        // even if the comment cannot tell
     bool has_events = false;              // which name their origins exactly, so a tombstone only repeats a delete
     bool may_create_list = true;          // once, or two users who may not read each other's would take turns
-    std::int64_t comment_at_s = 0;        // no attempt before it, after the server has refused one
+    std::int64_t comment_at_ms = 0;       // no attempt before it, after the server has refused one
     bool has_cascades = false;
     Instant cascades_expire;
   };

@@ -53,8 +53,7 @@ void validate_query_source(Config& config) { jdbc_source::read_options(config); 
 Result<void> validate_row_position(const SourceOffset& offset) {
   if (!offset.partition["table"].is_string() && !offset.partition["query"].is_string())
     return failure(R"(the partition must be {"protocol": "1", "table": "SCHEMA.TABLE"} or {"query": "query"})");
-  if (const auto position = jdbc_source::Position::from_json(offset.offset); !position)
-    return std::unexpected(position.error());
+  HW_TRY(jdbc_source::Position::from_json(offset.offset));
   return {};
 }
 

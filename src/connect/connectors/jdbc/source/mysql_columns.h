@@ -1,8 +1,6 @@
 // The columns of MySQL's results as the types that Connector/J reports for them. No I/O.
 #pragma once
 
-#include <string>
-
 #include "connect/connectors/jdbc/source/row_format.h"
 
 namespace highwater::connect::jdbc_source {

@@ -206,12 +206,11 @@ class MysqlReader final : public TableReader {
 
   // Empty if there are none.
   TaskResult<std::string> safe_condition(SourceBatch& batch, std::int64_t now_ms) {
-    auto bound = options_->uses_time ? last_by_time(batch, now_ms) : last_by_id(now_ms);
-    if (!bound) return std::unexpected(std::move(bound.error()));
-    if (!*bound) return "";
+    HW_ASSIGN(auto bound, options_->uses_time ? last_by_time(batch, now_ms) : last_by_id(now_ms));
+    if (!bound) return "";
     pass_start_ = keys_->key_of(delivered_);
     if (!recent_) HW_TRY(start_recent_rows());
-    HW_ASSIGN(RowKey last, within_limit(**bound));
+    HW_ASSIGN(RowKey last, within_limit(*bound));
     const auto found = find_late_rows(last, now_ms);
     if (!found) return cannot_read(found.error());
     if (found->uncommitted) last = keys_->last_before(*found->uncommitted);

@@ -1,7 +1,5 @@
 #include "connect/connectors/jdbc/source/options.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <map>
 #include <utility>

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "common/foundation/base/random.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
@@ -14,15 +15,10 @@ namespace {
 
 constexpr RowKey no_start{INT64_MIN, INT64_MIN};
 
-// The finalizer of SplitMix64. It is part of the offset's format.
-std::uint64_t mixed(std::uint64_t bits) {
-  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
-  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
-  return bits ^ (bits >> 31);
-}
-
 std::uint64_t key_hash(const RowKey& key) {
-  return mixed(mixed(static_cast<std::uint64_t>(key.time) + 0x9e3779b97f4a7c15) + static_cast<std::uint64_t>(key.id));
+  // This is part of the offset's format. The constant undoes the step that precedes SplitMix64's finalizer.
+  const std::uint64_t of_time = Random(static_cast<std::uint64_t>(key.time)).next();
+  return Random(of_time + static_cast<std::uint64_t>(key.id) - 0x9e3779b97f4a7c15).next();
 }
 
 struct KeyRange {

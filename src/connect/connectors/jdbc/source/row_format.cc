@@ -2,15 +2,15 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/jdbc/source/position.h"
-#include "connect/connectors/postgres/client/bytea_text.h"
 #include "connect/connectors/postgres/client/time_text.h"
+#include "connect/connectors/postgres/client/value_text.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::connect::jdbc_source {
@@ -79,14 +79,6 @@ std::optional<Value> number_of(const std::optional<Decimal>& number, const Schem
   }
   const auto scaled = number->with_scale(schema.scale());
   return scaled ? std::optional(Value::decimal(*scaled)) : std::nullopt;
-}
-
-// Such as -$1,234.50, in any locale.
-std::optional<Decimal> parse_money(std::string_view text, int scale) {
-  std::string digits = text.contains('-') || text.contains('(') ? "-" : "";
-  std::ranges::copy_if(text, std::back_inserter(digits), [](char letter) { return letter >= '0' && letter <= '9'; });
-  const auto units = whole_number<std::int64_t>(digits);
-  return units ? std::optional(Decimal(*units, scale)) : std::nullopt;
 }
 
 std::optional<Value> timestamp_of(std::optional<std::int64_t> time_us, const Options& options) {
@@ -195,10 +187,10 @@ std::optional<Value> RowFormat::parse(const Field& field, std::string_view text)
       if (type == Type::float32) return whole_number<float>(text).transform(Value::float32);
       return whole_number<double>(text).transform(Value::float64);
     case Form::money:
-      return number_of(parse_money(text, columns_[field.column].modifier), field.schema, may_round);
+      return number_of(postgres::parse_money(text, columns_[field.column].modifier), field.schema, may_round);
     case Form::hex:
       if (!text.starts_with("\\x")) return std::nullopt;
-      return Value::bytes(postgres::bytes_of_hex(text.substr(2)));
+      return Value::bytes(bytes_of_hex(text.substr(2)).value_or(""));
     case Form::date:
       return integer_of(type, postgres::parse_days(text));
     case Form::time: {

@@ -16,10 +16,6 @@ namespace {
 // While the task is paused or waits for Kafka, an open query holds locks and keeps old rows from being vacuumed.
 constexpr std::int64_t longest_hold_ms = 30'000;
 
-std::int64_t clock_ms() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch()).count();
-}
-
 class QuerySource final : public SourceTask {
  public:
   QuerySource(Options options, SourceContext& context)
@@ -38,17 +34,17 @@ class QuerySource final : public SourceTask {
   }
 
   TaskResult<> poll(SourceBatch& batch) override {
-    polled_ms_ = clock_ms();
+    polled_ms_ = monotonic_ms();
     if (active_ == nullptr) HW_TRY(begin_pass(batch));
     if (active_ == nullptr) return {};
     HW_ASSIGN(const bool goes_on, active_->read(batch, polled_ms_));
-    polled_ms_ = clock_ms();
+    polled_ms_ = monotonic_ms();
     if (!goes_on) active_ = nullptr;
     return {};
   }
 
   void keep_alive() override {
-    if (active_ == nullptr || clock_ms() - polled_ms_ < longest_hold_ms) return;
+    if (active_ == nullptr || monotonic_ms() - polled_ms_ < longest_hold_ms) return;
     active_ = nullptr;
     database_->disconnect();
   }

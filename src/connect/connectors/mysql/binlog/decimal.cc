@@ -1,6 +1,5 @@
 #include "connect/connectors/mysql/binlog/decimal.h"
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 

@@ -50,11 +50,8 @@ struct Heartbeat {
 
 // The bits of Query::sql_mode that change how a statement is read. They are the same in both flavors.
 namespace sql_mode {
-inline constexpr std::uint64_t real_as_float = 1U << 0U;
-inline constexpr std::uint64_t ansi_quotes = 1U << 2U;
 inline constexpr std::uint64_t oracle = 1U << 9U;
 inline constexpr std::uint64_t maxdb = 1U << 12U;
-inline constexpr std::uint64_t no_backslash_escapes = 1U << 20U;
 }  // namespace sql_mode
 
 // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, XA and DDL; with binlog_format=STATEMENT or MIXED also DML and LOAD DATA.
@@ -67,10 +64,8 @@ struct Query {
   std::optional<std::uint64_t> sql_mode;
   // Ids of collations; 0 if the event has none.
   std::uint16_t client_collation = 0;
-  std::uint16_t connection_collation = 0;
   std::uint16_t server_collation = 0;
   std::uint16_t database_collation = 0;
-  std::uint16_t default_utf8mb4_collation = 0;
   std::string_view time_zone;                 // only if the statement used it
   std::optional<std::uint32_t> microseconds;  // of Header::timestamp
   std::optional<bool> explicit_defaults_for_timestamp;

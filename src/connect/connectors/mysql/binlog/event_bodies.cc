@@ -51,7 +51,7 @@ bool read_status(Cursor& in, const QueryFormat& format, Query& query) {
       return true;
     case Status::collations:
       query.client_collation = in.u16();
-      query.connection_collation = in.u16();
+      in.take(2);  // the connection's
       query.server_collation = in.u16();
       return true;
     case Status::time_zone:
@@ -61,7 +61,7 @@ bool read_status(Cursor& in, const QueryFormat& format, Query& query) {
       query.database_collation = in.u16();
       return true;
     case Status::utf8mb4_collation:
-      query.default_utf8mb4_collation = in.u16();
+      in.take(2);
       return true;
     case Status::explicit_defaults_for_timestamp:
       query.explicit_defaults_for_timestamp = in.u8() != 0;

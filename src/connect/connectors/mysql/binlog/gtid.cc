@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/mysql/binlog/cursor.h"
 
 namespace highwater::connect::mysql_binlog {
@@ -27,16 +27,11 @@ std::string_view next_part(std::string_view& text, char separator) {
   return part.substr(0, part.find_last_not_of(blanks) + 1);
 }
 
-bool has_dash_before(std::size_t byte) { return byte == 4 || byte == 6 || byte == 8 || byte == 10; }
-
 std::optional<GtidSource> parse_uuid(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
+  const auto bytes = bytes_of_uuid(std::string(text));
+  if (!bytes) return std::nullopt;
   GtidSource source;
-  const char* at = text.data();
-  for (std::size_t byte = 0; byte < source.uuid.size(); ++byte, at += 2) {
-    if (has_dash_before(byte) && *at++ != '-') return std::nullopt;
-    if (std::from_chars(at, at + 2, source.uuid[byte], 16).ptr != at + 2) return std::nullopt;
-  }
+  std::ranges::copy(*bytes, source.uuid.begin());
   return source;
 }
 
@@ -56,10 +51,6 @@ std::unexpected<Failure> not_a_gtid(std::string_view part) {
   return failure(fmt::format("\"{}\" is not a GTID or a range of GTIDs", printable(part.substr(0, 100))));
 }
 
-void append_little(std::string& out, std::uint64_t number) {
-  for (int byte = 0; byte < 8; ++byte, number >>= 8U) out += static_cast<char>(number);
-}
-
 }  // namespace
 
 bool is_gtid_tag(std::string_view text) {
@@ -68,17 +59,7 @@ bool is_gtid_tag(std::string_view text) {
          text.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789") == std::string_view::npos;
 }
 
-std::string uuid_text(const GtidSource& source) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  text.reserve(56);  // a number usually follows
-  for (std::size_t byte = 0; byte < source.uuid.size(); ++byte) {
-    if (has_dash_before(byte)) text += '-';
-    text += digits[source.uuid[byte] / 16];
-    text += digits[source.uuid[byte] % 16];
-  }
-  return text;
-}
+std::string uuid_text(const GtidSource& source) { return uuid_text_of(as_text(source.uuid)); }
 
 std::string to_text(const Gtid& gtid) {
   if (const auto* id = std::get_if<MariadbGtid>(&gtid))
@@ -160,14 +141,15 @@ std::string GtidSet::dump_argument() const {
   if (intervals_.empty()) return text();
   const bool has_tags = std::ranges::any_of(intervals_, [](const auto& entry) { return !entry.first.tag.empty(); });
   std::string bytes;
-  append_little(bytes, has_tags ? tagged_format << 56U | intervals_.size() << 8U | tagged_format : intervals_.size());
+  append_little_endian(
+      bytes, has_tags ? tagged_format << 56U | intervals_.size() << 8U | tagged_format : intervals_.size(), 8);
   for (const auto& [source, intervals] : intervals_) {
     bytes.append(source.uuid.begin(), source.uuid.end());
     if (has_tags) bytes += static_cast<char>(source.tag.size() << 1U) + source.tag;
-    append_little(bytes, intervals.size());
+    append_little_endian(bytes, intervals.size(), 8);
     for (const auto [first, last] : intervals) {
-      append_little(bytes, first);
-      append_little(bytes, last + 1);
+      append_little_endian(bytes, first, 8);
+      append_little_endian(bytes, last + 1, 8);
     }
   }
   return bytes;

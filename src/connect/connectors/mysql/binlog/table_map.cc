@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <span>
 
 #include "connect/connectors/mysql/binlog/cursor.h"
 #include "connect/connectors/mysql/binlog/decimal.h"

@@ -59,25 +59,20 @@ TaskResult<std::vector<Database>> list_databases(mysql::Connection& connection) 
       const mysql::Rows rows,
       connection.query(
           "SELECT schema_name, default_character_set_name, default_collation_name FROM information_schema.schemata"));
-  std::vector<Database> databases;
-  for (int row = 0; row < rows.size(); ++row)
-    databases.push_back({rows.text(row, 0), rows.text(row, 1), rows.text(row, 2)});
-  return databases;
+  return map_rows(rows, [&](int row) { return Database{rows.text(row, 0), rows.text(row, 1), rows.text(row, 2)}; });
 }
 
 TaskResult<std::vector<Table>> list_tables(mysql::Connection& connection, std::string_view condition) {
   HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format(tables_query, condition)));
-  std::vector<Table> tables;
-  for (int row = 0; row < rows.size(); ++row) {
+  return map_rows(rows, [&](int row) {
     using enum Table::Kind;
     const std::string type = rows.text(row, 2);
-    tables.push_back({rows.text(row, 0), rows.text(row, 1),
-                      type == "VIEW"       ? view
-                      : type == "SEQUENCE" ? sequence
-                                           : table,
-                      rows.text(row, 3) == "YES"});
-  }
-  return tables;
+    return Table{rows.text(row, 0), rows.text(row, 1),
+                 type == "VIEW"       ? view
+                 : type == "SEQUENCE" ? sequence
+                                      : table,
+                 rows.text(row, 3) == "YES"};
+  });
 }
 
 TaskResult<Definition> show_table(mysql::Connection& connection, std::string_view quoted_table) {
@@ -106,17 +101,16 @@ TaskResult<bool> has_transactions(mysql::Connection& connection, std::string_vie
 
 TaskResult<std::vector<Column>> list_columns(mysql::Connection& connection, std::string_view quoted_table) {
   HW_ASSIGN(const mysql::Rows rows, connection.query(fmt::format("SHOW FULL COLUMNS FROM {}", quoted_table)));
-  std::vector<Column> columns;
-  for (int row = 0; row < rows.size(); ++row)
-    columns.push_back({.name = rows.text(row, 0),
-                       .type = rows.text(row, 1),
-                       .collation = rows.text(row, 2),
-                       .is_nullable = rows.text(row, 3) == "YES",
-                       .is_primary = rows.text(row, 4) == "PRI",
-                       .has_default = !rows.is_null(row, 5),
-                       .extra = rows.text(row, 6),
-                       .comment = rows.text(row, 8)});
-  return columns;
+  return map_rows(rows, [&](int row) {
+    return Column{.name = rows.text(row, 0),
+                  .type = rows.text(row, 1),
+                  .collation = rows.text(row, 2),
+                  .is_nullable = rows.text(row, 3) == "YES",
+                  .is_primary = rows.text(row, 4) == "PRI",
+                  .has_default = !rows.is_null(row, 5),
+                  .extra = rows.text(row, 6),
+                  .comment = rows.text(row, 8)};
+  });
 }
 
 TaskResult<std::vector<Index>> list_indexes(mysql::Connection& connection, std::string_view quoted_table) {
@@ -204,9 +198,7 @@ TaskResult<std::vector<std::string>> list_functions(mysql::Connection& connectio
   HW_ASSIGN(const mysql::Rows rows,
             connection.query("SELECT routine_name FROM information_schema.routines WHERE routine_type = 'FUNCTION' AND "
                              "routine_schema NOT IN ('mysql', 'sys')"));
-  std::vector<std::string> names;
-  for (int row = 0; row < rows.size(); ++row) names.push_back(rows.text(row, 0));
-  return names;
+  return map_rows(rows, [&](int row) { return rows.text(row, 0); });
 }
 
 }  // namespace highwater::connect::mysql_catalog

@@ -126,15 +126,11 @@ namespace error_code {
 inline constexpr unsigned database_access_denied = 1044;
 inline constexpr unsigned access_denied = 1045;
 inline constexpr unsigned unknown_database = 1049;
-inline constexpr unsigned table_exists = 1050;
 inline constexpr unsigned unknown_column = 1054;
 inline constexpr unsigned duplicate_column = 1060;
 inline constexpr unsigned duplicate_key = 1062;
-inline constexpr unsigned syntax = 1064;
 inline constexpr unsigned table_access_denied = 1142;
 inline constexpr unsigned unknown_table = 1146;
-inline constexpr unsigned packet_too_large = 1153;
-inline constexpr unsigned unknown_variable = 1193;
 inline constexpr unsigned lock_wait_timeout = 1205;
 inline constexpr unsigned deadlock = 1213;
 inline constexpr unsigned privilege_needed = 1227;

@@ -1,6 +1,6 @@
 #include "connect/connectors/mysql/client/quoting.h"
 
-#include "common/foundation/base/bytes.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::mysql {
 namespace {
@@ -44,14 +44,7 @@ std::string quote_text(std::string_view text) {
 }
 
 void append_bytes(std::string& sql, std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  sql += "X'";
-  std::size_t at = sql.size();
-  sql.resize(at + 2 * bytes.size());
-  for (const std::uint8_t byte : as_bytes(bytes)) {
-    sql[at++] = digits[byte / 16];
-    sql[at++] = digits[byte % 16];
-  }
+  append_hex(sql += "X'", bytes);
   sql += '\'';
 }
 

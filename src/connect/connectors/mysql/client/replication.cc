@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/mysql/client/connection.h"
 #include "connect/connectors/mysql/client/quoting.h"
 #include "connect/connectors/mysql/client/session.h"
@@ -19,30 +20,22 @@ constexpr int dump_by_gtids = 30;  // COM_BINLOG_DUMP_GTID, which MariaDB's libr
 constexpr std::uint16_t send_annotations = 2;
 constexpr std::uint64_t first_position = 4;
 
-Milliseconds monotonic_time() {
-  return std::chrono::duration_cast<Milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
-}
-
-void append_number(std::string& out, std::uint64_t number, int bytes) {
-  for (; bytes > 0; --bytes, number >>= 8U) out += static_cast<char>(number);
-}
-
 std::string position_command(const BinlogRequest& request, const Server& server) {
   std::string command;
-  append_number(command, request.gtids ? first_position : request.position, 4);
-  append_number(command, request.wants_statements && server.is_mariadb() ? send_annotations : 0, 2);
-  append_number(command, request.server_id, 4);
+  append_little_endian(command, request.gtids ? first_position : request.position, 4);
+  append_little_endian(command, request.wants_statements && server.is_mariadb() ? send_annotations : 0, 2);
+  append_little_endian(command, request.server_id, 4);
   return request.gtids ? command : command + request.file;
 }
 
 std::string gtid_command(const BinlogRequest& request) {
   const std::string gtids = request.gtids->empty() ? std::string(8, '\0') : *request.gtids;
   std::string command;
-  append_number(command, 0, 2);  // flags
-  append_number(command, request.server_id, 4);
-  append_number(command, 0, 4);  // the length of a file name
-  append_number(command, first_position, 8);
-  append_number(command, gtids.size(), 4);
+  append_little_endian(command, 0, 2);  // flags
+  append_little_endian(command, request.server_id, 4);
+  append_little_endian(command, 0, 4);  // the length of a file name
+  append_little_endian(command, first_position, 8);
+  append_little_endian(command, gtids.size(), 4);
   return command + gtids;
 }
 
@@ -80,18 +73,17 @@ TaskResult<bool> Connection::start_binlog(const BinlogRequest& request) {
   if (handle->methods->db_command(handle, code, command.data(), command.size(), leaves_response_unread, nullptr) != 0)
     return session_->error();
   session_->binlog.emplace();
-  session_->binlog_heard = monotonic_time();
+  session_->binlog_heard = Milliseconds(monotonic_ms());
   return checksum.text(0, 0) != "NONE";
 }
 
 TaskResult<std::string_view> Connection::next_event(Milliseconds wait) {
   Session& session = *session_;
   for (std::optional<Milliseconds> begun;;) {
-    const auto message = session.binlog->next();
-    if (!message) return fatal("MySQL: " + message.error().text);
-    if (*message) return event_of(**message);
+    HW_ASSIGN(const auto message, or_fatal(session.binlog->next(), "MySQL: "));
+    if (message) return event_of(*message);
     HW_ASSIGN(const std::size_t size, session.receive(session.binlog->space()));
-    const Milliseconds now = monotonic_time();
+    const Milliseconds now = Milliseconds(monotonic_ms());
     if (size > 0) {
       session.binlog->received(size);
       session.binlog_heard = now;

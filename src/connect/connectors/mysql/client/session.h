@@ -6,7 +6,6 @@
 
 #include <mysql.h>
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>

@@ -19,20 +19,18 @@ TaskResult<> TlsFiles::load(const Properties& keys, const TaskContext& context, 
   Properties stores;
   for (const std::string key : {"database.ssl.keystore", "database.ssl.truststore"}) {
     if (trimmed_value(keys, key).empty()) continue;
-    const auto path = context.files().resolve(std::string(trimmed_value(keys, key)));
-    if (!path) return fatal(path.error().text);
-    stores[key + ".location"] = *path;
+    HW_ASSIGN(const auto path, or_fatal(context.files().resolve(std::string(trimmed_value(keys, key)))));
+    stores[key + ".location"] = path;
     if (const auto password = keys.find(key + ".password"); password != keys.end()) stores.insert(*password);
   }
   if (stores.empty()) return {};
-  const auto pem = io::tls::load_client_pem(io::tls::Settings(stores, "database."));
-  if (!pem) return fatal(pem.error().text);
-  if (!pem->trusted.empty()) {
-    HW_ASSIGN(settings.ca_file, add(pem->trusted));
+  HW_ASSIGN(const auto pem, or_fatal(io::tls::load_client_pem(io::tls::Settings(stores, "database."))));
+  if (!pem.trusted.empty()) {
+    HW_ASSIGN(settings.ca_file, add(pem.trusted));
   }
-  if (pem->key.empty()) return {};
-  HW_ASSIGN(settings.certificate_file, add(pem->certificate));
-  HW_ASSIGN(settings.key_file, add(pem->key));
+  if (pem.key.empty()) return {};
+  HW_ASSIGN(settings.certificate_file, add(pem.certificate));
+  HW_ASSIGN(settings.key_file, add(pem.key));
   return {};
 }
 

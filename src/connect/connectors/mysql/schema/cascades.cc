@@ -1,6 +1,5 @@
 #include "connect/connectors/mysql/schema/cascades.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "connect/connectors/mysql/schema/column_parser.h"

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "common/foundation/base/try.h"
 #include "connect/connectors/capture/earlier_rows.h"
 #include "connect/connectors/mysql/client/quoting.h"
@@ -52,8 +50,7 @@ TaskResult<> follow_filters(const capture::StoredFilters& filters, const Positio
       if (is_in_snapshot && may_have_rows(connection, id) && capture::reads_added_table(name, gaps))
         HW_TRY(incremental.on_event(id, gained_rows, name + " has rows from before it was added to the filters"));
     } else if (const auto definition = schemas.catalog().find(id); definition && filters.have_other_columns()) {
-      std::vector<std::string> columns;
-      for (const mysql_schema::Column& column : definition->columns) columns.push_back(column.name);
+      const auto columns = map_items(definition->columns, &mysql_schema::Column::name);
       if (filters.left_out_any(name, columns))
         HW_TRY(incremental.on_event(id, altered_values,
                                     "The earlier events of " + name + " lack a column that the filters have now"));

@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include "common/foundation/base/try.h"
@@ -56,7 +55,7 @@ TaskResult<> ChangeStream::start() {
 
 TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordinates>& limit) {
   const auto deadline = std::chrono::steady_clock::now() + longest_batch;
-  origin_.now_us = capture::wall_clock_us();
+  origin_.now_us = wall_clock_us();
   bytes_ = 0;
   // A batch ends with a transaction if it can.
   for (std::size_t steps = 1; bytes_ < (transaction_ != nullptr ? batch_bytes : batch_bytes / 2); ++steps) {

@@ -165,8 +165,7 @@ TaskResult<bool> ChunkQuery::begin_view(const ChunkRequest& request) {
 // The ranges cover every value once, even where the server sorts by a prefix of a long text.
 TaskResult<> ChunkQuery::read_range(const ChunkRequest& request, Chunk& chunk) {
   capture::SnapshotProgress& progress = chunk.progress;
-  Texts names;
-  for (const OrderColumn& column : request.order) names.push_back(column.name);
+  const auto names = map_items(request.order, &OrderColumn::name);
   HW_ASSIGN(const std::string definition, order_definition(request));
   if (progress.columns != names || progress.definition != definition) {
     progress = {.columns = names, .definition = definition};

@@ -15,10 +15,6 @@ struct ChunkReader::State final : TaskContext {
   const Logger& log() const override { return task.log(); }
   const AllowedPaths& files() const override { return task.files(); }
   bool is_cancelled() const override { return is_abandoned || task.is_cancelled(); }
-  TaskResult<> back_off(std::string_view reason, Milliseconds /*at_least*/) override {
-    return retriable(std::string(reason));
-  }
-  void request_commit() override {}
 
   const TaskContext& task;
   std::atomic<bool> is_abandoned = false;

@@ -154,11 +154,9 @@ Keys unused_keys() {
 }
 
 Keys binlog_source_keys(const char* default_tls) {
-  Keys keys;
   // The refused prefix driver. follows the unused keys that begin with it.
-  for (const Keys& part : {server_keys(default_tls), capture_keys(), older_keys(), unused_keys(), refused_keys()})
-    keys.insert(keys.end(), part.begin(), part.end());
-  return capture::with_common_keys(std::move(keys));
+  return capture::with_common_keys(
+      {server_keys(default_tls), capture_keys(), older_keys(), unused_keys(), refused_keys()});
 }
 
 void validate_binlog_source(Config& config) { const mysql_source::Options options(config, ""); }

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
-#include "connect/connectors/capture/envelope.h"
 #include "connect/connectors/mysql/schema/table_changes.h"
 
 namespace highwater::connect::mysql_source {
@@ -24,9 +23,7 @@ History::~History() {
 }
 
 std::unexpected<TaskError> History::error_of(std::string_view action, const kafka::Error& error) const {
-  std::string text =
-      fmt::format("{} the schema history topic {} failed: {}", action, options_.history_topic, error.text);
-  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
+  return kafka_error(fmt::format("{} the schema history topic {}", action, options_.history_topic), error);
 }
 
 std::unexpected<TaskError> History::unusable(std::string_view problem) const {
@@ -104,7 +101,7 @@ TaskResult<> History::read(kafka::Consumer& consumer, const OnRecord& on_record)
 
 TaskResult<> History::append(HistoryRecord record, std::span<const mysql_schema::TableChange> changes) {
   // If the topic was deleted, a broker would create it with its default retention.
-  const std::int64_t now_ms = capture::wall_clock_us() / 1000;
+  const std::int64_t now_ms = wall_clock_us() / 1000;
   if (!producer_ || (!record.is_snapshot && now_ms >= topic_check_due_ms_)) {
     HW_TRY(create_topic());
     if (!record.is_snapshot) topic_check_due_ms_ = now_ms + topic_check_interval.count();

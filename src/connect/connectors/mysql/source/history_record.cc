@@ -9,23 +9,18 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::mysql_source {
 
 HistoryId history_id(std::string_view record) {
-  HistoryId id = 0;
-  for (const char byte : crypto::hash_of(crypto::Hash::sha_256, record).substr(0, sizeof(id)))
-    id = id << 8U | static_cast<unsigned char>(byte);
-  return id;
+  return read_big_endian(crypto::hash_of(crypto::Hash::sha_256, record).substr(0, sizeof(HistoryId)));
 }
 
 std::string history_id_text(HistoryId id) { return fmt::format("{:016x}", id); }
 
 std::optional<HistoryId> parse_history_id(std::string_view text) {
-  HistoryId id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return id;
+  return text.size() == 2 * sizeof(HistoryId) ? bytes_of_hex(text).transform(read_big_endian) : std::nullopt;
 }
 
 Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {

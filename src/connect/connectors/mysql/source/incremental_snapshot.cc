@@ -25,11 +25,7 @@ constexpr Milliseconds longest_rest{60'000};
 constexpr int attempts_before_lock = 3;
 constexpr int attempts_per_lock = 32;
 
-Cells event_key_cells(const Table& table) {
-  Cells cells;
-  for (const capture::Column& column : table.events().key_columns()) cells.push_back(column.cell);
-  return cells;
-}
+Cells event_key_cells(const Table& table) { return map_items(table.events().key_columns(), &capture::Column::cell); }
 
 Cells unique_cells(const mysql_schema::Table& definition) {
   Cells cells;
@@ -73,7 +69,7 @@ std::string cell_text(const mysql_schema::Column& column, const mysql_binlog::Ce
 }
 
 Origin read_origin(const Position& position) {
-  const std::int64_t now_us = capture::wall_clock_us();
+  const std::int64_t now_us = wall_clock_us();
   return {.time_us = now_us,
           .now_us = now_us,
           .snapshot = Value::string("incremental"),
@@ -84,8 +80,7 @@ Origin read_origin(const Position& position) {
 // Also if that is not known yet.
 capture::HasKey has_key(const mysql_schema::Table* definition, const Options& options) {
   if (definition == nullptr || !definition->key.empty()) return capture::HasKey::yes;
-  std::vector<std::string> names;
-  for (const mysql_schema::Column& column : definition->columns) names.push_back(column.name);
+  const auto names = map_items(definition->columns, &mysql_schema::Column::name);
   return capture::HasKey{!options.key_cells(definition->id.to_string(), names).empty()};
 }
 
@@ -440,13 +435,12 @@ TaskResult<ChunkRequest> IncrementalSnapshot::make_request(const Table& table, c
                        .xa_commits = {xa_commits_.begin(), xa_commits_.end()}};
   std::ranges::sort(request.xa_commits);
   if (!wanted.keys.columns.empty()) {
-    const auto condition = table.condition_for(wanted.keys);
-    if (!condition) return fatal(condition.error().text);
+    HW_ASSIGN(const auto condition, or_fatal(table.condition_for(wanted.keys)));
     request.condition =
-        wanted.condition.empty() ? *condition : fmt::format("({}) AND ({}\n)", *condition, wanted.condition);
+        wanted.condition.empty() ? condition : fmt::format("({}) AND ({}\n)", condition, wanted.condition);
     if (request.progress.last.empty())
       request.key_query = fmt::format("SELECT {} FROM {} WHERE {}", table.key_select_list(),
-                                      mysql::quote_name(table_id_->database, table_id_->table), *condition);
+                                      mysql::quote_name(table_id_->database, table_id_->table), condition);
   }
   HW_ASSIGN(const Cells cells, order_cells(table, wanted.surrogate_key));
   for (const std::size_t cell : cells) {

@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "connect/connectors/mysql/binlog/decoder.h"
 #include "connect/connectors/mysql/source/server.h"

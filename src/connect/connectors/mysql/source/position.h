@@ -6,7 +6,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "common/foundation/json/json.h"
 #include "connect/connectors/mysql/binlog/gtid.h"

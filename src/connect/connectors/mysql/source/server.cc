@@ -7,6 +7,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/capture/gaps.h"
 
 namespace highwater::connect::mysql_source {
@@ -137,9 +138,7 @@ TaskResult<Position> read_log_end(mysql::Connection& connection) {
   HW_ASSIGN(const mysql::Rows status, log_status(connection));
   Position end{.at = {status.text(0, 0), static_cast<std::uint64_t>(status.integer(0, 1))}};
   if (gtids.text(0, 1) != "ON") return end;
-  auto set = mysql_binlog::GtidSet::parse(gtids.text(0, 0));
-  if (!set) return fatal("The server's GTIDs cannot be read: " + set.error().text);
-  end.gtids = std::move(*set);
+  HW_ASSIGN(end.gtids, or_fatal(mysql_binlog::GtidSet::parse(gtids.text(0, 0)), "The server's GTIDs cannot be read: "));
   return end;
 }
 
@@ -147,10 +146,9 @@ TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connectio
   const auto rows = connection.query("SHOW BINARY LOGS");
   if (!rows) return during("Listing the binlog's files", rows.error());
   if (rows->size() == 0) return fatal("The server has no binlog; start it with log_bin");
-  std::vector<Coordinates> files;
-  for (int row = 0; row < rows->size(); ++row)
-    files.push_back({rows->text(row, 0), static_cast<std::uint64_t>(rows->integer(row, 1))});
-  return files;
+  return map_rows(*rows, [&](int row) {
+    return Coordinates{rows->text(row, 0), static_cast<std::uint64_t>(rows->integer(row, 1))};
+  });
 }
 
 TaskResult<std::int64_t> count_unfinished_commits(mysql::Connection& connection) {
@@ -179,7 +177,7 @@ TaskResult<std::set<std::string>> list_prepared(mysql::Connection& connection) {
   std::set<std::string> xids;
   for (int row = 0; row < rows->size(); ++row) {
     std::string digits;
-    for (const char byte : rows->text(row, 3)) digits += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+    append_hex(digits, rows->text(row, 3));
     const std::size_t split = std::min(digits.size(), 2 * static_cast<std::size_t>(rows->integer(row, 1)));
     xids.insert(fmt::format("X'{}',X'{}',{}", digits.substr(0, split), digits.substr(split), rows->text(row, 0)));
   }

@@ -22,7 +22,7 @@ Snapshot::Snapshot(View view, const capture::EarlierRows& earlier, const Server&
       server_collation_(server.variables.contains("collation_server") ? server.variables.at("collation_server") : ""),
       next_drop_(options.writes_schema_changes ? view_.definitions.begin() : view_.definitions.end()),
       next_definition_(view_.definitions.begin()),
-      origin_{.time_us = capture::wall_clock_us(),
+      origin_{.time_us = wall_clock_us(),
               .snapshot = Value::string("true"),
               .file = Value::string(view_.position.at.file),
               .position = view_.position.at.position} {
@@ -33,7 +33,7 @@ Snapshot::Snapshot(View view, const capture::EarlierRows& earlier, const Server&
 }
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
-  origin_.now_us = capture::wall_clock_us();
+  origin_.now_us = wall_clock_us();
   const SchemaChanges changes{origin_, options_, records};
   if (const auto collation = std::exchange(server_collation_, {}); collation && options_.writes_schema_changes)
     changes.add_charset(catalog_.server().charset, *collation);

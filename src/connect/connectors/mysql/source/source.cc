@@ -98,8 +98,7 @@ class BinlogSource final : public CaptureTask {
   TaskResult<> check_missing_tables(mysql::Connection& connection, const Config& config,
                                     std::span<const TableId> tables) {
     if (tables.empty()) context_.log().warn("No table matches the include and exclude lists");
-    std::vector<std::string> names;
-    for (const TableId& id : tables) names.push_back(id.to_string());
+    const auto names = map_items(tables, &TableId::to_string);
     for (const std::string& text : config.list("table.include.list")) {
       capture::Patterns pattern;
       if (!pattern.add(text) || std::ranges::any_of(names, [&](const auto& name) { return pattern.matches(name); }))
@@ -137,9 +136,7 @@ class BinlogSource final : public CaptureTask {
   TaskResult<std::optional<Offset>> stored_offset() const {
     const Json json = context_.offset(partition_);
     if (json.is_null()) return std::nullopt;
-    auto offset = Offset::from_json(json);
-    if (!offset) return fatal("The connector's offset cannot be read: " + offset.error().text);
-    return std::move(*offset);
+    return or_fatal(Offset::from_json(json), "The connector's offset cannot be read: ");
   }
 
   // False if the offset is given up. After a repeated snapshot, the stream still starts at the offset, so that no
@@ -229,7 +226,7 @@ class BinlogSource final : public CaptureTask {
     incremental_->repeats().close();
     offset_.history = schemas_->history_head();
     offset_.history_filter = schemas_->history_filter(offset_.position);
-    offset_.time = static_cast<std::uint32_t>(capture::wall_clock_us() / 1'000'000);
+    offset_.time = static_cast<std::uint32_t>(wall_clock_us() / 1'000'000);
     owes_first_offset_ = true;
     return {};
   }
@@ -263,7 +260,7 @@ class BinlogSource final : public CaptureTask {
     for (const TableId& id : schemas_->captured_tables()) tables[id] = schemas_->catalog().find(id);
     HW_TRY(start_anew(connection));
     for (const TableId& id : schemas_->captured_tables()) tables[id] = schemas_->catalog().find(id);
-    const std::int64_t now_us = capture::wall_clock_us();
+    const std::int64_t now_us = wall_clock_us();
     const Coordinates& at = offset_.position.at;
     const Origin origin{.time_us = now_us, .now_us = now_us, .file = Value::string(at.file), .position = at.position};
     for (const auto& [id, definition] : tables) {
@@ -315,8 +312,8 @@ class BinlogSource final : public CaptureTask {
       offset_due_ = now;
     }
     if (batch.ends_transaction && !options_.heartbeat_topic.empty()) {
-      HW_TRY(beat(batch.records));
-      due = std::min(due, heartbeat_due_);
+      HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
+      due = std::min(due, heartbeats_.due);
     }
     // Changes of other tables also move the offset, so that the server may purge their files. Within a transaction, an
     // offset without records would open a Kafka transaction that nothing ends.
@@ -328,20 +325,6 @@ class BinlogSource final : public CaptureTask {
     }
     if (owes_offset_) due = std::min(due, offset_due_);
     if (batch.idle_socket >= 0) batch.idle_time = std::max(Milliseconds(0), std::chrono::ceil<Milliseconds>(due - now));
-    return {};
-  }
-
-  TaskResult<> beat(std::vector<Record>& records) {
-    if (Clock::now() < heartbeat_due_) return {};
-    if (!options_.heartbeat_query.empty()) {
-      if (!heartbeat_connection_ || heartbeat_connection_->is_closed()) {
-        HW_ASSIGN(heartbeat_connection_, open_database(options_, context_));
-      }
-      if (const auto done = heartbeat_connection_->execute(options_.heartbeat_query); !done)
-        return during("heartbeat.action.query", done.error());
-    }
-    records.push_back(capture::heartbeat_record(options_, capture::wall_clock_us() / 1000));
-    heartbeat_due_ = Clock::now() + options_.heartbeat_interval;
     return {};
   }
 
@@ -370,8 +353,7 @@ class BinlogSource final : public CaptureTask {
   std::optional<ChangeStream> stream_;
   bool owes_offset_ = false;
   Clock::time_point offset_due_;
-  std::optional<mysql::Connection> heartbeat_connection_;
-  Clock::time_point heartbeat_due_;
+  capture::Heartbeats<mysql::Connection> heartbeats_;
 };
 
 }  // namespace

@@ -31,8 +31,7 @@ bool has_short_year(const mysql_binlog::Cell& cell) {
 }
 
 std::vector<std::size_t> key_cells(const mysql_schema::Table& definition, const Options& options, const Logger& log) {
-  std::vector<std::string> names;
-  for (const mysql_schema::Column& column : definition.columns) names.push_back(column.name);
+  const auto names = map_items(definition.columns, &mysql_schema::Column::name);
   std::vector<std::size_t> cells = options.key_cells(definition.id.to_string(), names, &log);
   if (!cells.empty()) return cells;
   for (const std::string& name : definition.key)
@@ -275,10 +274,9 @@ Result<std::string> Table::condition_for(const capture::KeyList& keys) const {
 }
 
 std::string Table::key_select_list() const {
-  std::string list;
-  for (const capture::Column& column : events_.key_columns())
-    list += (list.empty() ? "" : ", ") + types_[column.cell]->select_expression(mysql::quote_name(column.name));
-  return list;
+  return join_items(events_.key_columns(), ", ", [&](const capture::Column& column) {
+    return types_[column.cell]->select_expression(mysql::quote_name(column.name));
+  });
 }
 
 Result<void> Table::append_deletes(const capture::KeyList& keys,

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -88,7 +87,7 @@ void TableScan::on_unlogged_change() {
 
 TaskResult<bool> TableScan::read(std::vector<Record>& records) {
   phase_ = Phase::reading;
-  const std::int64_t now_us = capture::wall_clock_us();
+  const std::int64_t now_us = wall_clock_us();
   const Origin origin{.time_us = now_us,
                       .now_us = now_us,
                       .snapshot = Value::string("incremental"),

@@ -119,10 +119,8 @@ class ViewOpener {
     const bool may_lock_tables = is_extended || (options_.locking == Locking::minimal && !server_.dialect.mariadb);
     if (!locked && is_denied(connection) && may_lock_tables && !view.tables.empty()) {
       context_.log().info("Locking the tables, because the user may not take the global read lock");
-      std::string list;
-      for (const TableId& id : view.tables)
-        list += fmt::format("{}{} READ", list.empty() ? "" : ", ", mysql::quote_name(id.database, id.table));
-      locked = connection.execute("LOCK TABLES " + list);
+      const auto lock = [](const TableId& id) { return mysql::quote_name(id.database, id.table) + " READ"; };
+      locked = connection.execute("LOCK TABLES " + join_items(view.tables, ", ", lock));
     }
     if (locked) {
       view.lock = std::move(connection);

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/mysql/binlog/gtid.h"
 #include "connect/connectors/mysql/types/column_type.h"
 #include "connect/connectors/mysql/types/timestamp_text.h"
@@ -33,12 +34,6 @@ std::string zero_padded(std::string_view bytes, std::size_t size) {
   std::string padded(bytes);
   padded.resize(std::max(size, bytes.size()), '\0');
   return padded;
-}
-
-std::string uuid_text(std::string_view bytes) {
-  mysql_binlog::GtidSource source;
-  std::memcpy(source.uuid.data(), bytes.data(), source.uuid.size());
-  return mysql_binlog::uuid_text(source);
 }
 
 std::string inet4_text(std::string_view bytes) {
@@ -184,7 +179,7 @@ Result<Value> ColumnType::convert(mysql_binlog::String string) const {
   const DataType type = column_.type;
   if (has_charset(type)) return charset_.to_value(bytes);
   if (type == DataType::vector) return convert(mysql_binlog::Vector{bytes});
-  if (type == DataType::uuid) return Value::string(uuid_text(zero_padded(bytes, 16)));
+  if (type == DataType::uuid) return Value::string(uuid_text_of(zero_padded(bytes.substr(0, 16), 16)));
   if (type == DataType::inet4) return Value::string(inet4_text(zero_padded(bytes, 4)));
   if (type == DataType::inet6) return Value::string(inet6_text(zero_padded(bytes, 16)));
   const auto size =

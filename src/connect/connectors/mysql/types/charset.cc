@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <mutex>
 #include <optional>
 #include <span>
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "connect/api/scanning.h"
 
 namespace highwater::connect::mysql_types {
 namespace {
@@ -204,11 +204,7 @@ std::size_t ascii_prefix(std::string_view bytes) {
   return at;
 }
 
-std::uint32_t big_endian(std::string_view bytes) {
-  std::uint32_t number = 0;
-  for (const char byte : bytes) number = number << 8 | static_cast<std::uint8_t>(byte);
-  return number;
-}
+std::uint32_t big_endian(std::string_view bytes) { return static_cast<std::uint32_t>(read_big_endian(bytes)); }
 
 std::optional<CodePoint> first_in_table(const std::u16string& table, int max_bytes, std::string_view bytes) {
   const auto found = [&](std::uint32_t index, std::size_t size) {

@@ -5,7 +5,6 @@
 #include <cctype>
 #include <charconv>
 
-#include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "connect/api/config.h"
 
@@ -26,10 +25,7 @@ bool is_boolean(const Column& column, TypeOptions::Booleans booleans) {
 }
 
 std::string allowed_labels(const Column& column) {
-  std::string allowed;
-  for (const std::string& label : column.labels)
-    allowed += (&label == column.labels.data() ? "" : ",") + replace_all(label, ",", "\\,");
-  return allowed;
+  return join_items(column.labels, ",", [](const std::string& label) { return replace_all(label, ",", "\\,"); });
 }
 
 // The definition's type for each type of a table map. Several types of strings share one.
@@ -119,11 +115,6 @@ std::optional<std::uint64_t> default_bits(const mysql_schema::Default& given) {
   const int base = given.kind == mysql_schema::Default::Kind::bits ? 2 : 10;
   const auto parsed = std::from_chars(given.text.data(), end, bits, base);
   return parsed.ec == std::errc{} && parsed.ptr == end ? std::optional(bits) : std::nullopt;
-}
-
-std::string_view without_spaces(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  return text.substr(0, text.find_last_not_of(' ') + 1);
 }
 
 }  // namespace
@@ -252,7 +243,7 @@ Result<Value> ColumnType::default_value() const {
   if (type <= DataType::bit || type == DataType::year) return default_number();
   if (kind == Kind::bits || kind == Kind::boolean) return Value();
   if (type >= DataType::date && type <= DataType::timestamp) {
-    if (text != "0") return temporal_from_text(without_spaces(text));
+    if (text != "0") return temporal_from_text(trim(text));
     return temporal_from_text(type == DataType::time ? "00:00:00" : "0000-00-00");
   }
   if (type == DataType::binary || type == DataType::varbinary || type == DataType::blob)
@@ -270,7 +261,7 @@ Result<Value> ColumnType::default_number() const {
   const auto bits = default_bits(given);
   const std::string text = given.kind == Kind::boolean ? (is_same_name(given.text, "true") ? "1" : "0")
                            : bits                      ? std::to_string(*bits)
-                                                       : std::string(without_spaces(given.text));
+                                                       : std::string(trim(given.text));
   auto number = serde::Decimal::parse(text);
   if (!number) return Value();
   if (serde::is_float(schema_.type()) && column_.type != DataType::decimal) return convert(number->to_double());

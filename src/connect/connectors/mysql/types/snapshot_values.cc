@@ -5,6 +5,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/mysql/types/column_type.h"
 #include "connect/connectors/mysql/types/timestamp_text.h"
 #include "serde/datetime/calendar.h"
@@ -16,52 +17,29 @@ using mysql_schema::DataType;
 
 std::unexpected<Failure> unreadable() { return failure("the text is no value of the column's type"); }
 
-bool skip(std::string_view& text, char separator) {
-  if (!text.starts_with(separator)) return false;
-  text.remove_prefix(1);
-  return true;
-}
-
-// Takes one to `most` digits, or returns -1.
-int take_number(std::string_view& text, std::size_t most) {
-  int number = 0;
-  std::size_t at = 0;
-  for (; at < std::min(most, text.size()) && text[at] >= '0' && text[at] <= '9'; ++at)
-    number = (number * 10) + (text[at] - '0');
-  text.remove_prefix(at);
-  return at == 0 ? -1 : number;
-}
-
 // 838:59:59.999999 in microseconds. A default value may lack the seconds.
 std::optional<std::int64_t> parse_clock(std::string_view text) {
-  const std::int64_t hours = take_number(text, 3);
-  const std::int64_t minutes = skip(text, ':') ? take_number(text, 2) : -1;
-  const std::int64_t seconds = skip(text, ':') ? take_number(text, 2) : 0;
-  std::int64_t fraction = 0;
-  if (skip(text, '.')) {
-    const std::size_t before = text.size();
-    fraction = take_number(text, 6);
-    for (std::size_t digits = before - text.size(); digits < 6; ++digits) fraction *= 10;
-  }
+  const std::int64_t hours = take_digits(text, 3);
+  const std::int64_t minutes = skip_prefix(text, ':') ? take_digits(text, 2) : -1;
+  const std::int64_t seconds = skip_prefix(text, ':') ? take_digits(text, 2) : 0;
+  const std::int64_t fraction = take_fraction(text, 6);
   if (!text.empty() || std::min({hours, minutes, seconds, fraction}) < 0) return std::nullopt;
   return (((((hours * 60) + minutes) * 60) + seconds) * 1'000'000) + fraction;
 }
 
 // With or without a time.
 std::optional<mysql_binlog::DateTime> parse_date(std::string_view text) {
-  const int year = take_number(text, 4);
-  const int month = skip(text, '-') ? take_number(text, 2) : -1;
-  const int day = skip(text, '-') ? take_number(text, 2) : -1;
-  const auto clock = text.empty() ? 0 : skip(text, ' ') ? parse_clock(text) : std::nullopt;
+  const int year = take_digits(text, 4);
+  const int month = skip_prefix(text, '-') ? take_digits(text, 2) : -1;
+  const int day = skip_prefix(text, '-') ? take_digits(text, 2) : -1;
+  const auto clock = text.empty() ? 0 : skip_prefix(text, ' ') ? parse_clock(text) : std::nullopt;
   if (!clock || std::min({year, month, day}) < 0) return std::nullopt;
   return mysql_binlog::DateTime{
       {static_cast<std::uint16_t>(year), static_cast<std::uint8_t>(month), static_cast<std::uint8_t>(day)}, *clock};
 }
 
 std::optional<std::uint64_t> parse_bits(std::string_view bytes) {
-  std::uint64_t bits = 0;
-  for (const char byte : bytes) bits = bits << 8 | static_cast<std::uint8_t>(byte);
-  return bytes.size() <= sizeof bits ? std::optional(bits) : std::nullopt;
+  return bytes.size() <= sizeof(std::uint64_t) ? std::optional(read_big_endian(bytes)) : std::nullopt;
 }
 
 std::string hex_literal(std::string_view bytes) {
@@ -151,7 +129,7 @@ Result<Value> ColumnType::decimal_from_text(std::string_view text) const {
 
 Result<Value> ColumnType::temporal_from_text(std::string_view text) const {
   if (column_.type == DataType::time) {
-    const bool is_negative = skip(text, '-');
+    const bool is_negative = skip_prefix(text, '-');
     const auto clock = parse_clock(text);
     if (!clock) return unreadable();
     return convert(mysql_binlog::Time{is_negative ? -*clock : *clock});
@@ -176,7 +154,7 @@ Result<std::uint64_t> ColumnType::label_number(std::string_view text) const {
     if (!value.empty()) return unreadable();
   }
   std::uint64_t mask = 0;
-  for (std::string_view rest = value; !rest.empty(); skip(rest, ',')) {
+  for (std::string_view rest = value; !rest.empty(); skip_prefix(rest, ',')) {
     const std::string_view label = rest.substr(0, rest.find(','));
     if (position(label) >= std::min<std::size_t>(count, 64)) return unreadable();
     mask |= std::uint64_t{1} << position(label);
@@ -215,14 +193,9 @@ Result<std::string> ColumnType::signal_as_result(std::string_view text) const {
   const DataType type = column_.type;
   if (type != DataType::binary && type != DataType::varbinary && type != DataType::blob && type != DataType::bit)
     return std::string(text);
-  if (!skip(text, '\\') || !skip(text, 'x') || text.size() % 2 != 0) return unreadable();
-  std::string bytes;
-  for (; !text.empty(); text.remove_prefix(2)) {
-    std::uint8_t byte = 0;
-    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2) return unreadable();
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
+  auto bytes = skip_prefix(text, "\\x") ? bytes_of_hex(text) : std::nullopt;
+  if (!bytes) return unreadable();
+  return std::move(*bytes);
 }
 
 Result<Value> ColumnType::from_signal(std::string_view text) const {

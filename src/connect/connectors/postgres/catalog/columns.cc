@@ -100,7 +100,7 @@ std::optional<int> position_in(const postgres::Rows& rows, int row, int column) 
 
 TaskResult<std::vector<Column>> read_columns(postgres::Connection& connection, const TableId& table) {
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(columns_query, table.sql())));
-  return rows.map([&](int row) {
+  return map_rows(rows, [&](int row) {
     return Column{.number = rows.integer(row, 0),
                   .name = rows.text(row, 1),
                   .type = {static_cast<Oid>(rows.integer(row, 2)), static_cast<std::int32_t>(rows.integer(row, 3))},
@@ -121,7 +121,7 @@ TaskResult<std::vector<BaseType>> resolve_types(postgres::Connection& connection
   for (std::size_t place = 0; place < types.size(); ++place)
     given += fmt::format("{}({}, {}, {})", place == 0 ? "" : ", ", place, types[place].id, types[place].modifier);
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(types_query, given)));
-  return rows.map([&](int row) {
+  return map_rows(rows, [&](int row) {
     return BaseType{.name = rows.text(row, 0),
                     .modifier = static_cast<std::int32_t>(rows.integer(row, 1)),
                     .is_array = rows.flag(row, 2),
@@ -145,8 +145,7 @@ TaskResult<std::vector<Index>> read_indexes(postgres::Connection& connection, co
 
 TaskResult<std::string> read_column_versions(postgres::Connection& connection, Oid table,
                                              std::span<const std::string> names) {
-  std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ", ") + postgres::quote_literal(name);
+  const auto list = join_items(names, ", ", [&](const std::string& name) { return postgres::quote_literal(name); });
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format("SELECT string_agg(xmin::text, ',' ORDER BY attnum) FROM pg_attribute "
                                          "WHERE attrelid = {} AND attname IN ({})",
@@ -176,7 +175,7 @@ TaskResult<std::vector<ResultColumn>> describe_result(postgres::Connection& conn
                            PQftablecol(shape, i));
   if (origins.empty()) return {};
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(result_query, origins)));
-  return rows.map([&](int row) {
+  return map_rows(rows, [&](int row) {
     return ResultColumn{rows.text(row, 0), rows.flag(row, 1), rows.flag(row, 2), rows.integer(row, 3),
                         static_cast<int>(rows.integer(row, 4))};
   });
@@ -189,7 +188,7 @@ TaskResult<WrittenTable> read_written_table(postgres::Connection& connection, st
   WrittenTable written{.comment = rows.text(0, 13), .schema = rows.text(0, 14)};
   for (int row = 0; row < rows.size(); ++row) written.signature += rows.text(row, 1);
   written.signature += written.comment;
-  written.columns = rows.map([&](int row) {
+  written.columns = map_rows(rows, [&](int row) {
     return WrittenColumn{.name = rows.text(row, 0),
                          .output_function = rows.text(row, 2),
                          .has_decimal_comma = rows.text(row, 3) == ",",

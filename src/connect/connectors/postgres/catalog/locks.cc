@@ -42,9 +42,7 @@ WHERE pid = pg_backend_pid() AND relation >= 16384 AND row_security_active(relat
 
 TaskResult<std::set<std::string>> list_writers(postgres::Connection& connection, std::span<const Oid> tables) {
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(writers_query, fmt::join(tables, ","))));
-  std::set<std::string> writers;
-  for (int row = 0; row < rows.size(); ++row) writers.insert(rows.text(row, 0));
-  return writers;
+  return map_rows<std::set>(rows, [&](int row) { return rows.text(row, 0); });
 }
 
 std::string mark_as_reader() { return fmt::format("pg_advisory_xact_lock_shared({0}, {0})", reader_mark); }
@@ -52,7 +50,7 @@ std::string mark_as_reader() { return fmt::format("pg_advisory_xact_lock_shared(
 TaskResult<std::vector<Transaction>> list_transactions(postgres::Connection& connection, Sequences sequences) {
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format(transactions_query, reader_mark, sequences == Sequences::count_as_writes)));
-  return rows.map([&](int row) { return Transaction{rows.text(row, 0), rows.text(row, 1), rows.flag(row, 2)}; });
+  return map_rows(rows, [&](int row) { return Transaction{rows.text(row, 0), rows.text(row, 1), rows.flag(row, 2)}; });
 }
 
 TaskResult<std::string> list_secured_relations(postgres::Connection& connection) {

@@ -102,7 +102,7 @@ TaskResult<std::vector<RelationName>> list_relations(postgres::Connection& conne
       const postgres::Rows rows,
       connection.query(fmt::format("{} WHERE strpos({}, relkind::text) > 0 AND nspname LIKE {} AND {} ORDER BY 1, 2",
                                    names_query, quote_literal(kinds), quote_literal(schema_pattern), is_user_schema)));
-  return rows.map([&](int row) { return name_in(rows, row); });
+  return map_rows(rows, [&](int row) { return name_in(rows, row); });
 }
 
 TaskResult<std::optional<RelationName>> find_name(postgres::Connection& connection, const TableId& table) {
@@ -131,9 +131,7 @@ TaskResult<std::set<Oid>> list_blank(postgres::Connection& connection, std::span
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format("SELECT id FROM unnest('{{{}}}'::oid[]) id WHERE pg_relation_size(id) = 0",
                                          fmt::join(tables, ","))));
-  std::set<Oid> blank;
-  for (int row = 0; row < rows.size(); ++row) blank.insert(oid_in(rows, row, 0));
-  return blank;
+  return map_rows<std::set>(rows, [&](int row) { return oid_in(rows, row, 0); });
 }
 
 TaskResult<bool> is_readable_table(postgres::Connection& connection, const TableId& table) {
@@ -149,7 +147,7 @@ TaskResult<std::vector<Table>> read_tables(postgres::Connection& connection, std
   const std::string schema_entry =
       PQserverVersion(connection.native()) >= 15'00'00 ? fmt::format(schema_entry_query, name) : "NULL";
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(tables_query, name, is_user_schema, schema_entry)));
-  return rows.map([&](int row) {
+  return map_rows(rows, [&](int row) {
     return Table{
         .id = oid_in(rows, row, 0),
         .schema = rows.text(row, 1),
@@ -233,9 +231,7 @@ TaskResult<std::string> find_other_reader(postgres::Connection& connection, std:
 
 TaskResult<std::set<Oid>> list_altered_since_slot(postgres::Connection& connection, std::string_view slot) {
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(altered_query, quote_literal(slot))));
-  std::set<Oid> tables;
-  for (int row = 0; row < rows.size(); ++row) tables.insert(oid_in(rows, row, 0));
-  return tables;
+  return map_rows<std::set>(rows, [&](int row) { return oid_in(rows, row, 0); });
 }
 
 }  // namespace highwater::connect::postgres_catalog

@@ -113,9 +113,8 @@ TaskResult<> Connection::establish() {
       const std::string text = "PostgreSQL: " + one_line(message.substr(0, message.find("\nLOCATION:")));
       return is_refused_login(message) ? fatal(text) : retriable(text);
     }
-    const auto is_ready = wait_for(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, cancel_interval);
-    if (!is_ready) return std::unexpected(is_ready.error());
-    if (*is_ready) {
+    HW_ASSIGN(const auto is_ready, wait_for(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, cancel_interval));
+    if (is_ready) {
       state = PQconnectPoll(native());
     } else if ((waited += cancel_interval) >= options_.connect_timeout) {
       return retriable(fmt::format("PostgreSQL at {} does not respond", PQhost(native())));
@@ -235,10 +234,9 @@ TaskResult<Connection::CopyData> Connection::read_copy(Milliseconds wait) {
   if (size >= 0) return CopyData{.bytes = {bytes, static_cast<std::size_t>(size)}};
   if (size != -1) return lost();
   for (;;) {
-    const auto rows = next_result();
-    if (!rows) return std::unexpected(rows.error());
-    if (!*rows || rows->status() == PGRES_COPY_IN) return CopyData{.is_end = true};
-    if (rows->status() == PGRES_FATAL_ERROR) return std::unexpected(rows->error());
+    HW_ASSIGN(const auto rows, next_result());
+    if (!rows || rows.status() == PGRES_COPY_IN) return CopyData{.is_end = true};
+    if (rows.status() == PGRES_FATAL_ERROR) return std::unexpected(rows.error());
   }
 }
 

@@ -7,11 +7,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "connect/api/connector.h"
 
@@ -56,15 +54,6 @@ class Rows {
   bool is_null(int row, int column) const { return PQgetisnull(result_.get(), row, column) != 0; }
   bool flag(int row, int column) const { return text(row, column) == "t"; }
   PGresult* native() const { return result_.get(); }
-  // The results of `read(row)`.
-  template <class Read>
-  auto map(const Read& read) const {
-    std::vector<decltype(read(0))> items;
-    items.reserve(static_cast<std::size_t>(size()));
-    for (int row = 0; row < size(); ++row) items.push_back(read(row));
-    return items;
-  }
-
   std::string_view sql_state() const;
   // Retriable for a lost connection, a shutdown, a lack of resources, a deadlock and the like.
   TaskError error() const;

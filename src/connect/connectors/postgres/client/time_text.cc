@@ -6,6 +6,7 @@
 #include <charconv>
 #include <system_error>
 
+#include "connect/api/scanning.h"
 #include "serde/datetime/calendar.h"
 #include "serde/datetime/time_zone.h"
 
@@ -21,22 +22,7 @@ std::optional<std::int64_t> take_number(std::string_view& text, char separator =
   if (error != std::errc() || number > 4 * std::int64_t{INT32_MAX} || number < 4 * std::int64_t{INT32_MIN})
     return std::nullopt;
   text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  if (separator == 0) return number;
-  if (!text.starts_with(separator)) return std::nullopt;
-  text.remove_prefix(1);
-  return number;
-}
-
-std::int64_t take_fraction(std::string_view& text) {
-  if (!text.starts_with('.')) return 0;
-  text.remove_prefix(1);
-  std::int64_t fraction = 0;
-  for (std::int64_t unit = us_per_second / 10; !text.empty() && text.front() >= '0' && text.front() <= '9';
-       unit /= 10) {
-    fraction += (text.front() - '0') * unit;
-    text.remove_prefix(1);
-  }
-  return fraction;
+  return separator == 0 || skip_prefix(text, separator) ? std::optional(number) : std::nullopt;
 }
 
 // total += count * unit; false on overflow.
@@ -69,7 +55,7 @@ std::optional<std::int64_t> parse_time(std::string_view text) {
   const auto minute = take_number(text, ':');
   const auto second = take_number(text);
   if (!hour || !minute || !second) return std::nullopt;
-  std::int64_t time = take_fraction(text);
+  std::int64_t time = take_fraction(text, 6);
   const int offset = text.empty() ? 0 : datetime::take_utc_offset(text).value_or(0);
   if (!add_product(time, (*hour * 3600) + (*minute * 60) + *second - offset, us_per_second)) return std::nullopt;
   return time;
@@ -93,7 +79,7 @@ std::optional<std::int64_t> parse_interval(std::string_view text) {
     }
     const int sign = text.front() == '-' ? -1 : 1;
     const auto count = take_number(text);
-    const std::int64_t fraction = take_fraction(text);
+    const std::int64_t fraction = take_fraction(text, 6);
     const std::int64_t unit = text.empty() ? 0 : interval_unit(text.front(), is_time);
     if (!count || unit == 0 || !add_product(total, *count, unit) || !add_product(total, fraction, sign))
       return std::nullopt;
@@ -129,8 +115,7 @@ std::optional<std::string> utc_timestamp_text(std::string_view text, int digits)
 }
 
 std::optional<std::string> full_interval_text(std::string_view text) {
-  if (!text.starts_with('P')) return std::nullopt;
-  text.remove_prefix(1);
+  if (!skip_prefix(text, 'P')) return std::nullopt;
   std::string full = "P";
   for (const char unit : std::string_view("YMDTHMS")) {
     const std::size_t end = text.find_first_not_of("-.0123456789");

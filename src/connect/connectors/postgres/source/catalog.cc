@@ -52,8 +52,7 @@ TaskResult<> check_generated_columns(const Relation& relation, const Attributes&
 
 // False if message.key.columns names no column of the table.
 bool key_from_options(const Relation& relation, const Options& options, ColumnInfos& columns, const Logger& log) {
-  std::vector<std::string> names;
-  for (const ColumnInfo& column : columns) names.push_back(column.name);
+  const auto names = map_items(columns, &ColumnInfo::name);
   const std::vector<std::size_t> cells = options.key_cells(full_name(relation), names, &log);
   if (cells.empty()) return false;
   for (ColumnInfo& column : columns) column.key_position.reset();
@@ -167,17 +166,16 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
     if (!has_own_key && format != KeyFormat::first) prefer_primary_key(relation, attributes, keyed);
     return Table::create(relation.schema, relation.name, keyed, format, options, log);
   };
-  auto table = create(options.key_format);
-  if (!table) return fatal(table.error().text);
+  HW_ASSIGN(auto table, or_fatal(create(options.key_format)));
   if (options.key_format == KeyFormat::unknown) {
     if (const auto first = create(KeyFormat::first);
-        first && first->events().key_schema() != table->events().key_schema())
+        first && first->events().key_schema() != table.events().key_schema())
       return fatal(fmt::format(
           "the keys of {} depend on highwater.key.format, which the edited offset does not tell; set it to the "
           "key_format of the earlier offset, to 1 if that had none, or to 2 if it was Debezium's",
           full_name(relation)));
   }
-  return std::move(*table);
+  return table;
 }
 
 }  // namespace highwater::connect::postgres_source

@@ -1,7 +1,6 @@
 // The columns, key and types that the events of a table have, by PostgreSQL's catalog.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>

@@ -86,7 +86,7 @@ TaskResult<bool> ChangeStream::read(SourceBatch& batch) {
 
 TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
   const Clock::time_point now = Clock::now();
-  origin_.now_us = capture::wall_clock_us();
+  origin_.now_us = wall_clock_us();
   std::size_t bytes = 0;
   // A batch ends with a transaction if it can.
   while (bytes < (commit_lsn_ == 0 ? capture::batch_bytes / 2 : capture::batch_bytes)) {
@@ -301,7 +301,7 @@ TaskResult<> ChangeStream::confirm(Lsn lsn) {
 
 TaskResult<> ChangeStream::send_status(Reply reply) {
   const Lsn received = replay_.is_done() ? position_.lsn : replay_.start();
-  return connection_.write_copy(status_update(received, confirmed_, capture::wall_clock_us(), reply));
+  return connection_.write_copy(status_update(received, confirmed_, wall_clock_us(), reply));
 }
 
 }  // namespace highwater::connect::postgres_source

@@ -19,9 +19,7 @@ constexpr std::size_t max_chunk_bytes = 8 * chunk_bytes;  // with rows of equal 
 constexpr Milliseconds copy_wait{100};
 
 std::string quoted_list(const Texts& texts, std::string (*quote)(std::string_view), std::string_view suffix = {}) {
-  std::string list;
-  for (const std::string& text : texts) list += fmt::format("{}{}{}", list.empty() ? "" : ", ", quote(text), suffix);
-  return list;
+  return join_items(texts, ", ", [&](const std::string& text) { return quote(text).append(suffix); });
 }
 
 // A comparison with null is never true, so a column that allows it would miss rows. A list of keys asks for none of
@@ -51,8 +49,7 @@ Texts order_columns(const Attributes& attributes, const capture::SnapshotRequest
 
 // The list of published columns is older than the lock, so it may lack one that was added or renamed since.
 TaskResult<> ChunkScan::follow_publication(postgres::Connection& connection, const Attributes& attributes) {
-  Texts names;
-  for (const Attribute& attribute : attributes) names.push_back(attribute.column.name);
+  const auto names = map_items(attributes, [&](const Attribute& attribute) { return attribute.column.name; });
   if (std::exchange(names_, names) == names || captured_.published(attributes).columns.size() == names.size())
     return {};
   HW_ASSIGN(std::vector<CapturedTable> tables, list_tables(connection, *options_));
@@ -85,19 +82,16 @@ TaskResult<std::string> ChunkScan::look_for_keys(postgres::Connection& connectio
   if (keys.columns.empty()) return "";
   const std::span<const capture::Column> columns = table_->events().key_columns();
   if (const auto places = keys.places_of(columns); !places) return fatal(places.error().text);
-  std::string list;
-  for (const Texts& key : keys.values)
-    list += (list.empty() ? "(" : ", (") + quoted_list(key, postgres::quote_text) + ")";
+  const auto list = join_items(keys.values, ", ",
+                               [](const Texts& key) { return "(" + quoted_list(key, postgres::quote_text) + ")"; });
   const std::string condition = fmt::format("({}) IN ({})", quoted_list(keys.columns, postgres::quote_name), list);
   if (!chunk.progress.last.empty()) return condition;
-  Texts names;
-  for (const capture::Column& column : columns) names.push_back(column.name);
+  const auto names = map_items(columns, &capture::Column::name);
   HW_ASSIGN(const postgres::Rows existing,
             connection.query(fmt::format("SELECT DISTINCT {} FROM {} WHERE {} AND ({})",
                                          quoted_list(names, postgres::quote_name), captured_.source(), condition,
                                          captured_.condition())));
-  const auto appended = table_->append_deletes(keys, existing, Origin::incremental(chunk.lsn), chunk.records);
-  if (!appended) return fatal(appended.error().text);
+  HW_TRY(or_fatal(table_->append_deletes(keys, existing, Origin::incremental(chunk.lsn), chunk.records)));
   return condition;
 }
 

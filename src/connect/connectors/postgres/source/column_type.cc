@@ -9,8 +9,9 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/json/json.h"
 #include "connect/api/config.h"
-#include "connect/connectors/postgres/client/bytea_text.h"
+#include "connect/api/scanning.h"
 #include "connect/connectors/postgres/client/time_text.h"
+#include "connect/connectors/postgres/client/value_text.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::connect::postgres_source {
@@ -41,15 +42,6 @@ Value parse_bits(std::string_view text) {
   return Value::bytes(bytes);
 }
 
-// Such as -$1,234.50 in any locale. The last `scale` digits are the fraction.
-std::string money_as_number(std::string_view text, int scale) {
-  std::string digits = text.contains('-') || text.contains('(') ? "-" : "";
-  for (const char letter : text)
-    if (letter >= '0' && letter <= '9') digits += letter;
-  const auto units = whole_number<std::int64_t>(digits);
-  return units ? Decimal(*units, scale).to_string() : "";
-}
-
 // As Debezium names them; empty for an ordinary number.
 std::string_view special_number(std::string_view text) {
   if (text == "NaN") return "NAN";
@@ -71,21 +63,15 @@ std::optional<std::string> take_item(std::string_view& text, char separator = ',
   return item;
 }
 
-bool take_separator(std::string_view& text, std::string_view separator) {
-  if (!text.starts_with(separator)) return false;
-  text.remove_prefix(separator.size());
-  return true;
-}
-
 // "a"=>"1", "b"=>NULL
 std::optional<Value> parse_hstore(std::string_view text, Type type) {
   Json object = Json::object();
   std::vector<Value> entries;
   while (!text.empty()) {
     const auto key = take_item(text);
-    if (!key || !take_separator(text, "=>")) return std::nullopt;
+    if (!key || !skip_prefix(text, "=>")) return std::nullopt;
     const auto value = take_item(text);
-    if (!text.empty() && !take_separator(text, ", ")) return std::nullopt;
+    if (!text.empty() && !skip_prefix(text, ", ")) return std::nullopt;
     if (type == Type::string) {
       object.add(*key, value ? Json(*value) : Json());
     } else {
@@ -104,8 +90,7 @@ std::optional<Value> parse_point(std::string_view text) {
   if (!x || !y) return std::nullopt;
   std::string well_known("\1\1\0\0\0", 5);  // little-endian, a point
   for (const double coordinate : {*x, *y})
-    for (int shift = 0; shift < 64; shift += 8)
-      well_known += static_cast<char>(std::bit_cast<std::uint64_t>(coordinate) >> shift);
+    append_little_endian(well_known, std::bit_cast<std::uint64_t>(coordinate), 8);
   return Value::structure({Value::float64(*x), Value::float64(*y), Value::bytes(well_known), Value()});
 }
 
@@ -141,15 +126,11 @@ std::optional<Value> parse_sparse_vector(std::string_view text) {
 
 // PostGIS's extended WKB in hexadecimal digits: the byte order, the type with a flag for the SRID, and the SRID.
 std::optional<Value> parse_geometry(std::string_view text) {
-  std::string digits(text);
-  for (char& digit : digits) digit = static_cast<char>(std::tolower(static_cast<unsigned char>(digit)));
-  const std::string bytes = postgres::bytes_of_hex(digits);
+  const std::string bytes = bytes_of_hex(text).value_or("");
   if (bytes.size() < 9) return std::nullopt;
   const auto word = [&](std::size_t at) {
-    std::uint32_t number = 0;
-    for (std::size_t i = 0; i < 4; ++i)
-      number = number << 8U | static_cast<unsigned char>(bytes[at + (bytes[0] == 0 ? i : 3 - i)]);
-    return number;
+    const auto number = static_cast<std::uint32_t>(read_big_endian(bytes.substr(at, 4)));
+    return bytes[0] == 0 ? number : std::byteswap(number);
   };
   const bool has_srid = (word(1) & 0x2000'0000U) != 0;
   return Value::structure({Value::bytes(bytes), has_srid ? Value::int32(static_cast<std::int32_t>(word(5))) : Value()});
@@ -159,7 +140,7 @@ std::optional<Value> parse_geometry(std::string_view text) {
 bool is_generated_default(std::string_view expression) {
   if (is_one_of(expression, {"CURRENT_TIMESTAMP", "CURRENT_TIME", "CURRENT_DATE", "LOCALTIME", "LOCALTIMESTAMP"}))
     return true;
-  take_separator(expression, "(");
+  skip_prefix(expression, "(");
   const auto end = std::ranges::find_if_not(expression, [](char letter) {
     return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '_' || letter == '.';
   });
@@ -302,7 +283,8 @@ std::optional<Value> ColumnType::parse_scalar(std::string_view text) const {
     case Form::decimal:
     case Form::variable_decimal:
     case Form::number_text:
-      return money_scale_ ? parse_number(money_as_number(text, *money_scale_)) : parse_number(text);
+      if (!money_scale_) return parse_number(text);
+      return parse_number(postgres::parse_money(text, *money_scale_).transform(&Decimal::to_string).value_or(""));
     case Form::date:
     case Form::time:
     case Form::timestamp:
@@ -341,9 +323,9 @@ std::optional<Value> ColumnType::parse_number(std::string_view text) const {
 }
 
 std::optional<Value> ColumnType::parse_binary(std::string_view text) const {
-  if (!take_separator(text, "\\x") || text.size() % 2 != 0) return std::nullopt;
+  if (!skip_prefix(text, "\\x") || text.size() % 2 != 0) return std::nullopt;
   if (binary_mode_ == capture::BinaryMode::hex) return Value::string(text);
-  return capture::binary_value(binary_mode_, postgres::bytes_of_hex(text));
+  return capture::binary_value(binary_mode_, bytes_of_hex(text).value_or(""));
 }
 
 // For isostring and nanoseconds, which have no infinities.
@@ -393,7 +375,7 @@ std::optional<Value> ColumnType::parse_array(std::string_view text) const {
     if (text.starts_with('{')) return std::nullopt;
     const auto item = take_item(text, separator);
     auto element = item ? parse_scalar(*item) : Value();
-    if (!element || (!text.empty() && !take_separator(text, {&separator, 1}))) return std::nullopt;
+    if (!element || (!text.empty() && !skip_prefix(text, separator))) return std::nullopt;
     elements.push_back(std::move(*element));
   }
   return Value::array(std::move(elements));

@@ -132,13 +132,6 @@ Keys unused_keys() {
   return keys;
 }
 
-Keys change_source_keys() {
-  Keys keys;
-  for (const Keys& part : {server_keys(), capture_keys(), older_keys(), refused_keys(), unused_keys()})
-    keys.insert(keys.end(), part.begin(), part.end());
-  return capture::with_common_keys(std::move(keys));
-}
-
 void validate_change_source(Config& config) { const postgres_source::Options options(config); }
 
 TaskResult<> check_database(Config& config, TaskContext& context) {
@@ -161,17 +154,18 @@ Result<void> validate_position(const SourceOffset& offset) {
 }  // namespace
 
 void add_postgres_source_connectors(std::vector<ConnectorClass>& classes) {
-  classes.push_back({.name = "io.debezium.connector.postgresql.PostgresConnector",
-                     .task_class = "io.debezium.connector.postgresql.PostgresConnectorTask",
-                     .keys = change_source_keys(),
-                     .validate = validate_change_source,
-                     .max_tasks = 1,
-                     .start_source = postgres_source::start_source,
-                     .supports_exactly_once = true,
-                     .defines_transactions = true,
-                     .validate_offset = validate_position,
-                     .other_topics = capture::heartbeat_and_signal_topics,
-                     .check_server = check_database});
+  classes.push_back(
+      {.name = "io.debezium.connector.postgresql.PostgresConnector",
+       .task_class = "io.debezium.connector.postgresql.PostgresConnectorTask",
+       .keys = capture::with_common_keys({server_keys(), capture_keys(), older_keys(), refused_keys(), unused_keys()}),
+       .validate = validate_change_source,
+       .max_tasks = 1,
+       .start_source = postgres_source::start_source,
+       .supports_exactly_once = true,
+       .defines_transactions = true,
+       .validate_offset = validate_position,
+       .other_topics = capture::heartbeat_and_signal_topics,
+       .check_server = check_database});
 }
 
 }  // namespace highwater::connect

@@ -2,8 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <charconv>
+
+#include "connect/api/scanning.h"
+#include "connect/connectors/postgres/client/value_text.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -26,9 +28,7 @@ class Cursor {
   }
   template <class Number>
   Number read() {
-    std::uint64_t number = 0;
-    for (const char byte : take(sizeof(Number))) number = number << 8 | static_cast<unsigned char>(byte);
-    return static_cast<Number>(number);
+    return static_cast<Number>(read_big_endian(take(sizeof(Number))));
   }
   std::string name() {
     std::string text(take(rest_.find('\0')));
@@ -113,12 +113,6 @@ void read_logical(Cursor& in, Message& message) {
   }
 }
 
-char unescaped(char letter) {
-  constexpr std::string_view letters = "bfnrtv";
-  const std::size_t index = letters.find(letter);
-  return index == std::string_view::npos ? letter : "\b\f\n\r\t\v"[index];
-}
-
 }  // namespace
 
 std::string format_lsn(Lsn lsn) { return fmt::format("{:X}/{:X}", lsn >> 32, lsn & 0xffff'ffff); }
@@ -158,25 +152,10 @@ std::string status_update(Lsn received, Lsn flushed, std::int64_t now_us, Reply 
 }
 
 void parse_copy_row(std::string_view line, std::string& buffer, Tuple& cells) {
-  if (line.ends_with('\n')) line.remove_suffix(1);
   cells.clear();
-  buffer.clear();
-  buffer.reserve(line.size());  // so that earlier cells do not move
-  for (std::size_t start = 0; start <= line.size();) {
-    std::string_view text = line.substr(start, std::min(line.find('\t', start), line.size()) - start);
-    start += text.size() + 1;
-    if (text == "\\N") {
-      cells.emplace_back();
-      continue;
-    }
-    if (text.contains('\\')) {
-      const std::size_t first = buffer.size();
-      for (std::size_t i = 0; i < text.size(); ++i)
-        buffer += text[i] == '\\' && i + 1 < text.size() ? unescaped(text[++i]) : text[i];
-      text = std::string_view(buffer).substr(first);
-    }
-    cells.push_back({Cell::Kind::text, text});
-  }
+  postgres::split_copy_line(line, buffer, [&](std::optional<std::string_view> text) {
+    cells.push_back(text ? Cell{Cell::Kind::text, *text} : Cell());
+  });
 }
 
 }  // namespace highwater::connect::postgres_source

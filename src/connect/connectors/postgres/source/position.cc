@@ -1,6 +1,6 @@
 #include "connect/connectors/postgres/source/position.h"
 
-#include "connect/connectors/capture/envelope.h"
+#include "connect/api/clocks.h"
 
 namespace highwater::connect::postgres_source {
 
@@ -32,13 +32,13 @@ Json Position::to_json() const {
   if (sent)
     return Json::object({{"lsn", lsn},
                          {"lsn_commit", lsn},
-                         {"ts_usec", capture::wall_clock_us()},
+                         {"ts_usec", wall_clock_us()},
                          {"lsn_proc", sent->lsn},
                          {"txId", sent->transaction},
                          {"messageType", "INSERT"}});
   Json offset = Json::object({{"lsn", lsn},
                               {"lsn_commit", lsn},
-                              {"ts_usec", capture::wall_clock_us()},
+                              {"ts_usec", wall_clock_us()},
                               {"open_commit", open_commit},
                               {"open_changes", changes},
                               {"history_lsn", lsn},

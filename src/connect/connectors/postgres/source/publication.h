@@ -1,7 +1,6 @@
 // The publication, and the tables, columns and rows that a snapshot must read to agree with its stream.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -61,7 +61,7 @@ TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const
   Snapshot snapshot(std::move(connection), options, gaps, context);
   snapshot.earlier_ = &earlier;
   snapshot.tables_ = std::move(tables);
-  snapshot.origin_ = {.time_us = capture::wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
+  snapshot.origin_ = {.time_us = wall_clock_us(), .transaction = begun.integer(0, 0), .lsn = lsn};
   // The snapshot of a new slot sees only commits that the server has decoded, and therefore flushed.
   if (!exported.empty()) return snapshot;
   const TaskResult<Lsn> end = LogEnd().read(other);
@@ -80,7 +80,7 @@ TaskResult<bool> Snapshot::is_durable() {
   if (!unflushed_end_) return true;
   HW_ASSIGN(const bool is_reached, is_flushed(connection_, *unflushed_end_));
   if (is_reached) unflushed_end_.reset();
-  if (is_reached || capture::wall_clock_us() - origin_.time_us >= reported_wait_us)
+  if (is_reached || wall_clock_us() - origin_.time_us >= reported_wait_us)
     context_->report_waiting(is_reached ? "" : "The snapshot waits until the server has flushed its log");
   return is_reached;
 }
@@ -120,7 +120,7 @@ TaskResult<std::string> Snapshot::override_source(const std::string& query, cons
 }
 
 TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
-  origin_.now_us = capture::wall_clock_us();
+  origin_.now_us = wall_clock_us();
   for (std::size_t bytes = 0; bytes < capture::batch_bytes;) {
     if (table_) {
       HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(100)));

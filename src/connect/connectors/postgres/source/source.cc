@@ -252,8 +252,8 @@ class ChangeSource final : public CaptureTask {
       HW_TRY(incremental_.advance(stream_->position().lsn, batch.records));
       // After the chunk, whose rows a truncate event must follow.
       HW_TRY(watch_.advance(stream_->position().lsn, batch.records));
-      HW_TRY(beat(batch.records));
-      due = std::min({due, watch_.due(), incremental_.due(), options_.heartbeat_topic.empty() ? due : heartbeat_due_});
+      HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
+      due = std::min({due, watch_.due(), incremental_.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
       if (signal_topic_ && signal_topic_->has_more()) due = {};
     }
     incremental_.on_batch(batch.records);
@@ -291,20 +291,6 @@ class ChangeSource final : public CaptureTask {
     return {};
   }
 
-  TaskResult<> beat(std::vector<Record>& records) {
-    if (options_.heartbeat_topic.empty() || Clock::now() < heartbeat_due_) return {};
-    if (!options_.heartbeat_query.empty()) {
-      if (!heartbeat_connection_ || heartbeat_connection_->is_closed()) {
-        HW_ASSIGN(heartbeat_connection_, open_database(options_, context_));
-      }
-      if (auto done = heartbeat_connection_->execute(options_.heartbeat_query); !done)
-        return std::unexpected(TaskError{done.error().kind, "heartbeat.action.query failed: " + done.error().text});
-    }
-    records.push_back(capture::heartbeat_record(options_, capture::wall_clock_us() / 1000));
-    heartbeat_due_ = Clock::now() + options_.heartbeat_interval;
-    return {};
-  }
-
   void add_offset(SourceBatch& batch, const Position& position) {
     Json offset = position.to_json();
     gaps_.add_to(offset);
@@ -330,8 +316,7 @@ class ChangeSource final : public CaptureTask {
   std::optional<Snapshot> snapshot_;  // at most one of these two exists
   std::optional<ChangeStream> stream_;
   Clock::time_point polled_at_;
-  std::optional<postgres::Connection> heartbeat_connection_;
-  Clock::time_point heartbeat_due_;
+  capture::Heartbeats<postgres::Connection> heartbeats_;
 };
 
 }  // namespace

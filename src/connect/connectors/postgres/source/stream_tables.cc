@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/catalog/tables.h"
 #include "connect/connectors/postgres/source/visibility.h"
@@ -49,10 +47,7 @@ TaskResult<> StreamTables::describe(const Relation& relation) {
   return {};
 }
 
-StreamTable* StreamTables::find(std::uint32_t id) {
-  const auto found = tables_.find(id);
-  return found == tables_.end() ? nullptr : &found->second;
-}
+StreamTable* StreamTables::find(std::uint32_t id) { return find_value(tables_, id); }
 
 // Nothing if the table was dropped. A dropped column has no name.
 TaskResult<std::optional<Relation>> StreamTables::rename_as_today(Relation relation) {

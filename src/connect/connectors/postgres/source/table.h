@@ -34,7 +34,7 @@ struct Origin {
   bool is_incremental = false;
 
   static Origin incremental(Lsn lsn) {
-    const std::int64_t now_us = capture::wall_clock_us();
+    const std::int64_t now_us = wall_clock_us();
     return {.time_us = now_us, .now_us = now_us, .lsn = lsn, .is_incremental = true};
   }
 };

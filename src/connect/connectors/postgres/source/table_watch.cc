@@ -107,8 +107,7 @@ void TableWatch::remember() {
     std::erase_if(known_, [](const auto& entry) { return entry.second.id == 0; });
   std::vector<std::string> parts;
   for (const auto& [name, known] : known_) {
-    Json partitions = Json::array();
-    for (const std::uint32_t partition : known.partitions) partitions.push(partition);
+    auto partitions = json_array(known.partitions);
     const ColumnState& columns = known.columns;
     const std::string item =
         Json::array({name, known.id, columns.xmin_hash, known.is_published, columns.files, columns.names,
@@ -294,8 +293,7 @@ TaskResult<> TableWatch::check_settings(Check& check, std::span<const CapturedTa
                       "The publication had other settings for a while, and may have left out changes of " + name));
     if (!filters_ || !filters_->have_other_columns() || !table.is_published) continue;
     HW_ASSIGN(const Attributes attributes, list_attributes(check.connection, table.relation));
-    std::vector<std::string> columns;
-    for (const Attribute& attribute : attributes) columns.push_back(attribute.column.name);
+    const auto columns = map_items(attributes, [&](const Attribute& attribute) { return attribute.column.name; });
     if (filters_->left_out_any(name, columns))
       HW_TRY(on_event(check.connection, table, TableEvent::altered_values,
                       "The earlier events of " + name + " lack a column that the filters have now"));
@@ -672,7 +670,7 @@ TaskResult<> TableWatch::append_truncate(postgres::Connection& connection, const
   HW_ASSIGN(const Attributes attributes, list_attributes(connection, table.relation));
   HW_ASSIGN(const Table events,
             describe_table(connection, table.published(attributes), attributes, options_, context_.log()));
-  const std::int64_t now_us = capture::wall_clock_us();
+  const std::int64_t now_us = wall_clock_us();
   events.append_truncate({.time_us = now_us, .now_us = now_us, .lsn = lsn}, records);
   return {};
 }

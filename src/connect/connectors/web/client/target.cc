@@ -12,9 +12,7 @@ namespace highwater::connect::web {
 
 TaskResult<Target> Target::create(const Config& config, std::string_view tls_prefix, http::ClientOptions options,
                                   TaskContext& context) {
-  auto tls = http::load_client_tls(config.values(), tls_prefix);
-  if (!tls) return fatal(tls.error().text);
-  options.tls = std::move(*tls);
+  HW_ASSIGN(options.tls, or_fatal(http::load_client_tls(config.values(), tls_prefix)));
   return Target(std::move(options), context);
 }
 

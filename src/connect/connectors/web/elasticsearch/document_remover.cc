@@ -25,8 +25,6 @@ class DocumentRemover final : public origins::RemovalTarget {
     return Facts{.has_rows = response.status != 404, .began_empty = true, .writers = writers_};
   }
 
-  TaskResult<bool> remove_all(const Scope& /*scope*/) override { return false; }
-
   TaskResult<> mark(std::span<const origins::MarkedRow> rows) override {
     for (const origins::MarkedRow& row : rows)
       if (const auto id = id_of_key(row.record->key.value); id && marks_.size() <= max_marked_documents)

@@ -8,6 +8,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -117,8 +118,7 @@ Result<std::string> index_name(std::string_view topic) {
 }
 
 Result<std::string> index_of(const Record& record, const DocumentOptions& options) {
-  const auto mapped = options.indexes.find(record.topic);
-  return index_name(mapped == options.indexes.end() ? record.topic : mapped->second);
+  return index_name(value_or_default(options.indexes, record.topic, record.topic));
 }
 
 Result<std::string> id_of_key(const Value& key) {
@@ -169,14 +169,11 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
     return failure(fmt::format("a value of type {} cannot be a document; for JSON, use JsonConverter",
                                serde::type_name(value.type())));
   }
-  auto index = index_of(record, options);
-  if (!index) return std::unexpected(index.error());
-  Action action{.record = &record, .index = std::move(*index)};
+  HW_ASSIGN(auto index, index_of(record, options));
+  Action action{.record = &record, .index = std::move(index)};
   const bool uses_key = value.is_null() || options.uses_keys_of(record.topic);
   if (uses_key) {
-    auto id = id_of_key(record.key.value);
-    if (!id) return std::unexpected(id.error());
-    action.id = std::move(*id);
+    HW_ASSIGN(action.id, id_of_key(record.key.value));
   } else if (!options.generates_ids || options.upserts) {
     action.id = fmt::format("{}+{}+{}", record.origin->topic, record.origin->partition, record.origin->offset);
   }
@@ -188,9 +185,8 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
   if (!action.id.empty()) append_json_string(out += R"(,"_id":)", action.id);
   action.is_versioned = uses_key && !options.upserts;  // the update API has no external versions
   if (action.is_versioned) {
-    const auto number = version_of(record, options.version_header);
-    if (!number) return std::unexpected(number.error());
-    out += fmt::format(R"(,"version_type":"external","version":{})", *number);
+    HW_ASSIGN(const auto number, version_of(record, options.version_header));
+    out += fmt::format(R"(,"version_type":"external","version":{})", number);
   }
   out += "}}\n";
   if (value.is_null()) return action;

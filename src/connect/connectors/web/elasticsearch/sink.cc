@@ -206,9 +206,7 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
 
   const IndexFields* known_fields(const std::string& name, const Schema& schema) const {
     const auto index = indexes_.find(name);
-    if (index == indexes_.end()) return nullptr;
-    const auto found = index->second.find(schema);
-    return found == index->second.end() ? nullptr : &found->second;
+    return index == indexes_.end() ? nullptr : find_value(index->second, schema);
   }
 
   TaskResult<> learn_fields(const std::string& index, const Record& record) {
@@ -271,13 +269,12 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     while (count < std::min(pending_.size(), max_actions_) &&
            (count == 0 || body.size() + pending_[count].lines.size() <= max_bytes_))
       body += pending_[count++].lines;
-    const auto response = servers_.bulk(body);
-    if (!response) return std::unexpected(response.error());
-    if (response->status == 413) return handle_too_large(count, body.size());
-    if (!response->ok()) return fatal(web::describe(server, *response));
-    const auto parsed = Json::parse(response->body);
+    HW_ASSIGN(const auto response, servers_.bulk(body));
+    if (response.status == 413) return handle_too_large(count, body.size());
+    if (!response.ok()) return fatal(web::describe(server, response));
+    const auto parsed = Json::parse(response.body);
     if (!parsed || (*parsed)["items"].size() != count)
-      return fatal("the response to a bulk request does not list its items: " + web::excerpt(response->body));
+      return fatal("the response to a bulk request does not list its items: " + web::excerpt(response.body));
     return handle_items((*parsed)["items"].items());
   }
 
@@ -359,9 +356,8 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
     options.authorization =
         http::basic_authorization(config.text("connection.username"), config.text("connection.password"));
   }
-  auto target = web::Target::create(config, "elastic.https.", std::move(options), context);
-  if (!target) return std::unexpected(target.error());
-  return std::make_unique<BulkSink>(config, dynamic_cast<TableSinkContext&>(context), std::move(*target));
+  HW_ASSIGN(auto target, web::Target::create(config, "elastic.https.", std::move(options), context));
+  return std::make_unique<BulkSink>(config, dynamic_cast<TableSinkContext&>(context), std::move(target));
 }
 
 }  // namespace highwater::connect::elasticsearch

@@ -16,9 +16,8 @@ constexpr std::size_t documents_per_read = 32;  // they are long
 
 // Unlike a search, this sees documents before a refresh.
 TaskResult<> fill_from_index(std::span<Action* const> actions, Servers& servers, bool& has_refusal) {
-  Json request;
-  Json& wanted = request.set("docs", Json::array());
-  for (const Action* action : actions) wanted.push(Json::object({{"_index", action->index}, {"_id", action->id}}));
+  const auto name = [](const Action* action) { return Json::object({{"_index", action->index}, {"_id", action->id}}); };
+  const Json request = Json::object({{"docs", json_array(actions, name)}});
   HW_ASSIGN(const http::Response response, servers.call("POST", "/_mget", request.dump()));
   if (!response.ok() && response.status != 403) return fatal(web::describe(server, response));
   const Json found = body_of(response);

@@ -79,12 +79,11 @@ class RequestSink final : public SinkTask {
     const bool is_delete = records.front().value.value.is_null();
     const auto body = is_delete ? Result<std::string>() : request_body(records, config_, replacements_);
     if (!body) return records.size() == 1 ? context_.reject(records.front(), body.error().text) : split(records, url);
-    const auto response =
-        call({.method = is_delete ? "DELETE" : config_.text("request.method"), .url = url, .body = *body});
-    if (!response) return std::unexpected(response.error());
-    if (response->ok() || (is_delete && response->status == 404)) return {};
-    const std::string reason = web::describe(origin_of(url), *response);
-    if (!blames_record(response->status, pattern_.contains("${key}"))) return fatal(reason);
+    HW_ASSIGN(const auto response,
+              call({.method = is_delete ? "DELETE" : config_.text("request.method"), .url = url, .body = *body}));
+    if (response.ok() || (is_delete && response.status == 404)) return {};
+    const std::string reason = web::describe(origin_of(url), response);
+    if (!blames_record(response.status, pattern_.contains("${key}"))) return fatal(reason);
     return records.size() == 1 ? reject(records.front(), reason) : split(records, url);
   }
 
@@ -181,9 +180,8 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
   if (config.text("auth.type") == "BASIC")
     options.authorization =
         http::basic_authorization(config.text("connection.user"), config.text("connection.password"));
-  auto target = web::Target::create(config, "https.", std::move(options), context);
-  if (!target) return std::unexpected(target.error());
-  return std::make_unique<RequestSink>(config, context, std::move(*target));
+  HW_ASSIGN(auto target, web::Target::create(config, "https.", std::move(options), context));
+  return std::make_unique<RequestSink>(config, context, std::move(target));
 }
 
 }  // namespace highwater::connect::http_sink
