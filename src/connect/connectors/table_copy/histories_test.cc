@@ -12,17 +12,28 @@ namespace {
 constexpr std::int64_t keys_per_table = 7;
 constexpr std::size_t max_replayed = 20;
 
-enum class Fault : std::uint8_t { none, bad_value, unsent_row, no_new_row, unapplied_truncate, foreign_row };
+enum class Fault : std::uint8_t {
+  none,
+  bad_value,
+  unsent_row,
+  no_new_row,
+  unapplied_truncate,
+  foreign_row,
+  crossed_constraints
+};
 
 class History {
  public:
   History(std::uint64_t seed, Fault fault) : world(seed, 1 + (seed % 3)), fault_(fault) {
     world.failure_ppm = 30'000;
     world.tolerates_errors = fault != Fault::none && draw(2) == 0;
-    world.has_constraints = fault == Fault::foreign_row || draw(3) != 0;
-    world.defers_constraints = world.has_constraints && draw(4) == 0;
+    const std::uint64_t kind = draw(3);
+    const bool has_both = fault == Fault::foreign_row || fault == Fault::crossed_constraints;
+    world.constraints = {has_both || kind == 1, has_both || kind == 2};
+    const bool has_constraints = has_both || kind != 0;
+    world.defers_constraints = has_constraints && draw(4) == 0;
     world.options.batch_size = 1 + draw(12);
-    world.options.keeps_incomplete_rows = !world.has_constraints && draw(2) == 0;
+    world.options.keeps_incomplete_rows = !has_constraints && draw(2) == 0;
     world.options.has_transactions = !world.options.keeps_incomplete_rows;
     if (fault == Fault::unapplied_truncate) world.options.truncates = CopyOptions::Truncates::report;
     rebalance();
@@ -49,6 +60,10 @@ class History {
       const auto& log = world.topics.logs[partition.topic][static_cast<std::size_t>(partition.index)];
       return world.committed[partition] == std::ssize(log.records);
     });
+  }
+
+  bool shows_wait() const {
+    return std::ranges::any_of(tasks_, [](const Task& task) { return !task.waits_for.empty(); });
   }
 
   World world;
@@ -141,7 +156,7 @@ class History {
 
   void inject_fault() {
     constexpr std::int64_t id = keys_per_table + 1;
-    if (fault_ == Fault::none) return;
+    if (fault_ == Fault::none || fault_ == Fault::crossed_constraints) return;
     if (fault_ == Fault::unapplied_truncate) return truncate(children);
     if (fault_ == Fault::foreign_row) world.copy.tables[children][id + 1] = {.code = id};
     Row& row =
@@ -173,6 +188,20 @@ TEST_CASE("an ordinary history ends equal, without a stop, a gap or a held offse
     CHECK(history.world.gaps.empty());
     CHECK((history.world.copy.tables == history.source.tables));
   }
+}
+
+// Outdated rows can then refuse each other's changes in a cycle, which no order of writes resolves.
+TEST_CASE("a copy with both a foreign key and a second unique index rarely stops, and then says so") {
+  std::uint64_t stops = 0;
+  for (std::uint64_t seed = 0; seed < history_count(); ++seed) {
+    CAPTURE(seed);
+    History history(seed, Fault::crossed_constraints);
+    history.run();
+    const bool has_stopped = !history.world.failure.empty() || (!history.is_committed() && history.shows_wait());
+    stops += has_stopped ? 1 : 0;
+    CHECK((has_stopped || (history.is_committed() && history.world.copy.tables == history.source.tables)));
+  }
+  CHECK(stops <= history_count() / 50);
 }
 
 TEST_CASE("a history with a fault does not end different in silence") {

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/foundation/base/try.h"
 #include "connect/connectors/origins/test_topics.h"
 #include "connect/connectors/table_copy/copy_machine.h"
 
@@ -30,17 +29,22 @@ struct Row {
 };
 using Rows = std::map<std::int64_t, Row>;
 
+struct Constraints {
+  bool foreign_key = true, unique_index = true;
+};
+
 struct Database {
   std::map<std::string, Rows> tables{{parents, {}}, {children, {}}};
 
   // Of the first constraint that the rows violate.
-  std::optional<Refusal> violation() const {
+  std::optional<Refusal> violation(Constraints checked = {}) const {
     for (const auto& [name, rows] : tables) {
       std::uint64_t codes = 0;
       for (const auto& [id, row] : rows) {
-        if (row.parent != 0 && !tables.at(parents).contains(row.parent))
+        if (checked.foreign_key && row.parent != 0 && !tables.at(parents).contains(row.parent))
           return Refusal{.reason = "a foreign key", .cause = Refusal::Cause::conflict, .is_foreign_key = true};
-        if (row.code != 0 && ((std::exchange(codes, codes | (1ULL << row.code)) >> row.code) & 1U) != 0)
+        if (checked.unique_index && row.code != 0 &&
+            ((std::exchange(codes, codes | (1ULL << row.code)) >> row.code) & 1U) != 0)
           return Refusal{.reason = "a unique index", .cause = Refusal::Cause::conflict};
       }
     }
@@ -97,7 +101,7 @@ struct World : origins::TestCluster {
   std::int64_t now_ms = 1'000'000'000;
   std::uint64_t failure_ppm = 0;
   CopyOptions options{.has_transactions = true, .batch_size = 8};
-  bool has_constraints = true;
+  Constraints constraints;  // of the copy
   bool defers_constraints = false;
   bool tolerates_errors = false;
   Database copy;
@@ -115,7 +119,14 @@ class MemoryRemover final : public origins::RemovalTarget {
     marks_.clear();
     return Facts{.origins = {.first = "p.db." + table_, .first_has_rest = true}};
   }
-  TaskResult<bool> remove_all(const Scope& /*scope*/) override { return false; }
+  TaskResult<bool> remove_all(const Scope& /*scope*/) override {
+    Database next = world_.copy;
+    next.tables[table_].clear();
+    if (next.violation(world_.constraints)) return false;
+    world_.copy = std::move(next);
+    HW_TRY(world_.may_fail());
+    return true;
+  }
   TaskResult<> mark(std::span<const origins::MarkedRow> rows) override {
     for (const auto& [record, mark] : rows) marks_[record->key.value[0].as_int()] |= mark;
     return {};
@@ -126,8 +137,7 @@ class MemoryRemover final : public origins::RemovalTarget {
     std::erase_if(next.tables[table_], [&](const auto& entry) {
       return origins::fate_of(origins::Whose::unknown, scope.rest, marks_[entry.first]) == origins::Fate::removed;
     });
-    if (world_.has_constraints && next.violation())
-      return Outcome{.kind = Outcome::Kind::refused, .reason = "a foreign key"};
+    if (next.violation(world_.constraints)) return Outcome{.kind = Outcome::Kind::refused, .reason = "a foreign key"};
     world_.copy = std::move(next);
     HW_TRY(world_.may_fail());
     return Outcome();
@@ -172,11 +182,12 @@ class MemoryTarget final : public Target {
         result.unmatched.emplace_back(index, *refusal);
         continue;
       }
-      if (!refusal && world_.has_constraints && !world_.defers_constraints) refusal = next.violation();
+      if (!refusal && !world_.defers_constraints) refusal = next.violation(world_.constraints);
       if (refusal && world_.random.below(2) == 0) refusal->index = index;
       if (refusal) return WriteResult{.refusal = std::move(refusal)};
     }
-    if (std::optional<Refusal> refusal = world_.defers_constraints ? next.violation() : std::nullopt) {
+    if (std::optional<Refusal> refusal =
+            world_.defers_constraints ? next.violation(world_.constraints) : std::nullopt) {
       refusal->is_deferred = refusal->is_foreign_key;
       return WriteResult{.refusal = std::move(refusal)};
     }

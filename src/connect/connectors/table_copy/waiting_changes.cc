@@ -153,10 +153,10 @@ std::int64_t WaitingChanges::deadline_ms() const {
   // Other producers may give all their records old timestamps.
   if (!entry.is_captured) return std::min(due_ms, entry.since.steady_ms + (max_timeouts * timeout_ms_));
   if (entry.queue == Queue::none) return due_ms;
-  // Another task or sink may be loading the parent, which this one cannot see.
+  // This task cannot see another one that loads the parent, or that first has to end a wait of its own.
   const bool is_loading = origins::is_snapshot_row(entry.record) || !full_partitions().empty();
   return std::max(due_ms, std::max({entry.since.steady_ms, backlog_ms_, loading_ms_}) +
-                              ((is_loading ? max_timeouts : 1) * timeout_ms_));
+                              ((is_loading ? max_timeouts : 2) * timeout_ms_));
 }
 
 bool WaitingChanges::may_respell(const Entry& entry, std::int64_t steady_ms) const {
