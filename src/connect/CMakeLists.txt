@@ -40,7 +40,7 @@ highwater_module(connect/connectors/iceberg/table PARSER
   DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/cdc serde/datetime serde/parquet serde/plain
   COLD_FILES evolution manifest_list metadata name_mapping)
 highwater_module(connect/connectors/iceberg/scan PARSER
-  DEPS common/foundation/json connect/connectors/iceberg/table serde/parquet_reader
+  DEPS common/foundation/json connect/api connect/connectors/iceberg/table serde/parquet_reader
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(connect/connectors/postgres/client DEPS common/foundation/json connect/api serde/datetime LIBRARIES PkgConfig::PQ)
 highwater_module(connect/connectors/postgres/catalog COLD DEPS common/foundation/json connect/connectors/postgres/client)
@@ -87,8 +87,8 @@ highwater_module(connect/verify COLD
   DEPS common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
-    connect/connectors/postgres/source connect/connectors/table_copy connect/runtime/cluster connect/runtime/config connect/runtime/tasks
-    connect/verify/comparison connect/verify/repair serde/cdc
+    connect/connectors/postgres/client connect/connectors/postgres/source connect/connectors/table_copy connect/runtime/cluster
+    connect/runtime/config connect/runtime/tasks connect/verify/comparison connect/verify/repair serde/cdc
   HOT_FILES .*database iceberg_target probe record_keys survey table_route)
 highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
 highwater_module(connect/migration/command ADMIN
