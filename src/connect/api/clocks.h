@@ -1,8 +1,7 @@
 // The system's clocks as numbers.
 #pragma once
 
-#include <chrono>
-#include <cstdint>
+#include "connect/api/results.h"
 
 namespace highwater::connect {
 

@@ -1,6 +1,7 @@
 // Conversions of lists and maps: to other lists, to text and to JSON.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>

@@ -50,7 +50,7 @@ TaskResult<> CopyMachine::put(std::span<Record> records) {
     for (const Record& record : records) removals_.add_reread_end(record);
   }
   HW_TRY(removals_.run());
-  HW_TRY(review_waiting(records.empty()));
+  HW_TRY(review_waiting(records));
   HW_TRY(target_.end_put());
   HW_CHECK(written_ == changes_.size());
   waiting_.check_invariants();

@@ -84,7 +84,7 @@ class CopyMachine : public SinkTask, private origins::RemovalTargets {
   TaskResult<bool> settle_refusal(const RowChange& change, const Refusal& refusal);
 
   // In retries.cc:
-  TaskResult<> review_waiting(bool is_idle);
+  TaskResult<> review_waiting(std::span<const Record> batch);
   TaskResult<> expire_waiting();
   std::int64_t deadline_ms() const;
   TaskResult<> give_up(const Entry& entry);

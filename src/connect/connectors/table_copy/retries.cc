@@ -41,8 +41,8 @@ TaskResult<> CopyMachine::wait_for_row(const std::string& table, const std::opti
   return steady_ms() < waiting_.deadline_ms(since, Refusal::Cause::missing_row) ? TaskResult<>() : fatal(*reason);
 }
 
-TaskResult<> CopyMachine::review_waiting(bool is_idle) {
-  HW_TRY(review_queues(is_idle ? idle_refusals_ms : 0));
+TaskResult<> CopyMachine::review_waiting(std::span<const Record> batch) {
+  HW_TRY(review_queues(batch.empty() ? idle_refusals_ms : 0));
   note_full_partitions();
   HW_TRY(expire_waiting());
   note_full_partitions();

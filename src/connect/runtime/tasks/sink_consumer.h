@@ -7,6 +7,7 @@ namespace highwater::connect {
 
 class SinkConsumer {
  public:
+  enum class Reads : bool { no, yes };
   SinkConsumer(const TaskEnvironment& environment, const TaskSpec& spec) : environment_(environment), spec_(spec) {}
 
   bool is_open() const { return consumer_.has_value(); }
@@ -65,9 +66,9 @@ class SinkConsumer {
   }
 
   // Both return whether that is a change.
-  bool set_reading(bool reads) {
-    if (std::exchange(is_reading_, reads) == reads) return false;
-    static_cast<void>(reads ? consumer_->resume(unpaused()) : consumer_->pause(assigned_));
+  bool set_reading(Reads reads) {
+    if (Reads{std::exchange(is_reading_, reads == Reads::yes)} == reads) return false;
+    static_cast<void>(is_reading_ ? consumer_->resume(unpaused()) : consumer_->pause(assigned_));
     return true;
   }
   bool set_paused(const kafka::Partitions& partitions) {

@@ -100,7 +100,7 @@ class SinkRunner final : public WorkerSinkContext {
   }
 
   bool set_reading(bool reads) {
-    const bool is_change = consumer_.set_reading(reads);
+    const bool is_change = consumer_.set_reading(SinkConsumer::Reads{reads});
     if (is_change) lag_at_ms_ = 0;
     return is_change;
   }

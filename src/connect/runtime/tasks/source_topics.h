@@ -9,6 +9,7 @@ namespace highwater::connect {
 
 class SourceTopics {
  public:
+  enum class Checked : bool { all, added };
   SourceTopics(TaskRunner& runner, const kafka::Runtime& runtime) : runner_(runner), runtime_(runtime) {}
 
   // Before each record.
@@ -41,21 +42,21 @@ class SourceTopics {
   void forget(std::string_view topic) { ids_.erase(std::string(topic)); }
   TaskResult<> end_batch(SourceCommits& commits) {
     current_.reset();
-    return std::exchange(has_new_, false) ? check(commits, true) : TaskResult<>();
+    return std::exchange(has_new_, false) ? check(commits, Checked::added) : TaskResult<>();
   }
 
   // The producer would wait for ever for a deleted topic, or for a partition that its successor lacks. Without an
   // answer, an id stays empty and nothing is concluded.
-  TaskResult<> check(SourceCommits& commits, bool only_new = false) {
+  TaskResult<> check(SourceCommits& commits, Checked checked = Checked::all) {
+    const bool only_new = checked == Checked::added;
     HW_ASSIGN(kafka::Admin admin, open_task_admin(runner_.config().producer, runtime_, probe_timeout));
     for (auto& [topic, id] : ids_) {
       if (only_new && !id.empty()) continue;
       const auto facts = admin.describe_topic(topic);
       if (facts && id.empty()) id = facts->id;
-      if (only_new && !facts) return {};
       if (facts && facts->id == id) continue;
       const bool is_missing = !facts && is_unknown_topic(facts.error());
-      if (!facts && !is_missing && facts.error().is_transient()) return {};
+      if (!facts && (only_new || (!is_missing && facts.error().is_transient()))) return {};
       commits.on_records_lost();
       if (!facts && !is_missing) return kafka_error("Writing to topic " + topic, facts.error());
       if (facts) return retriable(fmt::format("Topic {} was recreated; writing again from the stored offsets", topic));

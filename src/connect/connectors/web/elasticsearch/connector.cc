@@ -1,6 +1,4 @@
 // The keys of Confluent's Elasticsearch sink and of Aiven's OpenSearch sink.
-#include <algorithm>
-
 #include "common/http/message.h"
 #include "connect/connectors/web/client/target.h"
 #include "connect/connectors/web/elasticsearch/documents.h"
