@@ -1,8 +1,11 @@
 """The Elasticsearch, HTTP, S3 and HDFS sinks against servers that inject errors. tests/connect/interop has the real servers."""
 
 import json
+import os
 import re
+import ssl
 import unittest
+from unittest import mock
 
 from tests.harness.connect.connect_api import offsets, path_of, wait_for_states
 from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
@@ -23,6 +26,7 @@ from tests.harness.connect.connector_mocks import (
     s3_error,
 )
 from tests.harness.paths import BINARY, ROOT
+from tests.harness.security.certificates import Authority
 from tests.harness.services import Platform
 
 
@@ -43,6 +47,18 @@ class Sinks(unittest.TestCase):
         self.lab.produce(name, records)
         self.lab.create_sink(name, config)
 
+    def test_the_authority_in_ssl_cert_file_is_trusted(self) -> None:
+        authority, bucket = Authority(f"{self.platform.folder}/authority"), Bucket()
+        server, context = self.mock(bucket), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(authority.issue("/CN=localhost"))
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        with mock.patch.dict(os.environ, {"SSL_CERT_FILE": authority.certificate, "AWS_CA_BUNDLE": "", "REQUESTS_CA_BUNDLE": ""}):
+            lab = Lab(self.platform.bootstrap, self.platform.start("connect", worker_settings("private")))
+        self.addCleanup(lab.worker.stop)
+        lab.produce("private", numbered(2))
+        lab.create_sink("private", s3(f"https://127.0.0.1:{server.server_port}"))
+        lab.wait("the file", lambda: list(data_files(bucket).values()) == [[0, 1]])
+
     def test_unsupported_keys_and_bad_values_are_refused_by_name(self):
         url = self.mock((200, "")).url
         for config, key, value in [(elasticsearch(url), "data.stream.type", "logs"), (elasticsearch(url), "connection.url", "localhost:9200"),
@@ -52,6 +68,14 @@ class Sinks(unittest.TestCase):
                                    (hdfs(url), "hdfs.url", "file:///data"), (hdfs(url), "hive.integration", "true")]:
             self.assertEqual(self.lab.errors(config | {"topics": "t"}), {})
             self.assertEqual(list(self.lab.errors(config | {"topics": "t", key: value})), [key])
+
+    def test_a_write_method_that_aivens_class_does_not_have_is_a_warning(self) -> None:
+        confluent = elasticsearch(self.mock((200, "")).url) | {"name": "checked", "topics": "t", "write.method": "index"}
+        aiven = confluent | {"connector.class": "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector"}
+        self.assertEqual((list(self.lab.errors(confluent)), self.lab.errors(aiven)), (["write.method"], {}))
+        response = self.lab.worker.put(f"/connector-plugins/{aiven['connector.class']}/config/validate", {key: str(value) for key, value in aiven.items()})
+        self.assertIn("this class has index.write.method", response.text)
+        self.assertEqual(list(self.lab.errors(aiven | {"write.method": "UPSERT", "external.version.header": "v"})), ["external.version.header"])
 
     def test_the_documented_connectors_are_valid(self):
         pages = "".join(page.read_text(encoding="utf-8") for page in ROOT.glob("docs/connect/connectors*.md"))

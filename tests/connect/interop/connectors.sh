@@ -49,6 +49,7 @@ part_debezium() {
     python3 -m tests.connect.interop.$check --jars "$jars"
   done
   python3 -m tests.connect.interop.apache_migration
+  python3 -m tests.connect.interop.exactly_once_migration --jars "$jars"
 }
 
 part_upgrades() {
@@ -59,6 +60,7 @@ part_upgrades() {
 }
 
 part_pipelines() {
+  python3 -m tests.connect.interop.copies_pipeline
   python3 -m tests.connect.interop.mysql_pipeline
   python3 -m tests.connect.interop.verified_pipeline --source postgres
   python3 -m tests.connect.interop.verified_pipeline --source mysql

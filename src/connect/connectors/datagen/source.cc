@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/kafka_source.h"
 #include "connect/connectors/datagen/generator.h"
 
 namespace highwater::connect::datagen {
@@ -64,7 +65,9 @@ class DatagenSource final : public SourceTask {
 
   TaskResult<> poll(SourceBatch& batch) override {
     if (count_ >= limit_) {
-      context_.report_waiting(fmt::format("Generated the {} records that iterations allows", limit_));
+      // It waits for nothing, so the status must not show it as retrying.
+      if (!std::exchange(is_finished_, true))
+        kafka_context(context_).report_error(fmt::format("Generated the {} records that iterations allows", limit_));
       batch.idle_time = finished_wait;
       return {};
     }
@@ -87,13 +90,12 @@ class DatagenSource final : public SourceTask {
  private:
   TaskResult<Record> next_record() {
     const Clock::time_point start = Clock::now();
-    auto value = generator_.next(position_);
-    if (!value) return fatal("Cannot generate a record: " + value.error().text);
+    HW_ASSIGN(auto value, or_fatal(generator_.next(position_), "Cannot generate a record: "));
     if (timeout_.count() > 0 && Clock::now() - start > timeout_)
       return fatal(fmt::format("Generating a record took longer than generate.timeout, {} ms", timeout_.count()));
     Record record{.topic = topic_, .key = {Schema(Type::string).optional()}};
-    if (key_index_) record.key = {generator_.schema().fields()[*key_index_].schema, (*value)[*key_index_]};
-    record.value = {generator_.schema(), std::move(*value)};
+    if (key_index_) record.key = {generator_.schema().fields()[*key_index_].schema, value[*key_index_]};
+    record.value = {generator_.schema(), std::move(value)};
     const auto add_header = [&](std::string_view name, std::int64_t number) {
       record.headers.push_back({std::string(name), {Type::int64, Value::int64(number)}});
     };
@@ -127,6 +129,7 @@ class DatagenSource final : public SourceTask {
   std::int64_t generation_ = 0;  // earlier runs of this task that committed records
   std::int64_t count_ = 0;       // records of all runs; position_ is the one after them
   Position position_;
+  bool is_finished_ = false;
   Clock::time_point due_ = Clock::now();  // of the next record
 };
 

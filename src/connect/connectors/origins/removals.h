@@ -3,6 +3,7 @@
 // at the event until then, so nothing of this is stored.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -15,12 +16,19 @@
 
 namespace highwater::connect::origins {
 
+inline kafka::Partition partition_of(const Record& record) {
+  return {std::string(record.origin->topic), record.origin->partition};
+}
+// Gives the record a copy of its bytes, so that it no longer keeps a fetch response in memory. Returns their number.
+std::size_t detach(Record& record);
+
 class Removals {
  public:
   using Clock = std::function<std::int64_t()>;  // steady, in milliseconds
 
   // Both outlive it.
-  Removals(TableSinkContext& context, RemovalTargets& targets, Clock clock = {});
+  Removals(TableSinkContext& context, RemovalTargets& targets, Clock clock)
+      : context_(context), targets_(targets), clock_(std::move(clock)) {}
 
   enum class Timing : std::uint8_t {
     next,   // the table has no later record of the partition, and gets none before run() has succeeded
@@ -30,8 +38,8 @@ class Removals {
   // These two may be repeated. The first fails if it is unknown which records precede the event; `remedy` ends the
   // error.
   TaskResult<> add_truncate(const Record& event, const std::string& table, Timing timing, std::string_view remedy);
-  // For any record. Returns whether it ends a re-read.
-  bool add_reread_end(const Record& record);
+  // For any record.
+  void add_reread_end(const Record& record);
 
   // Within put(). After a repeatable error, the next call continues.
   TaskResult<> run();
@@ -41,8 +49,6 @@ class Removals {
   std::string obstacle() const;
 
   TableGaps& gaps() { return gaps_; }
-  // The wall clock, for TableOrigins::since_us.
-  static std::int64_t now_us();
 
   void hold_back(kafka::Offsets& offsets) const;
   void close(const kafka::Partitions& removed);

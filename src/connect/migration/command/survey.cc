@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 
 #include "common/foundation/base/try.h"
@@ -15,13 +14,6 @@ namespace {
 
 using services::Endpoint;
 using Instances = std::map<std::string, Instance>;
-
-Properties properties_of(const Json& object) {
-  Properties properties;
-  for (const auto& [key, value] : object.members())
-    if (!value.is_null()) properties[key] = value.text();
-  return properties;
-}
 
 Result<Cluster> read_cluster(const Endpoint& worker) {
   Cluster cluster;
@@ -60,8 +52,9 @@ Identity identify(const Cluster& cluster, const Instances& instances) {
   return identity;
 }
 
-Result<Assessment> assess(const Endpoint& worker, const std::string& name, const Properties& config,
-                          const Json& offsets) {
+Result<Assessment> assess(const Endpoint& worker, const Evidence& evidence, const Cluster& old_cluster) {
+  const Translation translation = translate(*evidence.on_old, old_cluster);
+  const Properties& config = translation.config;
   const std::string_view type = trimmed_value(config, "connector.class");
   const std::string plugin = "/connector-plugins/" + http::escape(type);
   Assessment assessment;
@@ -70,7 +63,7 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
     assessment.errors["connector.class"] = fmt::format("Highwater does not have the class {}.", type);
     return assessment;
   }
-  HW_ASSIGN(const Json validated, call_worker(worker, "PUT", plugin + "/config/validate", config_json(config)));
+  HW_ASSIGN(const Json validated, call_worker(worker, "PUT", plugin + "/config/validate", json_object(config)));
   for (const Json& key : validated["configs"].items()) {
     const Json& value = key["value"];
     if (value["errors"].size() > 0) assessment.errors[value["name"].text()] = value["errors"].at(0).text();
@@ -78,10 +71,12 @@ Result<Assessment> assess(const Endpoint& worker, const std::string& name, const
       assessment.warnings[value["name"].text()] = key["definition"]["documentation"].text();
   }
   if (!assessment.errors.empty()) return assessment;
-  HW_ASSIGN(const Json checked, call_worker(worker, "POST", "/migrations/" + http::escape(name) + "/check",
-                                            Json::object({{"config", config_json(config)}, {"offsets", offsets}})));
-  for (const Json& text : checked["obstacles"].items()) assessment.obstacles.push_back(text.text());
-  for (const Json& text : checked["notes"].items()) assessment.notes.push_back(text.text());
+  Json body = step_body(translation, old_cluster);
+  body.add("offsets", evidence.offsets.value_or(Json()));
+  HW_ASSIGN(const Json checked,
+            call_worker(worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check", body));
+  assessment.obstacles = map_items(checked["obstacles"].items(), &Json::text);
+  assessment.notes = map_items(checked["notes"].items(), &Json::text);
   return assessment;
 }
 
@@ -97,12 +92,11 @@ void examine(const Workers& workers, const Cluster& old_cluster, Direction direc
       return;
     const auto checked =
         call_worker(workers.new_worker, "POST", "/migrations/" + http::escape(evidence.name) + "/check",
-                    Json::object({{"config", config_json(config)}}));
+                    Json::object({{"config", json_object(config)}}));
     if (!checked) evidence.assessment.obstacles.push_back(checked.error().text);
   } else if (evidence.is_unstarted()) {
     if (has_offsets_api(old_cluster)) evidence.offsets = fetch_offsets(workers.old_worker, evidence.name);
-    const auto assessed = assess(workers.new_worker, evidence.name, translate(*evidence.on_old, old_cluster).config,
-                                 evidence.offsets.value_or(Json()));
+    const auto assessed = assess(workers.new_worker, evidence, old_cluster);
     evidence.assessment = assessed ? *assessed : Assessment{.obstacles = {assessed.error().text}};
   }
 }
@@ -154,16 +148,16 @@ Result<Json> call_worker(const Endpoint& worker, std::string_view method, const 
   }
 }
 
+Json step_body(const Translation& translation, const Cluster& old_cluster) {
+  return Json::object({{"config", json_object(translation.config)},
+                       {"apache", !old_cluster.is_highwater()},
+                       {"commits_signals", translation.commits_signals}});
+}
+
 Result<Json> fetch_offsets(const Endpoint& worker, const std::string& name) {
   HW_ASSIGN(const Json body, call_worker(worker, "GET", "/connectors/" + http::escape(name) + "/offsets"));
   if (!body["offsets"].is_array()) return failure(worker.url + " did not respond with offsets.");
   return body["offsets"];
-}
-
-Json config_json(const Properties& config) {
-  Json object = Json::object();
-  for (const auto& [key, value] : config) object.add(key, value);
-  return object;
 }
 
 }  // namespace highwater::connect::migration

@@ -50,7 +50,7 @@ class ConfigView {
       : api_(api), shows_secrets_(may_change(*services::user_of(request), name, state)) {}
 
   Json operator()(const Properties& config) const {
-    if (shows_secrets_) return to_json(config);
+    if (shows_secrets_) return json_object(config);
     const ConnectorConfig parsed = parse_connector_config(config, api_.environment().worker);
     Properties shown;
     for (const auto& [key, value] : config) {
@@ -59,7 +59,7 @@ class ConfigView {
           parsed.type == nullptr ? key != "name" && key != "connector.class" : parsed.warnings.contains(key);
       shown[key] = is_unknown ? std::string(hidden) : with_url_origins(parsed.secrets.redact(value));
     }
-    return to_json(shown);
+    return json_object(shown);
   }
 
  private:
@@ -219,9 +219,8 @@ ApiResult<ConfigWriter::Change> parse_creation(const Json& body) {
       return api_error(400,
                        fmt::format(R"(Unrecognized field "{}"; expected {{"name": ..., "config": {{...}}}})", key));
   if (!body["config"].is_object()) return api_error(400, "The request needs the object \"config\"");
-  auto config = parse_config(body["config"]);
-  if (!config) return std::unexpected(config.error());
-  ConfigWriter::Change change{std::string(trim(body["name"].text())), Mode::create, std::move(*config)};
+  HW_ASSIGN(auto config, parse_config(body["config"]));
+  ConfigWriter::Change change{std::string(trim(body["name"].text())), Mode::create, std::move(config)};
   const std::string state = http::to_lower(body["initial_state"].text());
   if (state == "paused" || state == "stopped") {
     change.initial_state = state == "paused" ? TargetState::paused : TargetState::stopped;

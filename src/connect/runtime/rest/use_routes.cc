@@ -20,26 +20,22 @@ struct ClusterTopics {
   std::set<std::string> names;
 };
 
-kafka::Result<kafka::Admin> open_worker_admin(const Api& api) {
-  return kafka::Admin::open(with_defaults(api.environment().worker.admin,
-                                          {{"default.api.timeout.ms", "5000"}, {"request.timeout.ms", "5000"}}),
-                            api.context().runtime());
+TaskResult<kafka::Admin> open_worker_admin(const Api& api) {
+  return open_task_admin(api.environment().worker.admin, api.context().runtime(), Milliseconds(5000));
 }
 
 ApiResult<ClusterTopics> list_cluster_topics(const Api& api) {
-  auto admin = open_worker_admin(api);
-  if (!admin) return api_error(500, admin.error().text);
-  const auto cluster = admin->describe_cluster();
-  const auto topics = cluster ? admin->list_topics() : std::unexpected(cluster.error());
+  HW_ASSIGN(auto admin, or_status(500, open_worker_admin(api)));
+  const auto cluster = admin.describe_cluster();
+  const auto topics = cluster ? admin.list_topics() : std::unexpected(cluster.error());
   if (!topics) return api_error(503, "Cannot list the topics: " + topics.error().text);
   return ClusterTopics{cluster->id, {topics->begin(), topics->end()}};
 }
 
 // From its state (docs/formats/mirror.md). A topic that was promoted or failed over is no longer the mirror's.
 ApiResult<> add_mirrored_topics(const Api& api, Dependent& mirror) {
-  const auto offsets = api.environment().offsets.read(mirror.name);
-  if (!offsets) return api_error(503, offsets.error().text);
-  for (const auto& [id, entry] : *offsets) {
+  HW_ASSIGN(const auto offsets, or_status(503, api.environment().offsets.read(mirror.name)));
+  for (const auto& [id, entry] : offsets) {
     const auto& [partition, offset] = entry;
     if (partition.contains("mirror")) mirror.source_cluster_id = offset["source_cluster_id"].text();
     const std::string& state = offset["state"].text();
@@ -129,9 +125,7 @@ void add_worker_use(const Api& api, usage::Report& report) {
 Reply list_describable(const services::User& user, const std::vector<std::string>& topics) {
   if (topics.size() > max_asked_topics) return api_error(400, "Ask about at most 1,000 topics");
   HW_ASSIGN(const std::set<std::string> describable, describable_topics(user, topics));
-  Json list = Json::array();
-  for (const std::string& topic : describable) list.push(topic);
-  return ok(Json::object({{"describable", list}}));
+  return ok(Json::object({{"describable", json_array(describable)}}));
 }
 
 Reply get_uses(Api& api, const http::Request& request) {

@@ -4,15 +4,14 @@
 #include <ranges>
 #include <utility>
 
+#include "common/foundation/base/try.h"
+
 namespace highwater::connect {
 namespace {
 
 Result<Properties> read_properties(const Json& value) {
   if (!value["properties"].is_object()) return failure("it has no object \"properties\"");
-  Properties properties;
-  for (const auto& [key, text] : value["properties"].members())
-    if (!text.is_null()) properties.emplace(key, text.text());
-  return properties;
+  return properties_of(value["properties"]);
 }
 
 void update_has_current_tasks(ConnectorState& state) {
@@ -43,10 +42,9 @@ Result<void> ConfigState::apply(std::string_view key, std::optional<std::string_
       {"restart-connector-", &ConfigState::apply_restart}};
   offset_ = offset;
   if (key == "session-key" || key.starts_with(logger_key_prefix)) return {};
-  const auto json = value ? Json::parse(*value) : Json();
-  if (!json) return std::unexpected(json.error());
+  HW_ASSIGN(const auto json, value ? Json::parse(*value) : Json());
   for (const auto& [prefix, handler] : handlers)
-    if (key.starts_with(prefix)) return (this->*handler)(key.substr(prefix.size()), *json);
+    if (key.starts_with(prefix)) return (this->*handler)(key.substr(prefix.size()), json);
   return failure("its key is unknown");
 }
 
@@ -65,10 +63,9 @@ Result<void> ConfigState::apply_connector(std::string_view name, const Json& val
     if (state.fenced_task_count == 0) entries_.erase(std::string(name));
     return {};
   }
-  auto config = read_properties(value);
-  if (!config) return std::unexpected(config.error());
+  HW_ASSIGN(auto config, read_properties(value));
   ConnectorState& state = edit(name);
-  state.config = std::move(*config);
+  state.config = std::move(config);
   state.owner = {value["owner"].text(), value[value.contains("grants") ? "grants" : "ownerAccount"]};
   state.config_offset = offset_;
   update_has_current_tasks(state);
@@ -79,9 +76,8 @@ Result<void> ConfigState::apply_task(std::string_view id, const Json& value) {
   if (value.is_null()) return {};
   const auto task = JobId::parse_task(id);
   if (!task) return failure("its key has no task index");
-  auto config = read_properties(value);
-  if (!config) return std::unexpected(config.error());
-  uncommitted_[task->connector][task->task] = std::move(*config);
+  HW_ASSIGN(auto config, read_properties(value));
+  uncommitted_[task->connector][task->task] = std::move(config);
   return {};
 }
 
@@ -151,14 +147,8 @@ Jobs jobs_of(const Connectors& connectors) {
   return jobs;
 }
 
-Json to_json(const Properties& properties) {
-  Json json = Json::object();
-  for (const auto& [key, value] : properties) json.add(key, value);
-  return json;
-}
-
 LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner) {
-  Json value = Json::object({{"properties", to_json(config)}});
+  Json value = Json::object({{"properties", json_object(config)}});
   if (!owner.principal.empty()) value.add("owner", owner.principal);
   // Earlier releases know "grants" only with a list that is not empty.
   if (!owner.grants.is_null()) value.add(owner.grants["grants"].size() > 0 ? "grants" : "ownerAccount", owner.grants);
@@ -188,7 +178,7 @@ LogRecord logger_record(const std::string& logger, std::string_view level) {
 
 void append_task_records(std::vector<LogRecord>& out, const std::string& name, const Properties& config, int count,
                          std::size_t previous) {
-  const std::string value = Json::object({{"properties", to_json(config)}}).dump();
+  const std::string value = Json::object({{"properties", json_object(config)}}).dump();
   std::size_t index = 0;
   for (; std::cmp_less(index, count); ++index) out.push_back({task_key(name, index), value});
   out.push_back(record("commit-" + name, {{"tasks", count}}));

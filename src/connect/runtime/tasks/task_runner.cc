@@ -45,11 +45,6 @@ Milliseconds time_between(Instant now, Instant deadline) {
 
 }  // namespace
 
-std::unexpected<TaskError> kafka_error(std::string_view action, const kafka::Error& error) {
-  std::string text = fmt::format("{} failed: {}", action, error.text);
-  return error.is_transient() ? retriable(std::move(text)) : fatal(std::move(text));
-}
-
 kafka::Config with_defaults(kafka::Config base, kafka::Config defaults) {
   base.merge(defaults);
   return base;
@@ -62,10 +57,8 @@ bool is_unknown_topic(const kafka::Error& error) {
 TaskResult<kafka::Admin> open_task_admin(const kafka::Config& config, const kafka::Runtime& runtime,
                                          Milliseconds timeout) {
   const std::string ms = std::to_string(timeout.count());
-  auto admin =
-      kafka::Admin::open(with_defaults(config, {{"default.api.timeout.ms", ms}, {"request.timeout.ms", ms}}), runtime);
-  if (!admin) return kafka_error("Creating the admin client", admin.error());
-  return std::move(*admin);
+  const kafka::Config settings = with_defaults(config, {{"default.api.timeout.ms", ms}, {"request.timeout.ms", ms}});
+  return task_result("Creating the admin client", kafka::Admin::open(settings, runtime));
 }
 
 TaskResult<> ensure_topic(const kafka::Config& admin_config, const kafka::Runtime& runtime, kafka::NewTopic topic) {

@@ -29,25 +29,21 @@ class KafkaTopicReader final : public TopicReader {
   TaskResult<std::vector<std::string>> topics() override {
     std::vector<std::string> names = config_.common.list("topics");
     if (!names.empty()) return names;
-    const auto pattern = Regex::compile(config_.common.text("topics.regex"));
-    if (!pattern) return fatal(pattern.error().text);
+    HW_ASSIGN(const auto pattern, or_fatal(Regex::compile(config_.common.text("topics.regex"))));
     HW_ASSIGN(names, all_topics());
-    std::erase_if(names, [&](const std::string& name) { return !pattern->matches(name).value_or(false); });
+    std::erase_if(names, [&](const std::string& name) { return !pattern.matches(name).value_or(false); });
     return names;
   }
 
   TaskResult<std::vector<std::string>> all_topics() override {
-    auto all = admin_.list_topics();
-    if (!all) return kafka_error("Listing the topics", all.error());
-    return std::move(*all);
+    return task_result("Listing the topics", admin_.list_topics());
   }
 
   TaskResult<Extent> extent(const std::string& topic) override {
     const auto facts = admin_.describe_topic(topic);
     if (!facts && is_unknown_topic(facts.error())) return Extent();
     if (!facts) return kafka_error("Looking up topic " + topic, facts.error());
-    kafka::Partitions partitions;
-    for (std::int32_t index = 0; index < std::ssize(facts->partitions); ++index) partitions.insert({topic, index});
+    const kafka::Partitions partitions = partitions_of_topic(topic, std::ssize(facts->partitions));
     Extent found{.topic_id = facts->id};
     HW_ASSIGN(found.starts, offsets_at(partitions, kafka::earliest));
     HW_ASSIGN(found.ends, offsets_at(partitions, kafka::latest));
@@ -78,12 +74,9 @@ class KafkaTopicReader final : public TopicReader {
 
  private:
   TaskResult<std::vector<std::int64_t>> offsets_at(const kafka::Partitions& partitions, std::int64_t time) {
-    const auto found = consumer_.offsets_for(partitions, time);
-    if (!found) return kafka_error("Looking up offsets", found.error());
-    if (found->size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
-    std::vector<std::int64_t> offsets;
-    for (const auto& [partition, offset] : *found) offsets.push_back(offset);
-    return offsets;
+    HW_ASSIGN(const kafka::Offsets found, task_result("Looking up offsets", consumer_.offsets_for(partitions, time)));
+    if (found.size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
+    return map_items(found, &kafka::Offsets::value_type::second);
   }
 
   TaskResult<> move_to(const kafka::Partition& partition, std::int64_t offset) {
@@ -120,10 +113,9 @@ TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig
   for (const char* key : {"group.id", "group.instance.id", "fetch.min.bytes", "fetch.max.wait.ms"}) settings.erase(key);
   settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
   settings["max.poll.records"] = "2000";
-  auto consumer = kafka::Consumer::open(settings, runtime);
-  if (!consumer) return kafka_error("Creating the consumer", consumer.error());
+  HW_ASSIGN(kafka::Consumer consumer, task_result("Creating the consumer", kafka::Consumer::open(settings, runtime)));
   HW_ASSIGN(kafka::Admin admin, open_task_admin(config.consumer, runtime, reader_timeout));
-  return std::make_unique<KafkaTopicReader>(config, std::move(pipeline), std::move(admin), std::move(*consumer));
+  return std::make_unique<KafkaTopicReader>(config, std::move(pipeline), std::move(admin), std::move(consumer));
 }
 
 }  // namespace highwater::connect

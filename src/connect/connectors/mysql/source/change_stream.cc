@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include "common/foundation/base/try.h"
@@ -56,7 +55,7 @@ TaskResult<> ChangeStream::start() {
 
 TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordinates>& limit) {
   const auto deadline = std::chrono::steady_clock::now() + longest_batch;
-  origin_.now_us = capture::wall_clock_us();
+  origin_.now_us = wall_clock_us();
   bytes_ = 0;
   // A batch ends with a transaction if it can.
   for (std::size_t steps = 1; bytes_ < (transaction_ != nullptr ? batch_bytes : batch_bytes / 2); ++steps) {
@@ -115,6 +114,7 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
   if (transaction.kind == none && transaction.end == position.at && position.server == reader_.log().server().identity)
     return {};
   advance(position, transaction);
+  if (offset_.sent && position.at > offset_.sent->start.at) offset_.sent.reset();
   has_moved_ = true;
   return {};
 }
@@ -206,16 +206,25 @@ void ChangeStream::end_delivery(std::vector<Record>& records) {
   offset_.history_filter = schemas_.history_filter(offset_.position);
   offset_.temporary_tables = temporary_tables_.all();
   offset_.open_changes = 0;
+  offset_.sent.reset();
   offset_.time = transaction_->time;
   offset_.server_id = transaction_->server_id;
   has_moved_ = true;
   transaction_ = nullptr;
 }
 
-// False if an earlier task has delivered the change.
+// False if an earlier task, or Debezium, has delivered the change.
 bool ChangeStream::count_change() {
   bytes_ += capture::event_overhead_bytes;
+  if (const auto& sent = offset_.sent;
+      sent && sent->start.at == Coordinates{transaction_->end.file, transaction_->begin_position}) {
+    // Our index counts MySQL's BEGIN, but not the GTID event that opens a transaction of MariaDB.
+    const Content& content = transaction_->content;
+    const std::uint64_t event = content.entries[next_entry_ - 1].index - (content.thread ? 1 : 0);
+    if (std::pair(event, origin_.row) < std::pair(sent->event, sent->rows)) delivered_changes_ = changes_ + 1;
+  }
   if (++changes_ <= delivered_changes_) return false;
+  offset_.sent.reset();
   offset_.open_changes = changes_;
   return true;
 }

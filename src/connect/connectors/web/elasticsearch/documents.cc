@@ -8,8 +8,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
-#include "connect/api/change_headers.h"
-#include "connect/connectors/origins/origin.h"
+#include "connect/api/lists.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -119,8 +118,7 @@ Result<std::string> index_name(std::string_view topic) {
 }
 
 Result<std::string> index_of(const Record& record, const DocumentOptions& options) {
-  const auto mapped = options.indexes.find(record.topic);
-  return index_name(mapped == options.indexes.end() ? record.topic : mapped->second);
+  return index_name(value_or_default(options.indexes, record.topic, record.topic));
 }
 
 Result<std::string> id_of_key(const Value& key) {
@@ -134,14 +132,6 @@ Result<std::string> id_of_key(const Value& key) {
   if (id.empty() || id.size() > max_id_bytes || !is_utf8(id))
     return failure(fmt::format("a document id must be 1 to {} bytes of UTF-8", max_id_bytes));
   return std::string(id);
-}
-
-// Where keys are ignored, a whole event is a document like any other.
-bool is_truncate(const Record& record, const DocumentOptions& options) {
-  if (!record.key.value.is_null()) return false;
-  return origins::header_text(record, operation_header) == "t" ||
-         (options.uses_keys_of(record.topic) && cdc::operation_code(record.value) == 't' &&
-          cdc::is_envelope(record.value));
 }
 
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
@@ -179,14 +169,11 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
     return failure(fmt::format("a value of type {} cannot be a document; for JSON, use JsonConverter",
                                serde::type_name(value.type())));
   }
-  auto index = index_of(record, options);
-  if (!index) return std::unexpected(index.error());
-  Action action{.record = &record, .index = std::move(*index)};
+  HW_ASSIGN(auto index, index_of(record, options));
+  Action action{.record = &record, .index = std::move(index)};
   const bool uses_key = value.is_null() || options.uses_keys_of(record.topic);
   if (uses_key) {
-    auto id = id_of_key(record.key.value);
-    if (!id) return std::unexpected(id.error());
-    action.id = std::move(*id);
+    HW_ASSIGN(action.id, id_of_key(record.key.value));
   } else if (!options.generates_ids || options.upserts) {
     action.id = fmt::format("{}+{}+{}", record.origin->topic, record.origin->partition, record.origin->offset);
   }
@@ -198,9 +185,8 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
   if (!action.id.empty()) append_json_string(out += R"(,"_id":)", action.id);
   action.is_versioned = uses_key && !options.upserts;  // the update API has no external versions
   if (action.is_versioned) {
-    const auto number = version_of(record, options.version_header);
-    if (!number) return std::unexpected(number.error());
-    out += fmt::format(R"(,"version_type":"external","version":{})", *number);
+    HW_ASSIGN(const auto number, version_of(record, options.version_header));
+    out += fmt::format(R"(,"version_type":"external","version":{})", number);
   }
   out += "}}\n";
   if (value.is_null()) return action;
