@@ -351,7 +351,7 @@ Result<void> change_offsets(const Endpoint& endpoint, const Arguments& arguments
     body = std::move(*parsed);
   }
   HW_TRY(confirm(arguments, fmt::format("Connector {} will {}.", name,
-                                        path ? "skip or repeat records" : "start again as a new one does")));
+                                        path ? "skip or repeat records" : "restart like a new connector")));
   HW_ASSIGN(const Json result, endpoint.call(path ? "PATCH" : "DELETE", path_of(name) + "/offsets", body));
   print_result(arguments, name, "message", result["message"], result["message"].text());
   return {};
@@ -434,26 +434,26 @@ int connector_command(std::span<const std::string> words) {
                                      "Print the worker's JSON, with any secrets in it."};
   const auto rules_with = [](std::initializer_list<tools::ArgumentRule> own) {
     auto rules = with_endpoint_rules(
-        own, "A worker of each Connect cluster, with commas (HIGHWATER_CONNECT_URL, or localhost:8083).");
+        own, "Worker URLs, comma-separated, one per cluster (default: HIGHWATER_CONNECT_URL, or localhost:8083).");
     rules.push_back(connect_cluster_rule);
     return rules;
   };
   const auto plain_rules = rules_with({});
   const auto name_rules = rules_with({name, output_format_rule});
   const auto plugin_rules = rules_with({output_format_rule});
-  const auto offset_rules = rules_with({name,
-                                        {"--reset", "", Takes::nothing, Need::at_most_one_of, "Delete the offsets."},
-                                        {"--set", "", Takes::text, Need::at_most_one_of,
-                                         "Store the offsets of this file, which has the form of --json."},
-                                        {"--yes", "-y", Takes::nothing, Need::none, "Go ahead without a question."},
-                                        output_format_rule});
+  const auto offset_rules = rules_with(
+      {name,
+       {"--reset", "", Takes::nothing, Need::at_most_one_of, "Delete the offsets."},
+       {"--set", "", Takes::text, Need::at_most_one_of, "Set offsets from this file, in the format of --json."},
+       {"--yes", "-y", Takes::nothing, Need::none, "Do not ask for confirmation."},
+       output_format_rule});
   const auto list_rules =
       rules_with({{"--orphaned", "", Takes::nothing, Need::none, "Only connectors whose owner has left."},
                   json,
                   output_format_rule});
   const auto owner_rules =
       rules_with({name,
-                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME. By default, you."},
+                  {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME (default: you)."},
                   output_format_rule});
   const auto show_rules = rules_with({name, json, output_format_rule});
   constexpr tools::ArgumentRule file{"file", "", Takes::text, Need::required,
@@ -465,7 +465,7 @@ int connector_command(std::span<const std::string> words) {
       rules_with({file,
                   other_name,
                   {"--owner", "", Takes::text, Need::none,
-                   "Its owner, such as Group:NAME. By default, you, unless a group owns it."},
+                   "The owner, such as Group:NAME (default: you, unless a group owns it)."},
                   {"--replace", "", Takes::nothing, Need::none, "Update the connector if it exists."},
                   output_format_rule});
   auto verification_rules = rules_with({name});
@@ -502,9 +502,7 @@ int connector_command(std::span<const std::string> words) {
        "Resume a paused or stopped connector.\n"
        "highwater connector resume sink",
        name_rules},
-      {"stop",
-       "End a connector's tasks, so that its offsets can be changed.\n"
-       "highwater connector stop sink",
+      {"stop", "Stop a connector's tasks, so that its offsets can be changed.\nhighwater connector stop sink",
        name_rules},
       {"offsets",
        "Show a connector's offsets, or change those of a stopped one.\n"
@@ -515,8 +513,7 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector restart sink",
        name_rules},
       {"hand-over",
-       "Give a connector another owner. Its offsets remain.\n"
-       "highwater connector hand-over sink --to Group:payments",
+       "Change a connector's owner. Its offsets remain.\nhighwater connector hand-over sink --to Group:payments",
        owner_rules},
       {"delete",
        "Delete a connector. Its offsets remain.\n"
@@ -527,8 +524,8 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector verify sink",
        verification_rules},
       {"migrate",
-       "Plan the move of the connectors of an Apache cluster, or move them.\n"
-       "highwater connector migrate --from http://apache:8083",
+       "Plan or run the migration of an Apache cluster's connectors.\nhighwater connector migrate --from "
+       "http://apache:8083",
        migration_rules},
       {"plugins",
        "List the connector classes.\n"

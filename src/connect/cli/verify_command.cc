@@ -125,9 +125,9 @@ std::vector<tools::ArgumentRule> verify_rules() {
           {"--table", "", Takes::text, Need::none, "Only this source table, as SCHEMA.TABLE; can be repeated."},
           comparison::topic_rule,
           {"--skip-column", "", Takes::text, Need::none, "Leave out source columns of this name; can be repeated."},
-          {"--rate", "", Takes::long_integer, Need::none, "Bytes per second to read (33554432)."},
-          {"--timeout", "", Takes::long_integer, Need::none, "Seconds to wait for a pipeline without progress (900)."},
-          {"--repair", "", Takes::nothing, Need::at_most_one_of, "Have the source send the rows that differ again."},
+          {"--rate", "", Takes::long_integer, Need::none, "Bytes per second to read (default: 33554432)."},
+          {"--timeout", "", Takes::long_integer, Need::none, "Seconds to wait for pipeline progress (default: 900)."},
+          {"--repair", "", Takes::nothing, Need::at_most_one_of, "Make the source resend the rows that differ."},
           {"--dry-run", "", Takes::nothing, Need::none, "With --repair: only show the plan."},
           {"--delete-other-rows", "", Takes::long_integer, Need::none,
            "With --repair: also delete rows that the pipeline is not known to have written, if there are at most this "

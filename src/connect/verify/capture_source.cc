@@ -137,7 +137,7 @@ std::string CaptureSource::waiting_signals(std::size_t limit) {
   std::erase_if(signals_,
                 [&](const std::string& id) { return !connector_.environment().statuses.has_signal(name, id); });
   if (signals_.size() <= limit) return "";
-  return fmt::format("the source {} has not taken the request {}", name, signals_.front());
+  return fmt::format("the source {} has not accepted the request {}", name, signals_.front());
 }
 
 TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {

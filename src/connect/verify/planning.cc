@@ -49,7 +49,7 @@ Result<Names> value_names(const Trace& trace) {
   for (const Landing::Column& column : trace.writes.front().columns)
     for (const Marker& marker : markers_in(column.value))
       if (!landed.contains(marker.column) && !marker.is_from_key)
-        return failure(fmt::format("the rows arrive nested in the column {}, so the table is no copy of {}",
+        return failure(fmt::format("the rows arrive nested in the column {}, so the table is not a copy of {}",
                                    column.name, trace.sample.table->name));
   if (names.empty()) return failure("no column of " + trace.sample.table->name + " reaches the sink");
   return names;
@@ -92,7 +92,7 @@ class Planner {
     for (const Trace& trace : traces_) {
       HW_ASSIGN(const Names own, value_names(trace));
       const Names own_key = key_names(trace, own);
-      if (!key.empty() && key != own_key) return failure("the tables that it is a copy of have different keys");
+      if (!key.empty() && key != own_key) return failure("its source tables have different keys");
       key = own_key;
       for (const std::string& name : own)
         if (std::ranges::count(key, name) == 0 && std::ranges::count(values, name) == 0) values.push_back(name);
@@ -127,7 +127,7 @@ class Planner {
           return;
         }
     if (sample.probe.removal.empty()) keep_first(plan_.keeps_deleted, "a transform drops deletes");
-    keep_first(plan_.deletes_missing, target.deletes_missing.empty() ? "the sink does not take their records as deletes"
+    keep_first(plan_.deletes_missing, target.deletes_missing.empty() ? "the sink does not treat the records as deletes"
                                                                      : target.deletes_missing);
   }
 
@@ -217,7 +217,7 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
                                    const Target& target) {
   const comparison::End& end = plan.sources[source];
   const Table& copy = *plan.copy.table;
-  if (!target.refuses_repeats.empty()) return {target.refuses_repeats + ", so it cannot take a row again"};
+  if (!target.refuses_repeats.empty()) return {target.refuses_repeats + ", so it cannot accept a resent row"};
   if (!target.appends.empty()) return {target.appends + ", so it would add each row again"};
   if (layout.event_key.empty()) return {end.table->name + " has no key"};
   if (copy.columns.empty() && !target.creates_tables) return {"the sink does not create tables; create " + copy.name};
@@ -233,7 +233,7 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
   const auto keeps_value = [](const comparison::Field& field) { return field.rule.keeps_value(); };
   if (comparison::key_columns(plan, end) != layout.event_key ||
       !std::ranges::all_of(std::span(end.fields).first(plan.key_count), keeps_value))
-    return {.to_keys = fmt::format("the copy's rows do not have the key of {} as it is", end.table->name)};
+    return {.to_keys = fmt::format("the copy does not store the key of {} unchanged", end.table->name)};
   return {};
 }
 

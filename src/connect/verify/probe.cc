@@ -64,7 +64,7 @@ Result<Verdict> apply_step(const TransformConfig& step, Record& record, std::str
     if (!verdict) return failure(fmt::format("the transform {} fails: {}", step.alias, verdict.error().text));
     return verdict;
   } else {
-    return failure(fmt::format("what the transform {} ({}) does depends on each record", step.alias, name));
+    return failure(fmt::format("the effect of the transform {} ({}) depends on each record", step.alias, name));
   }
   return Verdict::keep;
 }

@@ -50,7 +50,7 @@ TaskResult<Trace> trace(const Feed& feed, const std::function<bool(const std::st
         result.removals.push_back(std::move(landing));
     return {};
   }();
-  if (!followed) return fatal("the pipeline cannot be judged, because " + followed.error().text);
+  if (!followed) return fatal("the pipeline cannot be verified, because " + followed.error().text);
   return result;
 }
 
@@ -90,7 +90,7 @@ TaskResult<comparison::Plan> TableRoute::plan() {
     traces.push_back(std::move(traced));
   }
   HW_ASSIGN(std::shared_ptr<comparison::Table> copy, feeds().front().target->open(feeds().front().copy));
-  HW_ASSIGN(auto planned, or_fatal(make_plan(traces, std::move(copy)), "the pipeline cannot be judged, because "));
+  HW_ASSIGN(auto planned, or_fatal(make_plan(traces, std::move(copy)), "the pipeline cannot be verified, because "));
   layouts_ = std::move(planned.layouts);
   planned.plan.other_writers = writers_.others;
   return std::move(planned.plan);

@@ -146,10 +146,10 @@ void Verification::report_omissions(Survey& survey) {
     if (request_.topics.empty() &&
         comparison::retrying(*this, timeout, [&] { return survey.is_emptied(topic, *this, timeout); }).value_or(false))
       continue;
-    add_unknown(topic, "no table of a database source that you may change leads through this topic to the sink");
+    add_unknown(topic, "no database source that you may modify sends a table through this topic to the sink");
   }
   if (results_.empty() && table_count_ == 0)
-    add_unknown(request_.own.sink, "no table of a database source that you may change leads to the sink");
+    add_unknown(request_.own.sink, "no database source that you may modify sends a table to the sink");
 }
 
 TaskResult<> Verification::verify_all() {

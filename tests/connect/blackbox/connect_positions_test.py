@@ -269,7 +269,7 @@ class PositionsTest(unittest.TestCase):
         self.platform.tool("consumer-groups", "--group", f"connect-{self.name}", "--reset-offsets", "--topic", f"{self.name}:0", "--to-offset", "0", "--execute")
         self.lab.create(self.name, self.sink | LATEST)
         self.lab.wait("the start", lambda: {"kafka_offset": 2} in offsets(self.worker, self.name))
-        self.assertIn("partition 1, but of others", self.last_error())
+        self.assertIn("partition 1, but has offsets of other partitions", self.last_error())
 
     def archive(self, sink, store):
         config = sink(self.enterContext(Mock(store, [])).url) | {"topics": self.name}

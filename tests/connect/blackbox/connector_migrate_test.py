@@ -145,12 +145,12 @@ class Migrate(unittest.TestCase):
         datagen = {"connector.class": "io.confluent.kafka.connect.datagen.DatagenConnector", "kafka.topic": "finished", "quickstart": "users", "iterations": 2}
         self.old.create("finished", datagen | {"max.interval": 1})
         self.old.create("missing", {"connector.class": SOURCE, "file": f"{self.files}/missing", "topic": "missing"})
-        self.old.wait_for_trouble("finished", "Generated the 2 records")
+        self.old.wait_for_trouble("finished", "Generated 2 records")
         self.old.wait_for_trouble("missing", "does not exist yet")
         self.assertNotIn("problem", status(self.old.worker, "finished"))
         for lab, arguments in ((self.new, ()), (self.old, ("--back",))):
             self.migration.run("--execute", *arguments)
-            lab.wait_for_trouble("finished", "Generated the 2 records")
+            lab.wait_for_trouble("finished", "Generated 2 records")
         self.assertEqual(len(self.old.consume("finished")), 2)
 
     def test_the_plan_names_the_missing_worker_settings(self):
@@ -229,7 +229,7 @@ class Migrate(unittest.TestCase):
         database = self.capture("gap")
         self.stop(self.old, "gap")
         self.old.wait("an idle slot", lambda: not database.rows("SELECT 1 FROM pg_replication_slots WHERE active"))
-        for lsn, expected in ((1 << 50, "of another server"), (1, "no longer has the changes")):
+        for lsn, expected in ((1 << 50, "from another server"), (1, "no longer has the changes")):
             self.set_offset(self.old, "gap", {"lsn": lsn})
             reason = "".join(self.migration.plan()["gap"]["reasons"])
             self.assertIn(expected, reason)

@@ -84,7 +84,7 @@ class Repairs(VerifyTest):
 
         self.postgres.run("UPDATE sales_copy SET n = 1; ALTER TABLE sales_copy ADD CHECK (n > 0 OR id = 1)")
         self.assertEqual(self.result("books", "--table", "public.sales", "--repair"), (
-            "different", "the repair has not helped for all rows; the logs of the source and the sink say why", "id=1: differs in n (repaired)", "id=2: differs in n"))
+            "different", "some rows were not repaired; see the logs of the source and the sink", "id=1: differs in n (repaired)", "id=2: differs in n"))
 
     def test_no_row_is_sent_for_a_generated_column_that_the_copy_lacks(self):
         self.postgres.run("CREATE TABLE sizes (id int PRIMARY KEY, n int); INSERT INTO sizes VALUES (1, 1)")
@@ -111,7 +111,7 @@ class Repairs(VerifyTest):
             return len(offsets(self.lab.worker, "spread-copy")) == 2
 
         self.lab.wait("the new partition's offset", has_read_new_partition)
-        self.assertIn("has got more partitions", str(self.result("spread-copy")))
+        self.assertIn("now has more partitions", str(self.result("spread-copy")))
         self.assertEqual(self.result("spread-copy", "--repair"), EQUAL)
 
     def test_a_gap_of_the_source_is_listed_and_a_repair_closes_it_for_that_copy(self):

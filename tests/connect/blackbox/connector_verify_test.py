@@ -121,7 +121,7 @@ class Verify(VerifyTest):
         by_content = {"type": "io.confluent.connect.transforms.ExtractTopic$Key", "field": "shard"}
         self.lab.create("by-content", self.postgres.change_event_sink("by_content") | {"topics": "shards"} | transforms(topic=by_content))
         self.assertEqual(self.result("by-content", "--table", "public.shard_1"),
-                         ("unknown", "the pipeline cannot be judged, because what the transform topic (ExtractTopic) does depends on each record"))
+                         ("unknown", "the pipeline cannot be verified, because the effect of the transform topic (ExtractTopic) depends on each record"))
 
     def test_a_sink_that_is_behind_is_awaited_or_named_and_never_a_difference(self):
         self.postgres.run("CREATE TABLE late (id int PRIMARY KEY, n int); INSERT INTO late VALUES (1, 0)")
@@ -150,7 +150,7 @@ class Verify(VerifyTest):
         self.assertEqual(self.result("late-copy"), ("unknown", "the connector late-copy is paused", "id=1: differs in n (this may be lag)"))
 
         for body, words in (({"rate": 0}, "from 1 to"), ({"tables": "a"}, "array of strings"), ({"fix": True}, "no option"), ({"dry_run": True}, "need"),
-                            ({"sources": ["late-copy"]}, "is no PostgreSQL")):
+                            ({"sources": ["late-copy"]}, "is not a PostgreSQL")):
             response = self.lab.worker.post(route, body)
             self.assertEqual((response.status, words in response.text), (400, True), response)
         self.assertIn("name the sink", self.lab.worker.post("/connectors/late/verification", {}).text)

@@ -206,7 +206,7 @@ class Iceberg(unittest.TestCase):
         self.lab.remove("restored")
         table.metadata["properties"] = {key: re.sub(r",\d+\]", ",1]", value) for key, value in table.metadata["properties"].items()}
         self.lab.create_sink("restored", sink(catalog.url) | {"consumer.override.group.id": "from-the-start"})
-        self.assertIn("another record for offset 2", self.lab.wait_for_failure("restored"))
+        self.assertIn("a different record for offset 2", self.lab.wait_for_failure("restored"))
 
     def test_skipped_records_that_cannot_be_compared_give_a_warning(self):
         table = Table(f"file://{self.platform.folder}")
@@ -289,7 +289,7 @@ class Iceberg(unittest.TestCase):
             produce(self.lab.bootstrap, "iceberg-offset", [f"{last['key']}|{json.dumps(position | {'mark': position['mark'][1:]})}"], "-K|", f"-p{last['partition']}")
 
         self.restore("damaged", table, table.metadata, damage)
-        self.assertIn("Cannot read the mark", self.lab.wait_for_failure("damaged"))
+        self.assertIn("Cannot read the commit metadata", self.lab.wait_for_failure("damaged"))
 
     def change_stopped_copy(self, name, change, is_dropped=False):
         """The sink has upserted the offsets 0 to 2, and gets 3 to 5 while it is stopped."""

@@ -200,14 +200,14 @@ class Jdbc(unittest.TestCase):
         self.enterContext(backup).run("INSERT INTO behind (v) VALUES ('x'), ('y'), ('z')")
         self.poll("behind", "incrementing", **{"connection.url": backup.sink()["connection.url"], "connection.user": USER})
         self.lab.worker.put("/connectors/behind/resume")
-        self.assertIn("the row with the id 3 is another one", self.lab.wait_for_failure("behind"))
+        self.assertIn("the row with id 3 has changed", self.lab.wait_for_failure("behind"))
 
     def test_new_rows_below_the_offset_fail_the_source(self):
         self.database.run("CREATE TABLE chosen (id int NOT NULL, v text, at timestamptz NOT NULL DEFAULT now()); INSERT INTO chosen VALUES (1, 'a'), (5, 'b')")
         self.poll("chosen", "incrementing", **{"incrementing.column.name": "id"})
         self.ids("chosen", 2)
         self.database.run("BEGIN; TRUNCATE chosen; INSERT INTO chosen VALUES (1, 'x'), (2, 'y'); COMMIT")
-        self.assertIn("its first row is another one", self.lab.wait_for_failure("chosen"))
+        self.assertIn("its first row was replaced", self.lab.wait_for_failure("chosen"))
         self.stop("chosen")
         change = {"offsets": [{"partition": {"protocol": "1", "table": "public.chosen"}, "offset": {"timestamp": 10**13}}]}
         self.assertEqual(self.lab.worker.request("PATCH", "/connectors/chosen/offsets", change).status, 200)
@@ -317,7 +317,7 @@ class Jdbc(unittest.TestCase):
         self.lab.worker.put("/connectors/moved/resume")
         self.assertEqual(self.ids("moved", 1), [2])
         self.poll("loose", "incrementing", **{"incrementing.column.name": "id"})
-        self.assertIn("admits null", self.lab.wait_for_failure("loose"))
+        self.assertIn("is nullable", self.lab.wait_for_failure("loose"))
 
     def test_a_result_is_not_held_in_memory(self):
         query = "SELECT n AS id, repeat('x', 100000) AS body FROM generate_series(1, 2500) n"

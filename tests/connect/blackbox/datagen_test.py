@@ -53,7 +53,7 @@ class Datagen(unittest.TestCase):
         whole = values(self.generate("whole", 1500, seeded))
         self.assertEqual([row["id"] for row in whole], list(range(1500)))
         self.assertEqual(len(self.generate("parts", 10, seeded)), 10)
-        self.lab.wait_for_trouble("parts", "Generated the 10 records")
+        self.lab.wait_for_trouble("parts", "Generated 10 records")
         self.assertEqual(values(self.generate("parts", 1500, seeded)), whole)
 
     def test_each_task_has_its_own_records(self):

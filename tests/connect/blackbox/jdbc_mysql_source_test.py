@@ -166,7 +166,7 @@ class Source(JdbcTest):
         restart("rm -r data && mv backup data")
         self.database.sql("INSERT INTO restored (v) VALUES ('x'), ('y'), ('z')")
         self.lab.worker.put("/connectors/restored/resume")
-        self.assertIn("the row with the id 3 is another one", self.lab.wait_for_failure("restored"))
+        self.assertIn("the row with id 3 has changed", self.lab.wait_for_failure("restored"))
 
     def test_a_new_row_below_the_offset_fails_the_source_where_writers_choose_the_ids(self):
         self.database.sql("CREATE TABLE chosen (id int PRIMARY KEY); INSERT INTO chosen VALUES (1), (5)")
@@ -209,7 +209,7 @@ class Source(JdbcTest):
 
     def test_a_table_that_is_refilled_fails_the_source_and_one_that_is_rebuilt_does_not(self):
         refill = "TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('w'), ('x'), ('y'), ('z')"
-        cases = {"refilled": (refill, {}, "its first and last rows are others"),
+        cases = {"refilled": (refill, {}, "its first and last rows have changed"),
                  "renewed": (refill, {"connection.user": USER, "query": "SELECT id FROM renewed", "topic.prefix": "q-renewed", "incrementing.column.name": "id"},
                              "the table is new"),
                  "shortened": ("TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('a')", {}, "its next id is 2"),

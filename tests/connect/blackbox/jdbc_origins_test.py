@@ -603,7 +603,7 @@ class Origins(unittest.TestCase):
         self.mysql.sql("INSERT INTO spelled VALUES ('A')")
         self.expect("SELECT * FROM spelled", [("A",)])
         self.assertEqual([relay.lost for relay in relays], [1, 1])
-        self.expect_gap("has another spelling")
+        self.expect_gap("equal by collation only")
 
     def test_refused_rows_without_a_key_and_lost_connections_are_no_gap(self):
         self.mysql.sql("CREATE TABLE once (n int); INSERT INTO once VALUES (1), (2), (3)")
@@ -702,7 +702,7 @@ class Origins(unittest.TestCase):
         self.in_copies("UPDATE cased SET k = 'User0' WHERE n = 0")
         self.mysql.sql("UPDATE cased SET n = 100 WHERE n = 0")
         self.expect("SELECT k FROM cased WHERE n = 100", [("USER0",)])
-        self.expect_gap("has another spelling")
+        self.expect_gap("equal by collation only")
 
     def test_a_copy_that_a_user_has_created_follows_migrations(self):
         columns = "id int PRIMARY KEY, name varchar(4) DEFAULT 'none', price decimal(4, 1), code int, needed int NOT NULL, old int NOT NULL"

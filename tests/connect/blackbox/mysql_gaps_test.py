@@ -45,7 +45,7 @@ class Gaps(CaptureTest):
         self.set_offset("misled", {name: value for name, value in self.offset("misled").items() if name != "history_filter"})
         self.database.sql("SET sql_log_bin = 0; ALTER TABLE misled MODIFY cost int AFTER id; SET sql_log_bin = 1; INSERT INTO misled VALUES (1, 60, 100)")
         self.resume("misled")
-        self.fails("misled", "other columns for shop.misled", "snapshot.mode=recovery")
+        self.fails("misled", "different columns for shop.misled", "snapshot.mode=recovery")
         self.capture("misled", config={"snapshot.mode": "recovery"})
         self.assertEqual(self.rows("misled", 1), [("c", {"id": 1, "price": 100, "cost": 60})])
 
@@ -181,7 +181,7 @@ class Gaps(CaptureTest):
         for number, (statement, words, config) in enumerate((
                 ("INSERT INTO fired VALUES (1)", "it has triggers", {}), ("UPDATE seen SET m = 1", "it is a view", {}),
                 ("INSERT INTO report VALUES (put(), 0)", "the stored function put", {}), ("UPDATE report, written SET m = 2", "shop.written at", {}),
-                ("DELETE FROM report", "the right TRIGGER", {"database.user": "reader"}))):
+                ("DELETE FROM report", "the TRIGGER privilege", {"database.user": "reader"}))):
             self.stream(f"logged{number}", "shop.written", config | {"snapshot.mode": "no_data"})
             self.database.sql(STATEMENTS + statement)
             self.has_gap(f"logged{number}", "shop.written" if words == "shop.written at" else "*", "as a statement", words)
@@ -243,7 +243,7 @@ class Gaps(CaptureTest):
                           "INSERT INTO own1 VALUES (1, 7); INSERT INTO own2 VALUES (2); INSERT INTO own3 VALUES (3)")
         self.capture("own", "shop.own.", {"message.key.columns": "shop.(.*):tenant,id"})
         self.assertEqual([self.records(f"own.shop.own{n}", 1)[0][0] for n in (1, 2, 3)], [{"tenant": 7, "id": 1}, {"id": 2}, {"code": 3}])
-        self.wait_for_log("names tenant, which is no column of shop.own2")
+        self.wait_for_log("names tenant, which is not a column of shop.own2")
 
     def test_a_signal_with_keys_reads_their_rows_and_deletes_those_without_one(self):
         self.database.sql("""CREATE TABLE fixed (word varchar(9) CHARACTER SET latin1, raw varbinary(4), at datetime NOT NULL, n int, PRIMARY KEY (word, raw));

@@ -171,7 +171,7 @@ class Rereads(CaptureTest):
         self.database.sql("CREATE TABLE huge (id int PRIMARY KEY, n bigint unsigned); INSERT INTO huge VALUES (1, 1), (2, ~0)")
         self.stream("huge", config=READER | COPY | {"snapshot.mode": "no_data", "signal.enabled.channels": "kafka", "incremental.snapshot.chunk.size": 1})
         self.lab.produce("huge-signal", [("huge", {"type": "execute-snapshot", "data": {"data-collections": ["shop.huge"]}})])
-        self.wait_for_log("Giving up the incremental snapshot of shop.huge")
+        self.wait_for_log("Aborting the incremental snapshot of shop.huge")
         self.database.sql("INSERT INTO huge VALUES (3, 3)")
         self.assertEqual(self.ids("huge", 2), [1, 3])
 

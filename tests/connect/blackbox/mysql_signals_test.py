@@ -134,7 +134,7 @@ class Signals(CaptureTest):
         self.signal("keyed", "execute-snapshot", {"data-collections": ["shop.keyed.*"]})
         expected = [(f"keyed{number:02}", n) for number, values in enumerate(KEYS.values()) for n in range(2 * len(values))]
         self.wait_for_log(f"shop.{expected[-1][0]} is complete")
-        self.assertNotIn("Giving up the incremental snapshot of shop.keyed", self.lab.worker.output)
+        self.assertNotIn("Aborting the incremental snapshot of shop.keyed", self.lab.worker.output)
         self.assertEqual([(event["source"]["table"], event["after"]["n"]) for _, event in self.records("all-keys", len(expected))], expected)
         self.assertEqual(self.database.value("SELECT COUNT(*) FROM keyed_signals"), 1)
 

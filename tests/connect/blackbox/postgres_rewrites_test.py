@@ -139,7 +139,7 @@ class Rewrites(CaptureTest):
         self.database.run("TRUNCATE packed; INSERT INTO packed VALUES (5); INSERT INTO odd VALUES (2, 0, '1 month')")
         self.assertEqual(self.rows("packed", 5)[4:], [("c", {"id": 5, "n": None})])
         self.while_stopped("packed", "")
-        self.wait_for_gap("packed", "public.packed", "takes no truncate event")
+        self.wait_for_gap("packed", "public.packed", "rejects truncate events")
         self.wait_for_gap("flat", "public.packed", "A transform has dropped a truncate event")
         self.wait_for_gap("skipped", "public.odd", "has skipped a row")
         self.wait_for_gap("lossy", "public.odd", "list interval in highwater.text.types")

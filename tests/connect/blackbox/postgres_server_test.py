@@ -140,7 +140,7 @@ class Server(CaptureTest):
         for server in (restored, recovered):
             server.run("INSERT INTO restored VALUES (3); SELECT pg_switch_wal(); INSERT INTO restored VALUES (4)")
         for server, cause in ((recovered, f"offset {POSITION} is on timeline 1, which this server left at {POSITION}"),
-                              (other, f"offset {POSITION} is of the database system \\d+, but this server is \\d+, at {POSITION}"),
+                              (other, f"offset {POSITION} is from the database system \\d+, but this server is \\d+, at {POSITION}"),
                               (restored, f"log differs at {POSITION} from the one that was read up to the connector's offset {POSITION}")):
             self.move("restored", server)
             self.assertRegex(self.lab.wait_for_failure("restored"), cause)

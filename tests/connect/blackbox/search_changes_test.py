@@ -36,7 +36,7 @@ class Changes(unittest.TestCase):
         lab.wait("the updates", lambda: self.documents.get("2", {}).get("n") == 2)
         self.assertEqual((self.documents, gaps_of(lab, "t")), ({"1": {"n": 1, "body": "stored"}, "2": {"n": 2, "body": "new"}}, []))
         lab.produce("t", [event("t"), event("u", 3, n="007", body=PLACEHOLDER)])
-        for words in ("truncate.enabled is not set", "other values in n", "a placeholder in body"):
+        for words in ("truncate.enabled is not set", "Indexed values of n", "a placeholder in body"):
             lab.wait(words, lambda words=words: words in str(gaps_of(lab, "t")), interval=0.2)
         self.assertNotIn("--repair", str(gaps_of(lab, "t")))
 

@@ -324,7 +324,7 @@ class ByKey(Test):
         self.upsert({"id": 1, "v": "a"})
         self.platform.tool("topics", "--alter", "--topic", self.name, "--partitions", "2")
         self.put(({"id": 1}, {"id": 1, "v": "b"}), partition=1)
-        self.assertRegex(self.lab.wait_for_failure(self.name), "has got more partitions.* to 0 with PATCH")
+        self.assertRegex(self.lab.wait_for_failure(self.name), "now has more partitions.* to 0 with PATCH")
         self.stop()
         offsets = [{"partition": {"kafka_topic": self.name, "kafka_partition": 1}, "offset": {"kafka_offset": 0}}]
         self.assertEqual(self.lab.worker.request("PATCH", path_of(self.name, "offsets"), {"offsets": offsets}).status, 200)

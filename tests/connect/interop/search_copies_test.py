@@ -130,7 +130,7 @@ class Copies(unittest.TestCase):
             found = self.search.post(f"/{topic}/_search", {"query": {"range": {"day": {"gte": row["day"], "lte": row["day"]}}}}).json()
             self.assertEqual([hit["_id"] for hit in found["hits"]["hits"]], [str(row["id"])])
         self.postgres.run("ALTER TABLE d ALTER zip TYPE text; UPDATE d SET zip = '01234'")
-        self.lab.wait_for_trouble("dates", "other values in zip")
+        self.lab.wait_for_trouble("dates", "Indexed values of zip")
         self.postgres.run("UPDATE d SET zip = 'SW1'")
         trace = self.lab.wait_for_failure("dates")
         self.assertIn("To rebuild the index", trace)

@@ -146,7 +146,7 @@ class Repair:
             self.stop.set()
             writer.join()
         self.test.assertEqual(self.errors, [])
-        self.test.assertNotIn("has not helped", str(results))
+        self.test.assertNotIn("were not repaired", str(results))
         self.test.assertNotIn("cannot be repaired", str(results))
         self.wait_for_copy(self.kept)
         touched = {(row["name"], row["id"]) for row in self.copy.rows(f"SELECT * FROM {self.name}_audit") if not HOT <= row["id"] < OTHER}

@@ -15,7 +15,7 @@ bool recurs(TableEvent event) {
 
 std::unexpected<TaskError> stop_for(const std::string& table, const std::string& problem) {
   return fatal(fmt::format(
-      "{}. To go on regardless, add {} to highwater.incomplete.tables; `highwater connector verify` can repair a copy",
+      "{}. To continue anyway, add {} to highwater.incomplete.tables; `highwater connector verify` can repair a copy",
       problem, table));
 }
 

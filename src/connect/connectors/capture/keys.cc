@@ -15,48 +15,47 @@ constexpr std::string_view how_to_rename_topics =
 Keys selection_keys() {
   using enum KeyType;
   return {
-      {"topic.prefix", string, required, "Topics are named PREFIX, a dot and the table's full name."},
-      {"table.include.list", list, unset, "Patterns of the tables' full names to capture."},
-      {"table.exclude.list", list, unset, "Patterns of the tables' full names to leave out."},
-      {"column.include.list", list, unset, "Patterns of the columns' full names to capture."},
-      {"column.exclude.list", list, unset, "Patterns of the columns' full names to leave out."},
+      {"topic.prefix", string, required, "Prefix of topic names: PREFIX.FULL_TABLE_NAME."},
+      {"table.include.list", list, unset, "Regexes for the full names of the tables to capture."},
+      {"table.exclude.list", list, unset, "Regexes for the full names of the tables to exclude."},
+      {"column.include.list", list, unset, "Regexes for the full names of the columns to capture."},
+      {"column.exclude.list", list, unset, "Regexes for the full names of the columns to exclude."},
       {"skipped.operations", list, unset,
-       "Operations without events: c, u, d, t or none. The default is t, or none with highwater.copy=true."},
+       "Operations to skip: c, u, d, t or none; default: t, or none with highwater.copy=true."},
       {"truncate.handling.mode", string, unset, "Older form of skipped.operations=t or none.", "skip,include"},
       {"skip.messages.without.change", boolean, "false", "Skip updates that change no captured column."},
-      {"event.processing.failure.handling.mode", string, "fail", "The others log and skip a row that has no event.",
+      {"event.processing.failure.handling.mode", string, "fail", "Unless fail, log and skip unconvertible rows.",
        "fail,warn,skip,ignore"},
       {"event.converting.failure.handling.mode", string, unset,
-       "With fail, a value that its field cannot hold is a bad record, as it is for a copy. Otherwise it is replaced, "
-       "and the table has a gap.",
+       "For a value that does not fit its field: fail (always used in copy mode) makes it a bad record; warn and skip "
+       "replace the value and report a gap.",
        "fail,warn,skip"},
       {"highwater.copy", boolean, unset,
-       "Consumers keep a copy of the tables. The source makes up for changes without events, and fails where it "
-       "cannot. "
-       "Otherwise it lists them as gaps. True by default with skipped.operations=none."},
+       "Copy mode, for consumers that replicate the tables: compensate for changes that produce no events, or fail. If "
+       "false, report them as gaps. Default: true with skipped.operations=none."},
       {"highwater.incomplete.tables", list, unset,
-       "Patterns of the tables of a copy that may have gaps instead of failing the task."},
+       "Regexes for the tables that may have gaps in copy mode instead of failing the task."},
       {"highwater.snapshot.altered.tables", list, unset,
-       "Patterns of the tables that are read again when ALTER TABLE may have changed their values. By default, all "
-       "tables of a copy."},
+       "Regexes for the tables to snapshot again when ALTER TABLE may have changed their values; default: all tables "
+       "in copy mode."},
       {"highwater.merged.tables", boolean, unset,
-       "A consumer applies a truncate event to the rows of several tables, so the source sends only those of "
-       "TRUNCATE. False by default for a new connector."},
+       "Set to true if a consumer merges several tables into one. Truncate events are then sent only for TRUNCATE "
+       "statements. Default: false for a new connector."},
       {"snapshot.mode", string, "initial", "When to read the existing rows.",
        "initial,initial_only,no_data,always,when_needed,never,schema_only,exported"},
-      {"snapshot.include.collection.list", list, unset, "Patterns of the tables' full names that a snapshot reads."},
-      {"snapshot.select.statement.overrides", list, unset, "The tables that a snapshot reads with a query."},
-      {"snapshot.select.statement.overrides.", string, unset, "The query of each."},
+      {"snapshot.include.collection.list", list, unset, "Regexes for the full names of the tables to snapshot."},
+      {"snapshot.select.statement.overrides", list, unset, "Tables whose snapshot uses a custom query."},
+      {"snapshot.select.statement.overrides.", string, unset, "The snapshot query for the named table."},
       {"signal.enabled.channels", list, "source", "Where signals come from: source, kafka."},
-      {"signal.data.collection", list, unset, "The table of the channel source."},
-      {"signal.kafka.topic", string, unset, "The topic of the channel kafka. The default is PREFIX-signal."},
+      {"signal.data.collection", list, unset, "The signal table, for the source channel."},
+      {"signal.kafka.topic", string, unset, "The signal topic, for the kafka channel; default: PREFIX-signal."},
       {"incremental.snapshot.chunk.size", int32, "1024", "Rows per query of an incremental snapshot.", "", 1},
       {"heartbeat.interval.ms", int32, "0", "Time between heartbeat records; 0 for none."},
-      {"heartbeat.action.query", string, unset, "Runs before each heartbeat."},
-      {"topic.heartbeat.prefix", string, "__debezium-heartbeat", "Heartbeats go to this name, a dot and topic.prefix."},
-      {"topic.heartbeat.name", string, unset, "Or to this topic."},
-      {"provide.transaction.metadata", boolean, "false", "Number the events of a transaction, and write its bounds."},
-      {"topic.transaction", string, "transaction", "The bounds go to topic.prefix, a dot and this name."},
+      {"heartbeat.action.query", string, unset, "SQL statement to run before each heartbeat."},
+      {"topic.heartbeat.prefix", string, "__debezium-heartbeat", "Heartbeat topic prefix; topic.prefix follows it."},
+      {"topic.heartbeat.name", string, unset, "Full heartbeat topic name; overrides topic.heartbeat.prefix."},
+      {"provide.transaction.metadata", boolean, "false", "Emit BEGIN and END events and transaction metadata."},
+      {"topic.transaction", string, "transaction", "Transaction topic name, appended to topic.prefix and a dot."},
   };
 }
 
@@ -64,17 +63,17 @@ Keys event_keys() {
   using enum KeyType;
   constexpr std::string_view name_modes = "none,avro,avro_unicode";
   return {
-      {"message.key.columns", string, unset, "Keys other than the primary key, as in public.a:x,y;public.b:z."},
+      {"message.key.columns", string, unset, "Custom key columns per table, as in public.a:x,y;public.b:z."},
       {"tombstones.on.delete", boolean, "true", "Write a tombstone after a delete."},
-      {"column.mask.with.", list, unset, "With N.chars: patterns of the columns that become N asterisks."},
-      {"column.truncate.to.", list, unset, "With N.chars: patterns of the text and binary columns to shorten."},
-      {"column.propagate.source.type", list, unset, "Patterns of the columns whose schemas name their type."},
-      {"datatype.propagate.source.type", list, unset, "The same by the table's full name, a dot and the type."},
-      {"decimal.handling.mode", string, "precise", "The type of decimal columns.", "precise,double,string"},
-      {"time.precision.mode", string, "adaptive", "The types of times.",
+      {"column.mask.with.", list, unset, "With suffix N.chars: regexes for the columns to mask with N asterisks."},
+      {"column.truncate.to.", list, unset, "With suffix N.chars: regexes for the text and binary columns to truncate."},
+      {"column.propagate.source.type", list, unset, "Regexes for columns whose schema includes the source type."},
+      {"datatype.propagate.source.type", list, unset, "Regexes for TABLE.TYPE whose source type is propagated."},
+      {"decimal.handling.mode", string, "precise", "How decimals are represented.", "precise,double,string"},
+      {"time.precision.mode", string, "adaptive", "How date and time values are represented.",
        "adaptive,adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
-      {"binary.handling.mode", string, "bytes", "The type of binary columns.", "bytes,base64,base64-url-safe,hex"},
-      {"include.unknown.datatypes", boolean, "false", "Write other types as bytes."},
+      {"binary.handling.mode", string, "bytes", "Encoding of binary values.", "bytes,base64,base64-url-safe,hex"},
+      {"include.unknown.datatypes", boolean, "false", "Emit columns of unknown types as bytes."},
       {"schema.name.adjustment.mode", string, "none", "Make the names of schemas valid in Avro.", name_modes},
       {"field.name.adjustment.mode", string, "none", "Make the names of fields valid in Avro.", name_modes},
       {"sanitize.field.names", boolean, unset, "Older form of field.name.adjustment.mode=avro."},
@@ -115,7 +114,7 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"snapshot.mode.configuration.based.", "snapshot.mode.custom.name", "snapshot.custom.class",
                    "snapshot.query.mode.custom.name"},
-                  "It belongs to a mode that is not in use.");
+                  "It applies only to an unused mode.");
   add_unused_keys(keys, {"signal.kafka.", "signal.consumer."},
                   "Signals are read from the worker's cluster; see consumer.override.");
   add_unused_keys(keys, {"notification.", "custom.metric.tags", "openlineage."},

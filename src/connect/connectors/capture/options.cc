@@ -222,7 +222,7 @@ Options::Options(Config& config)
   check_topic_names(config);
   if (const char* key = "event.converting.failure.handling.mode";
       is_copy && config.has(key) && config.text(key) != "fail")
-    config.warn(key, "has no effect for a copy, where a value that its field cannot hold is a bad record");
+    config.warn(key, "has no effect in copy mode, where a value that does not fit its field is a bad record");
   // The rights of a connector's owner are checked for the topics that begin with the prefix as it is written.
   if (escapes_topics && prefix.contains('_'))
     config.reject("topic.prefix", "may not contain an underscore, which this topic.naming.strategy escapes");
@@ -238,7 +238,7 @@ std::vector<std::size_t> Options::key_cells(const std::string& table, std::span<
       Patterns pattern;
       const auto matches = [&](const std::string& name) { return pattern.matches(name); };
       if ((!pattern.add(given) || std::ranges::none_of(names, matches)) && log != nullptr)
-        log->warn("message.key.columns names {}, which is no column of {}; its key does without", given, table);
+        log->warn("message.key.columns names {}, which is not a column of {}; the key omits it", given, table);
       for (std::size_t cell = 0; cell < names.size(); ++cell)
         if (matches(names[cell]) && std::ranges::count(cells, cell) == 0) cells.push_back(cell);
     }
@@ -286,7 +286,7 @@ void Options::report_obstacles(Config& config, std::vector<std::string> obstacle
   }
   if (risks.empty()) return;
   if (is_copy && has_copy_setting)
-    return config.warn("highwater.copy", "declares a copy that may be incomplete: " + numbered(risks));
+    return config.warn("highwater.copy", "is set, but the copy may be incomplete: " + numbered(risks));
   config.warn("database.hostname", "names a server where the connector may fail or miss changes: " + numbered(risks));
 }
 
@@ -307,7 +307,7 @@ std::string TopicOwners::try_claim(const std::string& table, const Options& opti
   const auto& [topic, owner] = *tables_.try_emplace(options.topic_of(table), table).first;
   if (owner == table || options.incomplete_tables.matches(owner) || options.incomplete_tables.matches(table)) return "";
   return fmt::format(
-      "The tables {} and {} have the same topic, {}; set topic.naming.strategy to the one with Unicode in its name, or "
+      "The tables {} and {} have the same topic, {}; set topic.naming.strategy to a Unicode naming strategy, or "
       "capture only one of them",
       owner, table, topic);
 }

@@ -23,7 +23,7 @@ Result<KeyList> read_keys(const Json& given) {
   if (given.is_null() ||
       (!keys.values.empty() && keys.values.size() <= KeyList::max_keys && std::ranges::all_of(keys.values, is_whole)))
     return keys;
-  return failure(fmt::format("its keys need columns, and 1 to {} values with a text for each", KeyList::max_keys));
+  return failure(fmt::format("its keys need columns and 1 to {} values, one string per column", KeyList::max_keys));
 }
 
 Json to_json(const SnapshotRequest& request) {
@@ -228,7 +228,7 @@ TaskResult<> SnapshotQueue::give_up(const TaskError& error, Gaps& gaps) {
                                    request.table, error.text),
                        request.replaces ? TableEvent::changed_rows : TableEvent::gained_rows));
   } else {
-    refusal = fmt::format("Giving up the incremental snapshot of {}: {}", request.table, error.text);
+    refusal = fmt::format("Aborting the incremental snapshot of {}: {}", request.table, error.text);
     gaps.log().error("{}", refusal);
   }
   finish_first();
@@ -260,7 +260,7 @@ bool SnapshotQueue::receive(const Signal& signal, std::span<const std::string> t
 // For a required request, the source finds the table that has its name or its rows.
 void SnapshotQueue::skip_first(const Logger& log) {
   if (!requests.front().is_required) {
-    refusal = fmt::format("Giving up the incremental snapshot of {}: it is no longer captured", requests.front().table);
+    refusal = fmt::format("Aborting the incremental snapshot of {}: it is no longer captured", requests.front().table);
     log.error("{}", refusal);
   }
   finish_first();

@@ -237,7 +237,7 @@ Result<void> Generator::add_type(const Node& type, const std::string& path, std:
     HW_TRY(add_type(*field.type, inner, depth + 1));
     if (!field.attributes.contains(annotations_name)) continue;
     if (field.type->attributes.contains(annotations_name)) {
-      warnings_.push_back(fmt::format("The annotations of {} have no effect, because its type has some", inner));
+      warnings_.push_back(fmt::format("The annotations of {} have no effect: its type is also annotated", inner));
     } else {
       HW_TRY(add_rule(&field, *field.type, field.attributes[annotations_name], inner));
     }

@@ -147,7 +147,7 @@ Result<void> read_options(const Node& type, const Json& options, Rule& rule) {
   if (!serde::avro::encode_defaults(holder)) return failure("the options are too large");
   for (const serde::avro::RecordField& field : holder[0].fields) {
     if (!field.default_bytes)
-      return failure(fmt::format("option {} is no value of the type {}", rule.options.size() + 1, type.full_name));
+      return failure(fmt::format("option {} is not a value of type {}", rule.options.size() + 1, type.full_name));
     rule.options.push_back(type.kind == Kind::string ? field.default_json->text() : *field.default_bytes);
   }
   return {};

@@ -67,7 +67,7 @@ class DatagenSource final : public SourceTask {
     if (count_ >= limit_) {
       // It waits for nothing, so the status must not show it as retrying.
       if (!std::exchange(is_finished_, true))
-        kafka_context(context_).report_error(fmt::format("Generated the {} records that iterations allows", limit_));
+        kafka_context(context_).report_error(fmt::format("Generated {} records, the limit set by iterations", limit_));
       batch.idle_time = finished_wait;
       return {};
     }
@@ -143,7 +143,7 @@ std::unique_ptr<SourceTask> make_source(Generator generator, std::string_view ke
 Result<void> validate_offset(const SourceOffset& offset) {
   if (offset.offset.is_null()) return {};
   if (offset.partition[task_key].as_int().value_or(-1) < 0)
-    return failure(fmt::format("The partition needs the number {}", task_key));
+    return failure(fmt::format("The partition needs the numeric field {}", task_key));
   if (offset.offset[count_key].as_int().value_or(-1) < 0)
     return failure(fmt::format("The offset needs {}, the number of records so far", count_key));
   return {};

@@ -174,8 +174,8 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
 
 TaskResult<> TableGaps::report_respelling(const std::string& table) {
   return store_once({table, "spelling"},
-                    with_repair("A row may be missing: an upsert has replaced one whose key has another spelling. If "
-                                "the source tells such keys apart, give the table's key a binary collation"));
+                    with_repair("A row may be missing: an upsert replaced a row whose key is equal by collation only. "
+                                "If the source distinguishes such keys, give the table's key a binary collation"));
 }
 
 // -- Sinks that only add rows --

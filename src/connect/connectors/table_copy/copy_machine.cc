@@ -206,7 +206,7 @@ TaskResult<> CopyMachine::add_truncate(const RowChange& change) {
             begins_reread(event) ? context_.partition_count(std::string(event.origin->topic)) : 1);
   if (count > 1)
     return gaps().report_surplus(change.table, change.origin.name,
-                                 "cannot tell the old ones from those that are sent again in several partitions");
+                                 "cannot distinguish old rows from resent rows across several partitions");
   const auto keyed = options_.has_transactions ? next : later;
   return removals_.add_truncate(event, change.table, options_.rows == Rows::replaced ? keyed : now,
                                 options_.truncate_remedy);

@@ -121,7 +121,7 @@ Result<void> run_migration(const services::Endpoint& target, const Arguments& ar
   for (const ConnectorPlan& one : plan.connectors) {
     if (one.steps.empty()) continue;
     if (!arguments.has("--execute")) {
-      if (!is_json) fmt::print("Nothing was changed. Add --execute to go ahead.\n");
+      if (!is_json) fmt::print("Nothing was changed. Add --execute to proceed.\n");
       break;
     }
     std::fflush(stdout);
@@ -144,12 +144,11 @@ std::vector<tools::ArgumentRule> migrate_rules() {
   using tools::Need;
   using tools::Takes;
   return {{"--from", "", Takes::text, Need::required, "A worker of the old cluster. The URL may have USER:PASSWORD@."},
-          {"--worker-config", "", Takes::text, Need::none,
-           "The old worker's properties file, for what connectors inherit."},
+          {"--worker-config", "", Takes::text, Need::none, "The old worker's properties file, for inherited settings."},
           {"--connector", "", Takes::text, Need::none, "Only this connector. May be repeated."},
           {"--execute", "", Takes::nothing, Need::none, "Move the connectors, or continue an interrupted move."},
           {"--back", "", Takes::nothing, Need::none, "Return moved connectors to the old cluster."},
-          {"--timeout", "", Takes::integer, Need::none, "The longest wait for one step, in seconds (300)."},
+          {"--timeout", "", Takes::integer, Need::none, "Timeout per step, in seconds (default: 300)."},
           output_format_rule};
 }
 

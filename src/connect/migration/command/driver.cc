@@ -138,7 +138,7 @@ class Driver {
   Result<void> await_stop(const Endpoint& worker) const {
     return await([&]() -> Result<std::string> {
       HW_ASSIGN(const Instance instance, look_at(worker));
-      return instance.state() == "STOPPED" && !instance.is_active() ? "" : "its stop at " + worker.url;
+      return instance.state() == "STOPPED" && !instance.is_active() ? "" : "it to stop at " + worker.url;
     });
   }
 
@@ -169,7 +169,7 @@ class Driver {
     if (!has_unfinished_snapshot(offsets)) return {};
     HW_TRY(start(worker));
     HW_TRY((*this)(before_stop));
-    return failure(fmt::format("It has begun a snapshot, so it remains {} at {}. Wait for the snapshot's end.",
+    return failure(fmt::format("It has begun a snapshot, so it remains {} at {}. Wait for it to finish.",
                                progress_.state, worker.url));
   }
 
@@ -191,7 +191,7 @@ class Driver {
     HW_TRY(send(worker, "PUT", path_ + (progress_.state == "PAUSED" ? "/pause" : "/resume")));
     return await([&]() -> Result<std::string> {
       HW_ASSIGN(const Instance instance, look_at(worker));
-      return instance.state() == progress_.state || instance.state() == "FAILED" ? "" : "its start at " + worker.url;
+      return instance.state() == progress_.state || instance.state() == "FAILED" ? "" : "it to start at " + worker.url;
     });
   }
 

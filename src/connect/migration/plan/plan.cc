@@ -42,7 +42,7 @@ void check_can_leave(const Instance& instance, const Result<Json>& offsets, Conn
   if (!offsets) {
     plan.reasons.push_back("Its offsets cannot be read: " + offsets.error().text);
   } else if (has_unfinished_snapshot(*offsets)) {
-    plan.reasons.emplace_back("It is taking a snapshot, which the other cluster cannot continue. Wait for its end.");
+    plan.reasons.emplace_back("It is taking a snapshot, which the other cluster cannot continue. Let it finish.");
   }
 }
 
@@ -190,7 +190,7 @@ std::vector<std::string> find_obstacles(const Cluster& old_cluster, const Cluste
   const std::string& theirs = old_cluster.root["kafka_cluster_id"].text();
   const std::string& ours = new_cluster.root["kafka_cluster_id"].text();
   if (theirs.empty() || ours.empty()) {
-    obstacles.emplace_back("A worker does not state its Kafka cluster. Check that both reach their brokers.");
+    obstacles.emplace_back("A worker does not report its Kafka cluster. Check that both reach their brokers.");
   } else if (theirs != ours) {
     obstacles.push_back(fmt::format(
         "The old workers use the Kafka cluster {}, and the new ones {}. Point the new ones to the same cluster.",

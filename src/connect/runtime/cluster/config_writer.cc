@@ -49,13 +49,13 @@ ApiResult<> ConfigWriter::check_limits(const Change& change, const ConnectorConf
   auto tasks = static_cast<std::size_t>(task_count(parsed));
   const std::size_t bytes = json_object(change.config).dump().size();
   if (bytes > max_config_bytes || bytes * tasks > max_task_config_bytes)
-    return api_error(413, fmt::format("A configuration may have {} bytes, and {} bytes when multiplied by its tasks",
+    return api_error(413, fmt::format("A configuration is limited to {} bytes, and {} bytes summed over its tasks",
                                       max_config_bytes, max_task_config_bytes));
   Connectors others = environment_.configs.snapshot().connectors;
   others.erase(change.name);
   for (const auto& entry : others) tasks += entry.second->tasks.size();
   if (others.size() >= max_connectors || tasks > max_tasks)
-    return api_error(400, fmt::format("A cluster may have {} connectors and {} tasks", max_connectors, max_tasks));
+    return api_error(400, fmt::format("A cluster is limited to {} connectors and {} tasks", max_connectors, max_tasks));
   return {};
 }
 

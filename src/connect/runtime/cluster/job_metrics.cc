@@ -19,7 +19,7 @@ constexpr CounterMetric counter_metrics[] = {
      &TaskCounters::read},
     {"highwater_connect_records_written_total", "Records that a task passed to its target or to Kafka.",
      &TaskCounters::written},
-    {"highwater_connect_records_skipped_total", "Bad records that errors.tolerance allowed to skip.",
+    {"highwater_connect_records_skipped_total", "Bad records skipped because of errors.tolerance.",
      &TaskCounters::skipped},
     {"highwater_connect_dead_letters_total", "Records sent to the dead letter queue.", &TaskCounters::dead_letters},
     {"highwater_connect_retries_total", "Back-offs after an error.", &TaskCounters::retries},
@@ -30,10 +30,10 @@ void write_job(metrics::TextWriter& out, const metrics::Labels& common, const Jo
   const std::string state = http::to_lower(state_name(status.state));
   metrics::Labels labels = common.with("connector", id.connector);
   if (!id.is_task())
-    return out.gauge("highwater_connect_connector_state", "1 for the current state.")
+    return out.gauge("highwater_connect_connector_state", "1 for the connector's current state.")
         .add(labels.with("state", state), 1);
   labels = labels.with("task", std::to_string(id.task));
-  out.gauge("highwater_connect_task_state", "1 for the current state.").add(labels.with("state", state), 1);
+  out.gauge("highwater_connect_task_state", "1 for the task's current state.").add(labels.with("state", state), 1);
   out.gauge("highwater_connect_task_retrying", "1 while a task waits for another system.")
       .add(labels, status.is_retrying ? 1 : 0);
   if (status.lag)

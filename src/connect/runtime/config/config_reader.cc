@@ -89,7 +89,7 @@ ConfigReader::ConfigReader(Properties given, const WorkerConfig& worker, Connect
   for (auto& [key, value] : rest_) {
     if (auto resolved = resolve_references(providers, key, value, out.secrets)) {
       if (*resolved != value && is_shown_as_name(key)) {
-        reject(key, "it cannot have references");
+        reject(key, "it cannot contain config provider references");
       } else {
         value = std::move(*resolved);
       }
@@ -277,7 +277,7 @@ std::vector<std::string> ConfigReader::aliases(const std::string& key) {
 template <class Class>
 PluginConfig<Class> ConfigReader::read_step(const std::vector<Class>& classes, const std::string& prefix,
                                             std::string_view group) {
-  static constexpr ConfigKey keys[] = {{"type", KeyType::string, required, "The class."},
+  static constexpr ConfigKey keys[] = {{"type", KeyType::string, required, "The class name."},
                                        {"plugin.version", KeyType::unused}};
   const std::string name = take(keys, prefix, group).text("type");
   const Class* type = find_class(classes, name);
@@ -315,8 +315,8 @@ void ConfigReader::read_transforms() {
 TopicRule ConfigReader::read_topic_rule(const std::string& name, TopicRule rule) {
   const char* fallback = name == "default" ? required : unset;
   const ConfigKey keys[] = {
-      {"replication.factor", KeyType::int32, fallback, "Of new topics; -1 is the broker's default.", {}, -1, INT16_MAX},
-      {"partitions", KeyType::int32, fallback, "Of new topics; -1 is the broker's default.", {}, -1},
+      {"replication.factor", KeyType::int32, fallback, "Replica count; -1 is the broker's default.", {}, -1, INT16_MAX},
+      {"partitions", KeyType::int32, fallback, "Partition count; -1 is the broker's default.", {}, -1},
       {"include", KeyType::list, unset, "Regular expressions for the topics of this group."},
       {"exclude", KeyType::list, unset, "Regular expressions for the topics that are not in this group."}};
   const std::string prefix = "topic.creation." + name + ".";

@@ -110,7 +110,7 @@ void report_unused_steps(ConfigReader& reader, ConnectorConfig& config) {
 // Without these keys, a connector takes the worker's identity from the environment.
 void withhold_worker_identity(ConnectorConfig& config) {
   constexpr std::string_view reason =
-      "a restricted connector needs it, because it gets none of the worker's credentials";
+      "it is required, because a restricted connector gets none of the worker's credentials";
   constexpr std::string_view identity_keys[] = {"aws.access.key.id", "hdfs.user.name", "database.password"};
   for (const ConfigKey& key : config.type->keys)
     if (std::ranges::count(identity_keys, key.name) > 0 && config.own.text(key.name).empty())

@@ -155,7 +155,7 @@ void add_json_converter(std::vector<ConverterClass>& classes) {
         {"schemas.cache.size", KeyType::int32, "1000", "How many schemas are cached."},
         {"decimal.format", KeyType::string, "BASE64", "How decimals are written.", "BASE64,NUMERIC"},
         {"replace.null.with.default", KeyType::boolean, unset,
-         "Whether a field's default replaces null. By default it does, except in captured rows."}},
+         "Replace null with the field's default value; default: true, except for captured rows."}},
        [](Config& config, ConverterRole) -> ConverterPtr { return std::make_unique<JsonConverter>(config); }});
 }
 

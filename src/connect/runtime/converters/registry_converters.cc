@@ -122,17 +122,17 @@ std::vector<ConfigKey> registry_keys() {
   using enum KeyType;
   std::vector<ConfigKey> keys{
       {"schema.registry.url", string, unset,
-       "The registry's URLs. The default is the worker's highwater.converter.schema.registry.url."},
+       "Schema registry URLs; default: the worker's highwater.converter.schema.registry.url."},
       {"auto.register.schemas", boolean, "true", "Registers the schemas of the records."},
       {"use.latest.version", boolean, "false", "Writes in the subject's latest schema."},
       {"basic.auth.user.info", password, unset, "USER:PASSWORD for the registry."},
       {"sasl.jaas.config", password, unset, "The login for SASL_INHERIT and SASL_OAUTHBEARER_INHERIT."},
       {"bearer.auth.credentials.source", string, unset, "STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT."},
       {"bearer.auth.issuer.endpoint.url", string, unset, "The token endpoint of the OAuth provider."},
-      {"bearer.auth.client.id", string, unset, "The client at the OAuth provider."},
-      {"bearer.auth.client.secret", password, unset, "Its secret."},
+      {"bearer.auth.client.id", string, unset, "OAuth client id."},
+      {"bearer.auth.client.secret", password, unset, "OAuth client secret."},
       {"sasl."},  // only the worker sets these
-      {"schema.registry.ssl.truststore.location", path, unset, "The authorities that sign the registry's certificate."},
+      {"schema.registry.ssl.truststore.location", path, unset, "CA certificates for verifying the registry."},
       {"schema.registry.ssl.keystore.location", path, unset, "The client's certificate and key."}};
   for (const char* key : unused_keys) keys.push_back({key, unused});
   add_refused_keys(keys, {"rule."},

@@ -127,7 +127,7 @@ ApiResult<Json> parse_body(const http::Request& request) {
 
 ApiResult<Properties> parse_config(const Json& json, std::vector<std::string>* null_keys) {
   if (json.size() > max_config_keys)
-    return api_error(413, fmt::format("A configuration may have {} keys", max_config_keys));
+    return api_error(413, fmt::format("A configuration is limited to {} keys", max_config_keys));
   Properties config;
   for (const auto& [key, value] : json.members()) {
     if (value.is_array() || value.is_object())

@@ -48,7 +48,7 @@ Reply list_migrations(Api& api, const Request& /*request*/) {
 
 Reply store_progress(Api& api, const Request& request) {
   HW_ASSIGN(const Json body, parse_body(request));
-  if (request.body.size() > max_progress_bytes) return api_error(413, "The progress of a migration may have 64 KiB");
+  if (request.body.size() > max_progress_bytes) return api_error(413, "Migration progress is limited to 64 KiB");
   const SourceOffset entry{Json::object({{"connector", request.parameter("name")}}), body.size() == 0 ? Json() : body};
   const auto written = api.environment().offsets.write(progress_owner, {&entry, 1});
   return written ? no_body(204) : api_error(503, written.error().text);
@@ -182,7 +182,7 @@ Reply take_handover_step(Api& api, const Request& request) {
   const TaskResult<> taken = hand_over(api.environment(), config, handover);
   if (!taken && (!taken.error().is_retriable() || handover.step == Handover::Step::check))
     return api_error(500, "On the new worker: " + config.secrets.redact(taken.error().text));
-  if (!taken) handover.awaited = "the end of an error: " + taken.error().text;
+  if (!taken) handover.awaited = "this error to clear: " + taken.error().text;
   const auto redacted = [&](const std::vector<std::string>& texts) {
     return json_array(texts, [&](const std::string& text) { return config.secrets.redact(text); });
   };

@@ -27,9 +27,9 @@ void write_owner_metrics(metrics::TextWriter& out, const Connectors& connectors)
   for (const auto& [name, state] : connectors) {
     const metrics::Labels labels{{"connector", name}, {"owner", state->owner.principal}};
     const ConnectorClass* type = find_connector_class(trimmed_value(state->config, "connector.class"));
-    out.gauge("highwater_connect_connector_info", "1 for each connector, on the leader.")
+    out.gauge("highwater_connect_connector_info", "1 per connector; reported by the leader.")
         .add(labels.with("class", type == nullptr ? "" : type->name), 1);
-    out.gauge("highwater_connect_connector_held", "1 while its owner has left or lacks a right, on the leader.")
+    out.gauge("highwater_connect_connector_held", "1 if paused as its owner left or lacks a permission (leader only).")
         .add(labels, state->pause_cause.empty() ? 0 : 1);
   }
 }
@@ -67,9 +67,9 @@ class ConnectService final : public services::Service {
 
   void write_metrics(metrics::TextWriter& out) override {
     const auto view = worker_->view();
-    out.gauge("highwater_connect_leader", "1 on the leader of the workers.").add(view->is_leader ? 1 : 0);
+    out.gauge("highwater_connect_leader", "1 if this worker is the group leader.").add(view->is_leader ? 1 : 0);
     out.gauge("highwater_connect_workers", "Workers in the group.").add(view->workers.size());
-    out.gauge("highwater_connect_generation", "Grows with each rebalance.").add(view->generation);
+    out.gauge("highwater_connect_generation", "Generation of the worker group.").add(view->generation);
     out.gauge("highwater_connect_unassigned", "Connectors and tasks that wait for a worker that left.")
         .add(view->waiting.size());
     const TaskEnvironment& environment = worker_->environment();

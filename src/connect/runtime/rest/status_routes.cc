@@ -78,7 +78,7 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
   for (const Json* job : jobs)
     if ((*job)["retrying"] == true && (*job)["state"].text() == state_name(JobState::running))
       return services::work_problem("retrying", (*job)["last_error"].text(),
-                                    "It goes on when the cause is gone. See: highwater connector show " + word);
+                                    "It continues when the cause is resolved. See: highwater connector show " + word);
   return gap_problem(word, status);
 }
 

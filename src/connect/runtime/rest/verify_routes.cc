@@ -124,7 +124,7 @@ ApiResult<> choose_connectors(Api& api, const Request& request, const Verifiable
   HW_ASSIGN(options.own, with_sources(api, user, sink, all.sources, names));
   for (const std::string& name : names)
     if (!options.own.sources.contains(name))
-      return api_error(400, fmt::format("{:.200} is no PostgreSQL, MySQL, MariaDB or JDBC source", name));
+      return api_error(400, fmt::format("{:.200} is not a PostgreSQL, MySQL, MariaDB or JDBC source", name));
   for (const Verifiable& other : all.sinks) {
     if (other.name == sink.name || !other.config.errors.empty() ||
         !verify::share_destination(sink.config, other.config) || !may_change(user, other.name, *other.state))
@@ -141,7 +141,7 @@ Reply start_verification(Api& api, const Request& request) {
   const ConnectorClass* type = verifiable_class(*sink.state);
   if (type == nullptr || !type->is_sink())
     return api_error(
-        400, fmt::format("Connector {} is no JDBC or Iceberg sink; name the sink that writes the copy", sink.name));
+        400, fmt::format("Connector {} is not a JDBC or Iceberg sink; name the sink that writes the copy", sink.name));
   HW_ASSIGN(const Json body, request.body.empty() ? Json::object() : parse_body(request));
   verify::Request options;
   Choices choices;
@@ -161,7 +161,7 @@ ApiResult<Verifications::Pointer> find_verification(Api& api, const Request& req
   const std::string& name = request.parameter("connector");
   Verifications::Pointer verification = api.verifications().find(name);
   if (!verification)
-    return api_error(404, fmt::format("Connector {} has no verification; a new leader keeps none", name));
+    return api_error(404, fmt::format("Connector {} has no verification; a leader change discards them", name));
   return verification;
 }
 

@@ -176,7 +176,7 @@ Result<void> StatusStore::send_signal(const std::string& connector, const std::s
   lock.unlock();
   const std::int64_t sequence = std::min<std::int64_t>(last, INT64_MAX - 1) + 1;
   std::string value = Json::object({{"sequence", sequence}, {"signal", body}}).dump();
-  if (value.size() > max_signal_bytes) return failure(fmt::format("A signal may have {} bytes", max_signal_bytes));
+  if (value.size() > max_signal_bytes) return failure(fmt::format("A signal is limited to {} bytes", max_signal_bytes));
   const LogRecord record{signal_key(id, connector), std::move(value)};
   return log_->write({&record, 1});
 }

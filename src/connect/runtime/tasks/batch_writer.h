@@ -198,7 +198,7 @@ class BatchWriter {
       HW_TRY(check_deliveries());
       event_kind_ = TruncateEvents::Kind::none;
       if (outcome == TruncateEvents::Outcome::compacted && capture_task() != nullptr) {
-        report_unsent(event_table_, fmt::format("The compacted topic {} takes no truncate event, so copies may keep "
+        report_unsent(event_table_, fmt::format("The compacted topic {} rejects truncate events, so copies may keep "
                                                 "rows of {} that no longer exist; set its cleanup.policy=delete",
                                                 record.topic, event_table_));
         return true;

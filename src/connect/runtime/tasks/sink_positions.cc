@@ -169,7 +169,7 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
     const std::string reason = fmt::format(
         "Rows may be outdated: the topic {}. Run `highwater connector verify --repair`",
         is_recreated ? "was recreated, and its last changes may be lost"
-                     : "has got more partitions, so a key's new changes may have overtaken its earlier ones");
+                     : "now has more partitions, so a key's new changes may have overtaken its earlier ones");
     return on_gap_(partition.topic, "topic", reason);
   }
   if (use.purpose == order_of_changes) {
@@ -179,13 +179,13 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
         "all earlier records, rows may be outdated; `highwater connector verify --repair` corrects those of a database",
         partition.topic,
         is_recreated ? "was recreated, so changes that the table lacks may be lost"
-                     : "has got more partitions, so a key's new changes could overtake its earlier ones",
+                     : "now has more partitions, so a key's new changes could overtake its earlier ones",
         is_recreated ? "reset its offsets with DELETE" : "set the offset of each new partition to 0 with PATCH"));
   }
   return fatal(fmt::format(
       "Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, stop the "
       "connector, give it a new target, and reset its offsets with DELETE /connectors/NAME/offsets",
-      partition.topic, is_recreated ? "was recreated" : "has got more partitions", use.purpose,
+      partition.topic, is_recreated ? "was recreated" : "now has more partitions", use.purpose,
       use.orders_keys ? "be ignored in favour of" : "collide with"));
 }
 
@@ -483,7 +483,7 @@ TaskResult<> SinkPositions::handle_missing_offset(kafka::Consumer& consumer, con
   const auto found = entries_.find(event.partition);
   if (found == entries_.end()) {
     if (!is_earliest && has_other_offsets(consumer, event))
-      warn_(fmt::format("{}, but of others; auto.offset.reset={} may skip its records", lost,
+      warn_(fmt::format("{}, but has offsets of other partitions; auto.offset.reset={} may skip its records", lost,
                         config_.consumer.at("auto.offset.reset")));
     return {};
   }

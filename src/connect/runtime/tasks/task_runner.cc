@@ -216,7 +216,7 @@ void TaskRunner::handle(const TaskError& error, Recovery recovery) {
   const supervisor::Status status = supervisor_.status();
   if (status.state == State::failed) {
     details_.trace = status.last_error + (error.is_retriable() ? "; see errors.retry.timeout" : "");
-    log_.error("The task has failed and stays so until it is restarted: {}", details_.trace);
+    log_.error("The task has failed and must be restarted manually: {}", details_.trace);
     return;
   }
   ++counters_.retries;

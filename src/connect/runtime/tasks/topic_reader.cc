@@ -75,7 +75,7 @@ class KafkaTopicReader final : public TopicReader {
  private:
   TaskResult<std::vector<std::int64_t>> offsets_at(const kafka::Partitions& partitions, std::int64_t time) {
     HW_ASSIGN(const kafka::Offsets found, task_result("Looking up offsets", consumer_.offsets_for(partitions, time)));
-    if (found.size() != partitions.size()) return retriable("Kafka has not named the offsets of all partitions");
+    if (found.size() != partitions.size()) return retriable("Kafka has not returned the offsets of all partitions");
     return map_items(found, &kafka::Offsets::value_type::second);
   }
 

@@ -59,7 +59,7 @@ class ExtractTopic final : public Transform {
     if (topic.is_null() && skips_missing_) return Verdict::keep;
     if (topic.is_null()) return failure("the topic's name is missing or null; see skip.missing.or.null");
     if (topic.type() != Type::string || topic.as_string().empty())
-      return failure("the topic's name is empty or no string");
+      return failure("the topic name is empty or not a string");
     record.topic = topic.as_string();
     return Verdict::keep;
   }
@@ -77,12 +77,12 @@ void add_content_transforms(std::vector<TransformClass>& classes) {
   using enum KeyType;
   const std::vector<ConfigKey> filter{
       {"filter.condition", string, required, "A JsonPath, as in $[?(@.amount > 10)]."},
-      {"filter.type", string, required, "What happens to the records that match.", "include,exclude"},
-      {"missing.or.null.behavior", string, "fail", "And to those without its fields.", "fail,include,exclude"}};
+      {"filter.type", string, required, "Include or exclude matching records.", "include,exclude"},
+      {"missing.or.null.behavior", string, "fail", "Action for missing fields.", "fail,include,exclude"}};
   const std::vector<ConfigKey> topic{
-      {"field", string, "", "The field or header that has the topic; by default the whole key or value."},
-      {"field.format", string, "PLAIN", "Whether that is a name or a JsonPath.", "PLAIN,JSON_PATH"},
-      {"skip.missing.or.null", boolean, "false", "Keep the topic of a record without it."}};
+      {"field", string, "", "Field or header with the topic name; default: the whole key or value."},
+      {"field.format", string, "PLAIN", "Whether field is a name or a JsonPath.", "PLAIN,JSON_PATH"},
+      {"skip.missing.or.null", boolean, "false", "Keep the topic if the field is missing or null."}};
   classes.insert(
       classes.end(),
       {{"io.confluent.connect.transforms.Filter$Key", filter, create_transform<ContentFilter, Part::key>},

@@ -52,7 +52,7 @@ class ExtractNewRecordState final : public FieldTransform {
         headers_(read_additions(config, "add.headers")) {
     const std::string& mode = config.text("delete.tombstone.handling.mode");
     for (const char* key : {"delete.handling.mode", "drop.tombstones"})
-      if (!mode.empty() && config.has(key)) config.warn(key, "has no effect beside delete.tombstone.handling.mode");
+      if (!mode.empty() && config.has(key)) config.warn(key, "has no effect with delete.tombstone.handling.mode");
     const std::string older = mode.empty() ? config.text("delete.handling.mode") : "";
     const bool has_older_keys = mode.empty() && (!older.empty() || config.has("drop.tombstones"));
     if (mode.empty() && !has_older_keys)
@@ -139,20 +139,20 @@ void add_change_event_transforms(std::vector<TransformClass>& classes) {
   using enum KeyType;
   classes.push_back(
       {"io.debezium.transforms.ExtractNewRecordState",
-       {{"delete.tombstone.handling.mode", string, unset, "What a delete becomes; by default a tombstone.",
+       {{"delete.tombstone.handling.mode", string, unset, "How to handle deletes; default: tombstone.",
          "drop,tombstone,delete-to-tombstone,rewrite,rewrite-with-tombstone"},
-        {"delete.handling.mode", string, unset, "The older key for deletes.", "drop,rewrite,none"},
-        {"drop.tombstones", boolean, unset, "The older key for tombstones."},
+        {"delete.handling.mode", string, unset, "Older setting for handling deletes.", "drop,rewrite,none"},
+        {"drop.tombstones", boolean, unset, "Older setting for dropping tombstones."},
         {"add.fields", list, unset, "Fields of the event or its source to add to the row."},
-        {"add.fields.prefix", string, "__", "Precedes their names."},
+        {"add.fields.prefix", string, "__", "Prefix for the names of added fields."},
         {"add.headers", list, unset, "Fields of the event or its source to add as headers."},
-        {"add.headers.prefix", string, "__", "Precedes their names."},
+        {"add.headers.prefix", string, "__", "Prefix for the names of added headers."},
         null_default_key,
         refused_key("route.by.field", "Use RegexRouter or the outbox EventRouter."),
         refused_key("drop.fields.header.name", "Use ReplaceField."),
         refused_key("add.source.fields", "Use add.fields with source.FIELD."),
         refused_key("operation.header", "Use add.headers=op.", "false"),
-        {"drop.fields.", unused, unset, "It belongs to drop.fields.header.name."}},
+        {"drop.fields.", unused, unset, "It applies only to drop.fields.header.name."}},
        create_transform<ExtractNewRecordState>});
   classes.push_back(classes.back());
   classes.back().name = "io.debezium.transforms.UnwrapFromEnvelope";  // its name before Debezium 0.10

@@ -84,7 +84,7 @@ std::vector<TransformClass> list_transforms() {
   std::vector<TransformClass> classes{
       {"org.apache.kafka.connect.transforms.Filter", {}, create_transform<Filter>},
       {"org.apache.kafka.connect.transforms.RegexRouter",
-       {{"regex", KeyType::string, required, "Selects the topics that it matches whole."},
+       {{"regex", KeyType::string, required, "Regex that must match the whole topic name."},
         {"replacement", KeyType::string, required, "The new topic, with $1 for the first group."}},
        create_transform<RegexRouter>},
       {"org.apache.kafka.connect.transforms.TimestampRouter",

@@ -250,7 +250,7 @@ class TimestampConverter final : public ValueConversion {
   }
 
   Result<void> convert(NamedValue& field) const override {
-    if (is_container(field.schema.type())) return failure("a struct, map or array is no time");
+    if (is_container(field.schema.type())) return failure("a struct, map or array is not a timestamp");
     if (field.schema) field.schema = Schema(type_).with_optional(field.schema.is_optional());
     if (field.value.is_null()) return {};
     HW_ASSIGN(const auto ms, milliseconds_of(field.value));
@@ -271,13 +271,13 @@ void add_conversion_transforms(std::vector<TransformClass>& classes) {
       null_default_key};
   const std::vector<ConfigKey> mask{
       {"fields", KeyType::list, required, "The fields to mask."},
-      {"replacement", KeyType::string, unset, "Replaces strings and numbers. By default they become empty or 0."},
+      {"replacement", KeyType::string, unset, "Replacement for strings and numbers; default: empty or 0."},
       null_default_key};
   const std::vector<ConfigKey> timestamp{
       {"field", KeyType::string, "", "The field to convert. Empty: the whole key or value."},
       {"target.type", KeyType::string, required, "The type of the result.", "string,unix,Date,Time,Timestamp"},
       {"format", KeyType::string, "", "The SimpleDateFormat pattern of strings, in UTC."},
-      {"unix.precision", KeyType::string, "milliseconds", "The unit of numbers.",
+      {"unix.precision", KeyType::string, "milliseconds", "The unit of Unix timestamps.",
        "nanoseconds,microseconds,milliseconds,seconds"},
       null_default_key};
   HW_ADD_FIELD_TRANSFORM(classes, Cast, cast);

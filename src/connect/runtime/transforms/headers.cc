@@ -68,12 +68,12 @@ void add_header_transforms(std::vector<TransformClass>& classes) {
   const std::vector<ConfigKey> from{
       {"fields", KeyType::list, required, "The fields that become headers."},
       {"headers", KeyType::list, required, "The header of each field."},
-      {"operation", KeyType::string, required, "move also removes the fields.", "move,copy"},
+      {"operation", KeyType::string, required, "copy keeps the fields; move removes them.", "move,copy"},
       null_default_key};
   HW_ADD_FIELD_TRANSFORM(classes, HeaderFrom, from);
   classes.push_back({"org.apache.kafka.connect.transforms.InsertHeader",
                      {{"header", KeyType::string, required, "The key of the new header."},
-                      {"value.literal", KeyType::string, required, "Its value."}},
+                      {"value.literal", KeyType::string, required, "The value of the new header."}},
                      create_transform<InsertHeader>});
   classes.push_back({"org.apache.kafka.connect.transforms.DropHeaders",
                      {{"headers", KeyType::list, required, "The keys of the headers to remove."}},

@@ -66,7 +66,7 @@ void add_kafka_metadata_transform(std::vector<TransformClass>& classes) {
         {name,
          {{"field_name", KeyType::string, "_kafka_metadata", "The struct to add, or the prefix of the fields."},
           {"nested", KeyType::boolean, "false", "Add one struct instead of several fields."},
-          {"external_field", KeyType::string, unset, "NAME,VALUE of a further field, such as the cluster's name."},
+          {"external_field", KeyType::string, unset, "NAME,VALUE of an additional field, such as the cluster's name."},
           null_kept_key},
          create_transform<KafkaMetadataTransform>});
   }

@@ -93,12 +93,12 @@ void add_logical_table_router(std::vector<TransformClass>& classes) {
   using enum KeyType;
   classes.push_back(
       {"io.debezium.transforms.ByLogicalTableRouter",
-       {{"topic.regex", string, required, "Selects the topics that it matches whole."},
+       {{"topic.regex", string, required, "Regex that must match the whole topic name."},
         {"topic.replacement", string, required, "The new topic, with $1 for the first group."},
-        {"key.enforce.uniqueness", boolean, "true", "Add a field to the key that tells the tables apart."},
-        {"key.field.name", string, "__dbz__physicalTableIdentifier", "The name of that field."},
-        {"key.field.regex", string, unset, "Matches the original topic, which is the field's value by default."},
-        {"key.field.replacement", string, unset, "The field's value, with $1 for the first group."},
+        {"key.enforce.uniqueness", boolean, "true", "Add a key field that identifies the source table."},
+        {"key.field.name", string, "__dbz__physicalTableIdentifier", "Name of the added key field."},
+        {"key.field.regex", string, unset, "Regex applied to the original topic name to derive the key field."},
+        {"key.field.replacement", string, unset, "The key field's value, with $1 for the first group."},
         {"schema.name.adjustment.mode", string, "none", "Make the names of schemas valid in Avro.", "none,avro"},
         {"logical.table.cache.size", unused, unset, "The cache has a fixed size."}},
        create_transform<ByLogicalTableRouter>});

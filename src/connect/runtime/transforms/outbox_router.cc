@@ -175,26 +175,26 @@ class EventRouter final : public FieldTransform {
 void add_outbox_router(std::vector<TransformClass>& classes) {
   using enum KeyType;
   std::vector<ConfigKey> keys{
-      {"table.field.event.id", string, "id", "The column for the header id."},
+      {"table.field.event.id", string, "id", "The column for the id header."},
       {"table.field.event.key", string, "aggregateid", "The column for the key."},
       {"table.field.event.payload", string, "payload", "The column for the value."},
-      {"table.field.event.timestamp", string, unset, "The column for the timestamp; by default the event's time."},
+      {"table.field.event.timestamp", string, unset, "Timestamp column; default: the event's time."},
       {"table.field.event.schema.version", string, unset, "The column for the version of the envelope's schema."},
       {placement_key, list, unset, "More columns, as COLUMN:PLACE[:NAME] with header, envelope or partition."},
-      {"table.fields.additional.error.on.missing", boolean, "true", "Whether a row must have those columns."},
+      {"table.fields.additional.error.on.missing", boolean, "true", "Fail if an additional column is missing."},
       {"table.expand.json.payload", boolean, "false", "Turn a payload of JSON text into a struct."},
-      {"table.json.payload.null.behavior", string, "ignore", "What a null in it becomes.", "ignore,optional_bytes"},
-      {"table.op.invalid.behavior", string, "warn", "An update is logged, or is a bad record.", "warn,error,fatal"},
+      {"table.json.payload.null.behavior", string, "ignore", "How JSON nulls are expanded.", "ignore,optional_bytes"},
+      {"table.op.invalid.behavior", string, "warn", "On update: fatal fails; others log and skip.", "warn,error,fatal"},
       {"route.by.field", string, "aggregatetype", "The column that chooses the topic."},
-      {"route.topic.regex", string, "(?<routedByValue>.*)", "Matches its value, which otherwise is the topic."},
-      {"route.topic.replacement", string, "outbox.event.${routedByValue}", "The topic."},
+      {"route.topic.regex", string, "(?<routedByValue>.*)", "Regex applied to the route.by.field value."},
+      {"route.topic.replacement", string, "outbox.event.${routedByValue}", "The target topic name."},
       {"route.tombstone.on.empty.payload", boolean, "false", "Write a tombstone for a null or empty payload."},
       older_key("table.field.event.payload.id", "table.field.event.key"),
       older_key("debezium.op.invalid.behavior", "table.op.invalid.behavior"),
       older_key("debezium.expand.json.payload", "table.expand.json.payload"),
       refused_key("field.name.adjustment.mode", "Use the converter's scrub.invalid.names=true.", "none"),
       {"table.field.event.type", unused, unset, "table.fields.additional.placement can add that column."},
-      {"tracing.", unused, unset, "There are no traces."}};
+      {"tracing.", unused, unset, "Tracing is not supported."}};
   classes.push_back({"io.debezium.transforms.outbox.EventRouter", std::move(keys), create_transform<EventRouter>});
 }
 

@@ -184,7 +184,7 @@ TEST_CASE("Confluent's Filter and ExtractTopic act on a field") {
   CHECK(apply("ExtractTopic$Header", {{"field", "to"}}) == "h");
   CHECK(apply("ExtractTopic$Value", {{"field", "gone"}, {"skip.missing.or.null", "true"}}) == "shop.public.t_1");
   CHECK(apply("ExtractTopic$Value", {{"field", "gone"}}).contains("skip.missing.or.null"));
-  CHECK(apply("ExtractTopic$Value", {}).contains("no string"));
+  CHECK(apply("ExtractTopic$Value", {}).contains("not a string"));
 }
 
 }  // namespace

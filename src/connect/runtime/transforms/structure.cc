@@ -280,8 +280,8 @@ void add_structure_transforms(std::vector<TransformClass>& classes) {
                      {"field.syntax.version", KeyType::string, "V1", "With V2, dots select nested fields.", "V1,V2"},
                      null_default_key};
   const Keys hoist{{"field", KeyType::string, required, "The name of the only field of the result."}};
-  const Keys flatten{{"delimiter", KeyType::string, ".", "Joins the names of nested fields."}};
-  const Keys insert{{"topic.field", KeyType::string, unset, "A field for the topic. A final ! makes a field required."},
+  const Keys flatten{{"delimiter", KeyType::string, ".", "Delimiter for the names of nested fields."}};
+  const Keys insert{{"topic.field", KeyType::string, unset, "A field for the topic; suffix ! makes a field required."},
                     {"partition.field", KeyType::string, unset, "A field for the partition."},
                     {"offset.field", KeyType::string, unset, "A field for the offset, in a sink."},
                     {"timestamp.field", KeyType::string, unset, "A field for the record's timestamp."},

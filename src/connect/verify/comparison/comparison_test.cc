@@ -211,7 +211,7 @@ TEST_CASE("rows that may be another source's are no difference") {
   damage(world);
   const Outcome outcome = run(world, {.kept_bytes = 1 << 20});
   CHECK(outcome.different == 2);
-  CHECK(outcome.notes == Texts{"rows that are only in the copy cannot be judged, because there is one"});
+  CHECK(outcome.notes == Texts{"rows that are only in the copy cannot be verified, because there is one"});
   CHECK(outcome.differences.extra_count == 0);
 }
 

@@ -139,7 +139,7 @@ class Comparison {
       break;
     }
     if (outcome_.lag > 0 && outcome_.lag >= outcome_.checked)
-      outcome_.note(Verdict::unknown, "all rows changed whenever they were compared");
+      outcome_.note(Verdict::unknown, "all rows changed during every comparison");
     return {};
   }
 
@@ -394,7 +394,7 @@ class Comparison {
     if (!plan_.doubt.empty()) {
       suspects_ = std::move(differences);
       for (const auto& [key, suspect] : suspects_) add_finding(key, suspect, " (this may be intended)");
-      return fatal("the table cannot be judged, because " + plan_.doubt);
+      return fatal("the table cannot be verified, because " + plan_.doubt);
     }
     HW_TRY(skip_doubtful_columns(differences));
     if (!plan_.other_writers.empty()) set_extra_rows_aside(differences);
@@ -436,7 +436,7 @@ class Comparison {
   void set_extra_rows_aside(Suspects& differences) {
     std::erase_if(differences, [&](const auto& entry) {
       if (entry.second.source.count > 0) return false;
-      note_once("rows that are only in the copy cannot be judged, because " + plan_.other_writers, Verdict::unknown);
+      note_once("rows that are only in the copy cannot be verified, because " + plan_.other_writers, Verdict::unknown);
       add_finding(entry.first, entry.second, " (it may be another source's)");
       return true;
     });

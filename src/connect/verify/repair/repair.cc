@@ -355,7 +355,7 @@ class Repair {
     for (const std::vector<Step>& stage : plan.stages) {
       for (const Step& step : stage) {
         const std::size_t referenced = step.action == Step::Action::delete_rows ? tables_[step.table].referenced : 0;
-        std::string note = "the repair has not helped for all rows; the logs of the source and the sink say why";
+        std::string note = "some rows were not repaired; see the logs of the source and the sink";
         if (referenced > 0)
           note = fmt::format("keep {} that only the copy has, because of a foreign key from other rows",
                              rows_text(referenced));

@@ -12,9 +12,9 @@ std::vector<ConfigKey> hdfs_keys() {
   using enum KeyType;
   return storage::with_file_sink_keys({
       {"hdfs.url", list, unset, "The NameNodes, as in webhdfs://namenode:9870."},
-      {"store.url", list, unset, "Another name of hdfs.url."},
+      {"store.url", list, unset, "Alias of hdfs.url."},
       {"hdfs.http.port", int32, "9870", "The WebHDFS port of the NameNodes that have hdfs:// URLs.", "", 1, 65535},
-      {"hdfs.user.name", string, unset, "The HDFS user; by default HADOOP_USER_NAME, then USER."},
+      {"hdfs.user.name", string, unset, "The HDFS user; default: HADOOP_USER_NAME, then USER."},
       {"format.class", string, "io.confluent.connect.hdfs.avro.AvroFormat", "The format of the files.",
        "io.confluent.connect.hdfs.avro.AvroFormat,io.confluent.connect.hdfs.json.JsonFormat,"
        "io.confluent.connect.hdfs.string.StringFormat,io.confluent.connect.hdfs3.avro.AvroFormat,"
@@ -27,9 +27,9 @@ std::vector<ConfigKey> hdfs_keys() {
       {"logs.dir", unused, unset, "Commits are kept in _commits below topics.dir."},
       {"hadoop.conf.dir", unused, unset, "Hadoop's files are not read."},
       {"hadoop.home", unused, unset, "Hadoop's files are not read."},
-      {"connect.hdfs.", unused, unset, "It belongs to Kerberos."},
-      {"hdfs.namenode.principal", unused, unset, "It belongs to Kerberos."},
-      {"kerberos.", unused, unset, "It belongs to Kerberos."},
+      {"connect.hdfs.", unused, unset, "It applies only to Kerberos."},
+      {"hdfs.namenode.principal", unused, unset, "It applies only to Kerberos."},
+      {"kerberos.", unused, unset, "It applies only to Kerberos."},
   });
 }
 

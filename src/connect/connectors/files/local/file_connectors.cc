@@ -54,7 +54,7 @@ void add_file_connectors(std::vector<ConnectorClass>& classes) {
                      .task_class = "org.apache.kafka.connect.file.FileStreamSourceTask",
                      .keys = {{"file", KeyType::path, required, "The file to read and follow."},
                               {"topic", KeyType::string, required, "The topic to write to."},
-                              {"batch.size", KeyType::int32, "2000", "The most lines per poll.", {}, 1}},
+                              {"batch.size", KeyType::int32, "2000", "Maximum lines per poll.", {}, 1}},
                      .max_tasks = 1,
                      .start_source = start_file_source,
                      .supports_exactly_once = true,

@@ -58,20 +58,20 @@ std::vector<ConfigKey> gcs_access_keys() {
   using enum KeyType;
   std::vector<ConfigKey> keys = {
       {"gcs.bucket.name", string, required, "The bucket, which must exist."},
-      {"store.url", string, unset, "The endpoint, if it is not Google's."},
-      {path_key, path, unset, "A service account's key file. By default the worker's Google credentials apply."},
-      {json_key, password, unset, "The content of such a file."},
+      {"store.url", string, unset, "Custom storage endpoint; default: Google's."},
+      {path_key, path, unset, "Service account key file; default: the worker's Google credentials."},
+      {json_key, password, unset, "Service account key as JSON text."},
       refused_key("gcs.credentials.provider.class", "Leave it out to use the worker's Google credentials."),
       refused_key("gcs.acl.canned", "Use the bucket's permissions."),
       refused_key("gcs.ssea.name", "Set a default key on the bucket."),
       {"gcs.proxy.url", string, unset, "An HTTP proxy for the bucket and the token service."},
-      {"gcs.proxy.user", string, unset, "The user at the proxy."},
+      {"gcs.proxy.user", string, unset, "Proxy user name."},
       older_key("gcs.proxy.username", "gcs.proxy.user"),
-      {"gcs.proxy.password", password, unset, "The password at the proxy."},
+      {"gcs.proxy.password", password, unset, "Proxy password."},
       HW_CONNECTOR_TLS_KEYS("gcs."),
   };
   add_unused_keys(keys, {"gcs.part.retries", "gcs.retry.backoff.ms"},
-                  "errors.retry.timeout and errors.retry.delay.max.ms decide.");
+                  "Use errors.retry.timeout and errors.retry.delay.max.ms.");
   return keys;
 }
 
@@ -79,7 +79,7 @@ void validate_gcs_access(Config& config) {
   validate_location(config, "gcs.bucket.name", "gcs.proxy.url");
   if (config.text(json_key).empty()) return;
   if (!config.text(path_key).empty())
-    return config.reject(json_key, fmt::format("set only one of it and {}", path_key));
+    return config.reject(json_key, fmt::format("cannot be combined with {}", path_key));
   if (const auto checked = object_store::check_google_credentials(google_credentials(config)); !checked)
     config.reject(json_key, checked.error().text);
 }
@@ -109,21 +109,21 @@ std::vector<ConfigKey> azure_access_keys() {
       {"azblob.account.name", string, required, "The storage account."},
       {"azblob.container.name", string, "default", "The container, which must exist."},
       {"store.url", string, unset, "The account's endpoint, if it is not in Azure's public cloud."},
-      {account_key, password, unset, "The account's key. By default the worker's Azure credentials apply."},
+      {account_key, password, unset, "Storage account key; default: the worker's Azure credentials."},
       {sas_key, password, unset, "A shared access signature, instead of the key."},
       refused_key("azblob.credentials.provider.", "Leave it out to use the worker's Azure credentials."),
       {"azblob.proxy.url", string, unset, "An HTTP proxy for the container and the token service."},
-      {"azblob.proxy.user", string, unset, "The user at the proxy."},
-      {"azblob.proxy.password", password, unset, "The password at the proxy."},
+      {"azblob.proxy.user", string, unset, "Proxy user name."},
+      {"azblob.proxy.password", password, unset, "Proxy password."},
       HW_CONNECTOR_TLS_KEYS("azblob."),
-      {"azblob.retry.", unused, unset, "errors.retry.timeout and errors.retry.delay.max.ms decide."},
+      {"azblob.retry.", unused, unset, "Use errors.retry.timeout and errors.retry.delay.max.ms."},
   };
 }
 
 void validate_azure_access(Config& config) {
   validate_location(config, "azblob.container.name", "azblob.proxy.url");
   if (!config.text(account_key).empty() && !config.text(sas_key).empty())
-    config.reject(sas_key, fmt::format("set only one of it and {}", account_key));
+    config.reject(sas_key, fmt::format("cannot be combined with {}", account_key));
   const auto checked = object_store::checked_account(azure_account(config));
   if (checked) return;
   const char* key = config.text(account_key).empty() ? sas_key : account_key;

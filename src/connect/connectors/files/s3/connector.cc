@@ -13,10 +13,10 @@ std::vector<ConfigKey> with_format_keys(std::vector<ConfigKey> keys, std::string
   using enum KeyType;
   keys.insert(keys.begin(),
               {{"format.class", string, required, "The format of the files.", formats},
-               {"format.bytearray.extension", string, ".bin", "Ends the names of files in ByteArrayFormat."},
+               {"format.bytearray.extension", string, ".bin", "File extension for ByteArrayFormat."},
                {.name = "format.bytearray.separator",
                 .default_value = "\n",
-                .documentation = "Follows each value there.",
+                .documentation = "Record separator for ByteArrayFormat.",
                 .keeps_spaces = true},
                {compression_key, string, "none", "Compression of files other than Avro and Parquet.", "none,gzip"},
                refused_key("store.kafka.keys",
@@ -32,10 +32,10 @@ std::vector<ConfigKey> s3_keys() {
       refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
       refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
       older_key("s3.sse.key", "s3.sse.customer.key"),
-      {"s3.endpoint", unused, unset, "store.url names the endpoint."},
-      {"aws.s3.endpoint", unused, unset, "store.url names the endpoint."},
-      {"keys.format.class", unused, unset, "It belongs to store.kafka.keys."},
-      {"headers.format.class", unused, unset, "It belongs to store.kafka.headers."},
+      {"s3.endpoint", unused, unset, "Set the endpoint in store.url."},
+      {"aws.s3.endpoint", unused, unset, "Set the endpoint in store.url."},
+      {"keys.format.class", unused, unset, "It applies only to store.kafka.keys."},
+      {"headers.format.class", unused, unset, "It applies only to store.kafka.headers."},
       {"tombstone.encoded.partition", unused, unset, "Tombstones are not written."},
       {"report.null.values.to.dlq", unused, unset, "A tombstone goes to the dead letter queue unless it is ignored."},
       {"s3.object.tagging", unused, unset, "Objects get no tags; their names have the first offset."},
@@ -43,9 +43,9 @@ std::vector<ConfigKey> s3_keys() {
       {"s3.compression.level", unused, unset, "The default level is used."},
       {"s3.elastic.buffer.", unused, unset, "Buffers grow as needed."},
       {"rotate.file.on.partition.change", unused, unset, "Each directory has its own open file."},
-      {"enable.conditional.writes", unused, unset, "Commits always are conditional."},
+      {"enable.conditional.writes", unused, unset, "Commits are always conditional."},
       {"max.write.duration.ms", unused, unset, "The task stays in its group while it writes."},
-      {"s3.part.size", int32, "26214400", "Bytes in a part of an upload.", "", 5 << 20, 1 << 30},
+      {"s3.part.size", int32, "26214400", "Multipart upload part size in bytes.", "", 5 << 20, 1 << 30},
   };
   return with_format_keys(
       std::move(keys),
@@ -56,7 +56,7 @@ std::vector<ConfigKey> s3_keys() {
 
 std::vector<ConfigKey> gcs_keys() {
   std::vector<ConfigKey> keys = s3::gcs_access_keys();
-  keys.push_back({"gcs.part.size", KeyType::int32, "26214400", "Bytes in a part of an upload.", "", 1 << 20, 1 << 30});
+  keys.push_back({"gcs.part.size", KeyType::int32, "26214400", "Upload part size in bytes.", "", 1 << 20, 1 << 30});
   return with_format_keys(
       std::move(keys),
       "io.confluent.connect.gcs.format.json.JsonFormat,io.confluent.connect.gcs.format.avro.AvroFormat,"
@@ -67,7 +67,7 @@ std::vector<ConfigKey> gcs_keys() {
 std::vector<ConfigKey> azure_keys() {
   std::vector<ConfigKey> keys = s3::azure_access_keys();
   keys.push_back(
-      {"azblob.block.size", KeyType::int32, "26214400", "Bytes in a block of an upload.", "", 1 << 20, 1 << 30});
+      {"azblob.block.size", KeyType::int32, "26214400", "Upload block size in bytes.", "", 1 << 20, 1 << 30});
   return with_format_keys(
       std::move(keys),
       "io.confluent.connect.azure.blob.format.json.JsonFormat,io.confluent.connect.azure.blob.format.avro.AvroFormat,"

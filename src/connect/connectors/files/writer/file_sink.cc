@@ -155,7 +155,7 @@ class FileSink final : public SinkTask {
           name.topic, partition.log.directory()));
     }
     if (offset < partition.next.offset) {
-      return fatal(fmt::format("{}-{} is at offset {}, but its files reach {}; to continue, choose another topics.dir",
+      return fatal(fmt::format("{}-{} is at offset {}, but its files end at {}; to continue, choose another topics.dir",
                                name.topic, name.index, offset, partition.next.offset));
     }
     partition.next.topic_id = id;

@@ -71,7 +71,7 @@ Result<void> read_deletion_vector(std::string_view blob, std::vector<bool>& dele
   const std::string_view content = frame.take(std::byteswap(frame.little_endian<std::uint32_t>()));
   const std::uint32_t crc = std::byteswap(frame.little_endian<std::uint32_t>());
   if (frame.failed() || crc != crc32_z(0, reinterpret_cast<const Bytef*>(content.data()), content.size()))
-    return failure("a deletion vector is cut short, or has a wrong checksum");
+    return failure("a deletion vector is truncated, or has a wrong checksum");
   Cursor in(content);
   if (in.take(4) != "\xd1\xd3\x39\x64") in.fail();
   for (auto left = in.little_endian<std::uint64_t>(); left > 0 && !in.failed(); --left)

@@ -10,7 +10,7 @@ namespace highwater::connect::iceberg {
 
 Result<Marks> Marks::parse(std::string_view text) {
   const auto json = Json::parse(text);
-  if (!json || !json->is_object()) return failure("it is no JSON object");
+  if (!json || !json->is_object()) return failure("it is not a JSON object");
   Marks marks;
   for (const auto& [table, mark] : json->members()) {
     const auto next = mark.at(2).as_int();

@@ -28,35 +28,35 @@ void add_table_keys(std::vector<ConfigKey>& keys) {
   keys.insert(
       keys.end(),
       {{"iceberg.tables", list, unset, "The tables, each as NAMESPACE.TABLE."},
-       {dynamic_key, boolean, "false", "The route field names the table, instead of iceberg.tables."},
+       {dynamic_key, boolean, "false", "Take the table name from the route field, not from iceberg.tables."},
        {route_key, string, unset, "The field of the value that selects the tables."},
-       {"iceberg.tables.default-commit-branch", string, unset, "The branch to append to; by default main."},
+       {"iceberg.tables.default-commit-branch", string, unset, "The branch to append to; default: main."},
        {"iceberg.tables.default-id-columns", list, unset, "The columns that identify a row."},
-       {"iceberg.tables.default-partition-by", string, unset, "For new tables, such as day(time), bucket(id, 16)."},
+       {"iceberg.tables.default-partition-by", string, unset, "Partition spec of new tables, as in day(time)."},
        {"iceberg.tables.auto-create-enabled", boolean, "false", "Create missing tables and namespaces."},
        {"iceberg.tables.evolve-schema-enabled", boolean, "false", "Add and widen columns as the records need."},
        {"iceberg.tables.schema-force-optional", boolean, "false", "Make all new columns optional."},
-       {"iceberg.tables.schema-case-insensitive", boolean, "false", "Match fields and columns in any letter case."},
+       {"iceberg.tables.schema-case-insensitive", boolean, "false", "Match fields to columns case-insensitively."},
        {create_prefix, string, unset, "Properties of new tables."},
        {write_prefix, string, unset, "Override the tables' properties for writing."},
        {table_prefix, string, unset, "NAME.route-regex, NAME.partition-by, NAME.commit-branch and NAME.id-columns."},
-       {"iceberg.control.commit.interval-ms", int32, "300000", "How long a record waits for its commit."},
+       {"iceberg.control.commit.interval-ms", int32, "300000", "Interval between table commits."},
        {"highwater.iceberg.buffer.bytes", int32, "67108864", "Memory for the open files of a task.", "", 1 << 20,
         1 << 30},
-       {"highwater.iceberg.unknown.fields", string, "fail", "For a field without a column.", "fail,ignore"},
-       {"highwater.iceberg.unrouted.records", string, "fail", "For a record without a table.", "fail,ignore"},
+       {"highwater.iceberg.unknown.fields", string, "fail", "Action for a field with no column.", "fail,ignore"},
+       {"highwater.iceberg.unrouted.records", string, "fail", "Action for a record with no table.", "fail,ignore"},
        {number_key, string, unset, "The type of new columns for numbers without a schema: double or decimal(P, S)."},
        {decimal_key, string, "decimal(38, 18)", "The type of new columns for Debezium's VariableScaleDecimal."},
        {"highwater.iceberg.time.type", string, "time", "The type of new columns for a time of day.", "time,long"},
-       {"highwater.iceberg.expired.commits", string, "check", "Trust that no rollback preceded their expiry.",
-        "check,trust"}});
+       {"highwater.iceberg.expired.commits", string, "check",
+        "With trust, assume that expired history had no rollback.", "check,trust"}});
   add_unused_keys(
       keys,
       {"iceberg.control.topic", "iceberg.control.group-id-prefix", "iceberg.control.commit.timeout-ms",
        "iceberg.control.commit.threads", "iceberg.control.commit.max-consecutive-failures", "iceberg.connect.group-id",
        "iceberg.coordinator.", "iceberg.kafka.", "iceberg.coordinator-executor-keep-alive-timeout-ms"},
       "Each task commits for itself, without a coordinator or a control topic.");
-  add_refused_keys(keys, {"iceberg.hadoop.", "iceberg.hadoop-conf-dir"}, "Use the keys below iceberg.catalog.s3.");
+  add_refused_keys(keys, {"iceberg.hadoop.", "iceberg.hadoop-conf-dir"}, "Use the keys under iceberg.catalog.s3.");
 }
 
 void add_change_keys(std::vector<ConfigKey>& keys) {
@@ -64,30 +64,30 @@ void add_change_keys(std::vector<ConfigKey>& keys) {
   keys.insert(
       keys.end(),
       {{"iceberg.tables.upsert-mode-enabled", boolean, "false", "Keep one row for each key; a tombstone deletes it."},
-       {"iceberg.tables.cdc-field", string, unset, "The same, with a field whose value I, U or D is the operation."},
+       {"iceberg.tables.cdc-field", string, unset, "Field with the operation (I, U or D); enables upsert mode."},
        older_key("iceberg.tables.cdcField", "iceberg.tables.cdc-field"),
        older_key("iceberg.tables.upsertModeEnabled", "iceberg.tables.upsert-mode-enabled"),
-       {"unavailable.value.placeholder", string, cdc::default_placeholder, "Stands for an unchanged TOAST value."},
-       {"highwater.iceberg.truncate.events", string, "apply", "Whether they remove rows.", "apply,skip"},
-       {"highwater.iceberg.compaction.delete.files", int32, "500", "The status asks for compaction from this many.", "",
-        1}});
+       {"unavailable.value.placeholder", string, cdc::default_placeholder, "Marks an unchanged TOAST value."},
+       {"highwater.iceberg.truncate.events", string, "apply", "Action for truncate events.", "apply,skip"},
+       {"highwater.iceberg.compaction.delete.files", int32, "500",
+        "Number of delete files at which the status recommends compaction.", "", 1}});
 }
 
 void add_login_keys(std::vector<ConfigKey>& keys) {
   using enum KeyType;
   keys.insert(
       keys.end(),
-      {{"iceberg.catalog.token-refresh-enabled", boolean, unset, "False: never exchange the token for a new one."},
-       {"iceberg.catalog.token-exchange-enabled", boolean, unset, "False: never exchange the token for a new one."},
-       {"iceberg.catalog.token-expires-in-ms", int64, unset, "For a token that is no JWT; by default an hour.", "", 1},
+      {{"iceberg.catalog.token-refresh-enabled", boolean, unset, "If false, the token is never refreshed."},
+       {"iceberg.catalog.token-exchange-enabled", boolean, unset, "If false, the token is never exchanged."},
+       {"iceberg.catalog.token-expires-in-ms", int64, unset, "Lifetime of a non-JWT token; default: 1 hour.", "", 1},
        {"iceberg.catalog.rest.sigv4-enabled", boolean, unset, "The same as rest.auth.type=sigv4."},
-       {"iceberg.catalog.rest.auth.sigv4.delegate-auth-type", string, unset, "A login besides the signature.",
-        "none,basic,oauth2"},
-       {"iceberg.catalog.rest.signing-name", string, unset, "The service: glue, s3tables, or by default execute-api."},
-       {"iceberg.catalog.rest.signing-region", string, unset, "By default client.region, or the worker's."},
-       {"iceberg.catalog.rest.access-key-id", string, unset, "For signing; by default the worker's credentials apply."},
+       {"iceberg.catalog.rest.auth.sigv4.delegate-auth-type", string, unset,
+        "Authentication used in addition to SigV4.", "none,basic,oauth2"},
+       {"iceberg.catalog.rest.signing-name", string, unset, "SigV4 service: glue, s3tables; default: execute-api."},
+       {"iceberg.catalog.rest.signing-region", string, unset, "SigV4 region; default: client.region, or the worker's."},
+       {"iceberg.catalog.rest.access-key-id", string, unset, "SigV4 key id; default: the worker's credentials."},
        {"iceberg.catalog.rest.secret-access-key", password, unset, "The secret of rest.access-key-id."},
-       {"iceberg.catalog.rest.session-token", password, unset, "For temporary credentials."}});
+       {"iceberg.catalog.rest.session-token", password, unset, "Session token for temporary credentials."}});
 }
 
 void add_catalog_keys(std::vector<ConfigKey>& keys) {
@@ -97,23 +97,23 @@ void add_catalog_keys(std::vector<ConfigKey>& keys) {
       {{"iceberg.catalog.type", string, unset, "Must be rest."},
        refused_key("iceberg.catalog.catalog-impl", "Use a REST catalog.", "org.apache.iceberg.rest.RESTCatalog"),
        {"iceberg.catalog.uri", string, unset, "The catalog's URL, without /v1."},
-       {"iceberg.catalog.warehouse", string, unset, "The warehouse that the catalog is asked for."},
-       {"iceberg.catalog.prefix", string, unset, "Follows /v1 in requests, unless the catalog names one."},
+       {"iceberg.catalog.warehouse", string, unset, "The warehouse to request from the catalog."},
+       {"iceberg.catalog.prefix", string, unset, "Path prefix after /v1, unless the catalog provides one."},
        {"iceberg.catalog.token", password, unset, "A bearer token."},
        {"iceberg.catalog.credential", password, unset, "CLIENT_ID:CLIENT_SECRET for OAuth 2."},
-       {"iceberg.catalog.oauth2-server-uri", string, unset, "The token endpoint; by default the catalog's."},
-       {"iceberg.catalog.scope", string, unset, "The scope of tokens; by default catalog."},
-       {"iceberg.catalog.audience", string, unset, "The audience of tokens."},
-       {"iceberg.catalog.resource", string, unset, "The resource of tokens."},
-       {"iceberg.catalog.rest.auth.type", string, unset, "By default the keys decide.", "none,basic,oauth2,sigv4"},
-       {"iceberg.catalog.rest.auth.basic.username", string, unset, "For rest.auth.type=basic."},
-       {"iceberg.catalog.rest.auth.basic.password", password, unset, "For rest.auth.type=basic."},
+       {"iceberg.catalog.oauth2-server-uri", string, unset, "The token endpoint; default: the catalog's."},
+       {"iceberg.catalog.scope", string, unset, "OAuth 2 scope; default: catalog."},
+       {"iceberg.catalog.audience", string, unset, "OAuth 2 audience."},
+       {"iceberg.catalog.resource", string, unset, "OAuth 2 resource."},
+       {"iceberg.catalog.rest.auth.type", string, unset, "Login type; default: inferred.", "none,basic,oauth2,sigv4"},
+       {"iceberg.catalog.rest.auth.basic.username", string, unset, "User name for rest.auth.type=basic."},
+       {"iceberg.catalog.rest.auth.basic.password", password, unset, "Password for rest.auth.type=basic."},
        {"iceberg.catalog.header.", password, unset, "Headers of the requests to the catalog."},
-       {"iceberg.catalog.rest.client.socket-timeout-ms", int32, "60000", "The limit of a request.", "", 1},
+       {"iceberg.catalog.rest.client.socket-timeout-ms", int32, "60000", "Catalog request timeout.", "", 1},
        HW_CONNECTOR_TLS_KEYS("highwater.iceberg."),
-       {"iceberg.catalog.table-default.", string, unset, "Properties of new tables, below auto-create-props."},
-       {"iceberg.catalog.table-override.", string, unset, "Properties of new tables, above auto-create-props."},
-       refused_key("iceberg.catalog.rest.client.tls.", "Use the keys below highwater.iceberg.ssl."),
+       {"iceberg.catalog.table-default.", string, unset, "New-table properties; auto-create-props overrides them."},
+       {"iceberg.catalog.table-override.", string, unset, "New-table properties that override auto-create-props."},
+       refused_key("iceberg.catalog.rest.client.tls.", "Use the keys under highwater.iceberg.ssl."),
        refused_key("iceberg.catalog.rest.client.proxy.", "The worker must reach the catalog directly."),
        {"iceberg.catalog", unused, unset, "A connector has one catalog, which needs no name."}});
 }
@@ -126,15 +126,14 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
                    "org.apache.iceberg.aws.s3.S3FileIO,org.apache.iceberg.io.ResolvingFileIO,"
                    "org.apache.iceberg.gcp.gcs.GCSFileIO,org.apache.iceberg.azure.adlsv2.ADLSFileIO,"
                    "org.apache.iceberg.hadoop.HadoopFileIO"),
-       {"iceberg.catalog.client.region", string, unset, "The region of S3; by default the worker's, or us-east-1."},
-       {"iceberg.catalog.s3.endpoint", string, unset, "The endpoint of a store other than Amazon's."},
+       {"iceberg.catalog.client.region", string, unset, "S3 region; default: the worker's, or us-east-1."},
+       {"iceberg.catalog.s3.endpoint", string, unset, "Endpoint of an S3-compatible store."},
        {"iceberg.catalog.s3.path-style-access", boolean, unset, "Put the bucket in the path instead of the host name."},
-       {"iceberg.catalog.s3.access-key-id", string, unset,
-        "By default the catalog's or the worker's credentials apply."},
+       {"iceberg.catalog.s3.access-key-id", string, unset, "Key id; default: catalog or worker credentials."},
        {"iceberg.catalog.s3.secret-access-key", password, unset, "The secret of s3.access-key-id."},
-       {"iceberg.catalog.s3.session-token", password, unset, "For temporary credentials."},
+       {"iceberg.catalog.s3.session-token", password, unset, "Session token for temporary credentials."},
        {"iceberg.catalog.s3.sse.type", string, unset, "Server-side encryption.", "none,s3,kms,dsse-kms,custom"},
-       {"iceberg.catalog.s3.sse.key", password, unset, "The id of the KMS key, or your own key in Base64."},
+       {"iceberg.catalog.s3.sse.key", password, unset, "KMS key id, or a customer-provided key in Base64."},
        {"iceberg.catalog.s3.acl", string, unset, "The ACL of new objects, such as bucket-owner-full-control."},
        {"iceberg.catalog.s3.write.storage-class", string, unset, "The storage class of new objects."},
        {"iceberg.catalog.client.assume-role.arn", string, unset, "A role to assume for S3."},
@@ -149,14 +148,14 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
        refused_key("iceberg.catalog.s3.access-grants.enabled", "Use vended credentials.", "false"),
        refused_key("iceberg.catalog.s3.write.tags.", "Use bucket rules that select by the table's prefix."),
        refused_key("iceberg.catalog.encryption.", "Use iceberg.catalog.s3.sse.type."),
-       {"iceberg.catalog.gcs.service.host", string, unset, "The endpoint of Google Cloud Storage, if not Google's."},
-       {"iceberg.catalog.gcs.oauth2.token", password, unset, "By default the catalog's or the worker's token applies."},
+       {"iceberg.catalog.gcs.service.host", string, unset, "Custom Google Cloud Storage endpoint."},
+       {"iceberg.catalog.gcs.oauth2.token", password, unset, "GCS token; default: the catalog's or the worker's."},
        {"iceberg.catalog.gcs.no-auth", boolean, unset, "Send no token, as for an emulator."},
        {"iceberg.catalog.gcs.project-id", unused, unset, "Objects need no project."},
-       {"iceberg.catalog.adls.sas-token.", password, unset, "The SAS of the account that ends the key."},
-       {"iceberg.catalog.adls.connection-string.", password, unset, "The endpoint of the account that ends the key."},
+       {"iceberg.catalog.adls.sas-token.", password, unset, "SAS token for the account named in the suffix."},
+       {"iceberg.catalog.adls.connection-string.", password, unset, "Endpoint for the account named in the suffix."},
        {"iceberg.catalog.adls.auth.shared-key.account.name", string, unset, "The account of the shared key."},
-       {"iceberg.catalog.adls.auth.shared-key.account.key", password, unset, "Applies where there is no SAS."}});
+       {"iceberg.catalog.adls.auth.shared-key.account.key", password, unset, "Shared key, used without a SAS."}});
   add_refused_keys(
       keys,
       {"iceberg.catalog.gcs.encryption-key", "iceberg.catalog.gcs.decryption-key", "iceberg.catalog.gcs.kms-key-name"},
@@ -204,11 +203,11 @@ void validate_catalog(Config& config) {
       type_of_login == "sigv4" ? config.text("iceberg.catalog.rest.auth.sigv4.delegate-auth-type") : type_of_login;
   if ((login == "basic") != config.has("iceberg.catalog.rest.auth.basic.username"))
     config.reject("iceberg.catalog.rest.auth.basic.username",
-                  "it and iceberg.catalog.rest.auth.type=basic need each other");
+                  "must be set if and only if iceberg.catalog.rest.auth.type=basic");
   for (const char* key : {"iceberg.catalog.token", "iceberg.catalog.credential"})
     if (config.has(key) && !login.empty() && login != "oauth2") config.reject(key, "needs rest.auth.type=oauth2");
   for (const auto& [name, value] : settings_below(config, "iceberg.catalog.header."))
-    if (!http::is_valid_header({name, value})) config.reject("iceberg.catalog.header." + name, "is no valid header");
+    if (!http::is_valid_header({name, value})) config.reject("iceberg.catalog.header." + name, "is not a valid header");
 }
 
 void validate_table_key(Config& config, const std::string& key, std::string_view setting) {
@@ -234,7 +233,7 @@ void validate_tables(Config& config) {
   if (tables.empty() != config.flag(dynamic_key))
     config.reject("iceberg.tables", "set either it or iceberg.tables.dynamic-enabled=true");
   if (tables.size() > max_tables) config.reject("iceberg.tables", fmt::format("at most {} are allowed", max_tables));
-  if (config.flag(dynamic_key) && !config.has(route_key)) config.reject(route_key, "dynamic routing needs it");
+  if (config.flag(dynamic_key) && !config.has(route_key)) config.reject(route_key, "is required for dynamic routing");
   for (const std::string& name : tables) {
     if (const auto valid = check_table_name(name); !valid) config.reject("iceberg.tables", valid.error().text);
     const std::string regex_key = fmt::format("{}{}.route-regex", table_prefix, name);
@@ -298,8 +297,8 @@ Result<void> check_table_name(std::string_view name) {
       !dotted.contains(" .") && !name.contains('/') && printable(name) == name)
     return {};
   return failure(
-      fmt::format("'{}' is no table name: expected NAMESPACE.TABLE in at most {} bytes, without slashes "
-                  "and without blanks around its parts",
+      fmt::format("'{}' is not a table name: expected NAMESPACE.TABLE in at most {} bytes, without slashes and without "
+                  "blanks around its parts",
                   printable(name.substr(0, max_bytes)), max_bytes));
 }
 

@@ -49,7 +49,7 @@ TaskResult<> RestSession::connect() {
     return fatal(describe_refusal(response) + "; check iceberg.catalog.uri, the warehouse and the login");
   const auto body = Json::parse(response.body);
   if (!body || !body->is_object())
-    return fatal("The response to /v1/config is no JSON object; check iceberg.catalog.uri");
+    return fatal("The response to /v1/config is not a JSON object; check iceberg.catalog.uri");
   Properties merged = properties_of((*body)["overrides"]);
   // The client's secret is for the endpoint that the user has named.
   if (!setting("oauth2-server-uri").empty()) merged.erase("oauth2-server-uri");

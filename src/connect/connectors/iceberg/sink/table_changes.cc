@@ -176,7 +176,7 @@ TaskResult<> TableWriter::check_respelled(const RowChange& change, const std::st
   if (!has_retyped_[field]) return {};
   return task_.machine.gaps().report_rows(
       options_.name, "type",
-      fmt::format("Values of {} may differ: the source now has texts there, which the table stores as numbers. Replace "
+      fmt::format("Values of {} may differ: the source now sends strings, which the table stores as numbers. Replace "
                   "that column by one of type string",
                   printable(field)));
 }

@@ -82,7 +82,7 @@ TaskResult<> TableWriter::add_origin_column_for(const origins::Origin& origin) {
   for (int attempt = 0; attempt < max_removal_conflicts && !origin_column_; ++attempt) {
     const Field column = origin_column();
     if (find_field(layout_->schema.root, column.name) != nullptr)
-      return unusable(fmt::format("its column {} is not the sink's; rename it", column.name));
+      return unusable(fmt::format("its column {} was not created by the sink; rename it", column.name));
     TableSchema schema = layout_->schema;
     schema.root.children.push_back(column);
     HW_TRY(change_schema(std::move(schema)));

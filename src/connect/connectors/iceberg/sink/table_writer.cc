@@ -123,10 +123,10 @@ std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partiti
   Marks& marks = task_.marks[{topic.name, partition}][topic.id];
   marks.raise(options_.name, {uuid_, property_key_, next});
   if (marks.tables.size() >= max_tables && !std::exchange(task_.has_full_marks, true)) {
-    task_.context.report_warning(fmt::format(
-        "Topic {}, partition {} feeds {} tables or more. The sink notices a restore of the catalog only in that many, "
-        "which it has written last. Reset the offsets after a restore",
-        topic.name, partition, max_tables));
+    task_.context.report_warning(
+        fmt::format("Topic {}, partition {} feeds {} tables or more. The sink detects a catalog restore only for that "
+                    "many most recently written tables. Reset the offsets after a restore",
+                    topic.name, partition, max_tables));
   }
   const auto found = marks.tables.find(options_.name);
   return found != marks.tables.end() ? found->second.next : next;
@@ -210,7 +210,7 @@ void TableWriter::add_cursors(const StoredOffsets& offsets) {
 
 Refusal TableWriter::misfit(const RowError& error) const {
   if (!error.is_general) return {.reason = fmt::format("it does not fit the table {}: {}", options_.name, error.text)};
-  return {.reason = fmt::format("no record like it fits the table {}: {}", options_.name, error.text),
+  return {.reason = fmt::format("records with this structure do not fit the table {}: {}", options_.name, error.text),
           .cause = Refusal::Cause::table,
           .has_remedy = true};
 }
@@ -264,11 +264,11 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
     return true;
   }
   if (record.offset + 1 == cursor.next && cursor.timestamp >= 0 && record.timestamp != cursor.timestamp) {
-    return unusable(fmt::format(
-        "it has another record for offset {} of topic {}, partition {} than Kafka has now, so the topic was truncated "
-        "or "
-        "restored. Records up to that offset were skipped. Create a connector with a new name, and set its offsets",
-        record.offset, record.topic, record.partition));
+    return unusable(
+        fmt::format("it has a different record for offset {} of topic {}, partition {} than Kafka has now, so the "
+                    "topic was truncated or restored. Records up to that offset were skipped. Create a connector with "
+                    "a new name, and set its offsets",
+                    record.offset, record.topic, record.partition));
   }
   if (record.offset < cursor.base && !cursor.is_skipping) {
     task_.context.log().info("The table {} already has offsets {} to {} of topic {}, partition {}", options_.name,
@@ -375,8 +375,8 @@ TaskResult<> TableWriter::commit() {
     on_committed();
     return {};
   }
-  return repeatable(
-      fmt::format("{} commits to the table {} in a row met those of other writers", attempts_at_once, options_.name));
+  return repeatable(fmt::format("{} consecutive commits to the table {} conflicted with other writers",
+                                attempts_at_once, options_.name));
 }
 
 // `invalid_at` is the table's sequence number when the catalog last called a commit invalid.

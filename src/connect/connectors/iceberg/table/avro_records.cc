@@ -71,7 +71,7 @@ void write_optional_long(std::string& out, std::optional<std::int64_t> number) {
 Result<RecordReader> RecordReader::open(std::string_view file) {
   HW_ASSIGN(const auto container, or_failure(avro::ContainerReader::open(file)));
   HW_ASSIGN(auto schema, or_failure(avro::AvroSchema::parse(container.schema_json()), "its schema is invalid: "));
-  if (schema->root().kind != avro::Kind::record) return failure("its schema is no record");
+  if (schema->root().kind != avro::Kind::record) return failure("its schema is not a record");
   RecordReader reader;
   reader.container_ = container;
   reader.schema_ = std::move(schema);

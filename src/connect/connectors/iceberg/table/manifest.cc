@@ -206,7 +206,7 @@ void ManifestWriter::add(const DataFile& file) {
 Result<void> ManifestWriter::add_existing(const ManifestFile& manifest, std::string_view content) {
   HW_ASSIGN(RecordReader reader, RecordReader::open(content));
   if (reader.schema_json() != avro_schema_ || (manifest.partitions && manifest.partitions->size() != ranges_.size()))
-    return failure("it has another schema than its name says");
+    return failure("its schema differs from the expected manifest schema");
   std::int64_t files = 0;
   for (std::optional<std::int64_t> row_id = manifest.first_row_id;;) {
     HW_ASSIGN(const Value record, reader.next());
@@ -229,7 +229,7 @@ Result<void> ManifestWriter::add_existing(const ManifestFile& manifest, std::str
     ++files;
   }
   // A file that was cut between two blocks is valid Avro.
-  if (files != manifest.live_files()) return failure("it has another number of entries than the manifest list says");
+  if (files != manifest.live_files()) return failure("its entry count differs from the manifest list");
   totals_.existing_files += files;
   has_ranges_ = has_ranges_ && manifest.partitions;
   for (std::size_t index = 0; has_ranges_ && index < ranges_.size(); ++index) {

@@ -130,7 +130,7 @@ Result<Removal> remove_entries(const ManifestFile& manifest, std::string_view co
   }
   // A file that was cut between two blocks is valid Avro.
   if (std::cmp_not_equal(removal.remaining + removal.removed.size(), manifest.live_files()))
-    return failure("it has another number of entries than the manifest list says");
+    return failure("its entry count differs from the manifest list");
   container.flush(removal.content);
   removal.manifest.length = std::ssize(removal.content);
   if (!has_usual_header(reader.schema_json())) removal.content.clear();

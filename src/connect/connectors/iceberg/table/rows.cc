@@ -110,7 +110,7 @@ void RowConverter::index_names(const Field& field) {
 
 Result<Value, RowError> RowConverter::convert(const TypedValue& record, Omissions* omissions) const {
   if (!has_members(record.value, record.schema))
-    return std::unexpected(RowError{"the value is no struct or JSON object"});
+    return std::unexpected(RowError{"the value is not a struct or JSON object"});
   if (omissions != nullptr) omissions->columns.clear();
   if (omissions != nullptr) omissions->respelled.clear();
   Converted row = convert_struct(root_, record.value, record.schema, omissions);
@@ -170,7 +170,7 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
     if (converted && omissions != nullptr && omissions->is_captured &&
         changes_text(column.children[*slot], member.value)) {
       return std::unexpected(Mismatch{.path = joined(member.name, ""),
-                                      .reason = fmt::format("has a text that its column of type {} would change",
+                                      .reason = fmt::format("has a string that its column of type {} would change",
                                                             column.children[*slot].type_name()),
                                       .is_general = true,
                                       .is_type = true});

@@ -197,7 +197,7 @@ std::string Field::type_name() const {
 
 Result<TableSchema> TableSchema::parse(const Json& json) {
   TableSchema schema{.id = as_id(json["schema-id"]).value_or(0)};
-  if (json["type"].text() != "struct") return failure("the schema is no struct");
+  if (json["type"].text() != "struct") return failure("the schema is not a struct");
   HW_TRY(parse_type(json, schema.root));
   for (const Json& id : json["identifier-field-ids"].items()) schema.identifier_ids.push_back(as_id(id).value_or(0));
   return schema;

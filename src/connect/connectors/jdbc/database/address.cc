@@ -145,9 +145,9 @@ void add_address_keys(std::vector<ConfigKey>& keys) {
   using enum KeyType;
   keys.insert(keys.begin(),
               {
-                  {url_key, string, required, "jdbc:postgresql://HOST:PORT/DATABASE, or with mysql or mariadb."},
+                  {url_key, string, required, "JDBC URL: jdbc:postgresql://HOST:PORT/DATABASE, or mysql or mariadb."},
                   {"connection.password", password, unset, "The user's password."},
-                  {"highwater.silence.timeout.ms", int32, "60000", "Reconnect to a server that is silent.", "", 100},
+                  {"highwater.silence.timeout.ms", int32, "60000", "Reconnect after this much silence.", "", 100},
               });
 }
 
@@ -159,14 +159,14 @@ void add_confluent_address_keys(std::vector<ConfigKey>& keys) {
       {
           {"connection.user", string, unset, "The database user."},
           {"connection.sslpassword", password, unset, "The password of the client's key."},
-          {"db.timezone", string, "UTC", "The zone of timestamp columns without one."},
-          {"quote.sql.identifiers", string, "always", "With never, PostgreSQL gets lower case.", "always,never"},
-          {"dialect.name", string, unset, "If set, it must be that of connection.url."},
+          {"db.timezone", string, "UTC", "Time zone for timestamp columns that have no zone."},
+          {"quote.sql.identifiers", string, "always", "With never, PostgreSQL names are lowercased.", "always,never"},
+          {"dialect.name", string, unset, "SQL dialect; must match connection.url."},
           refused_key("jdbc.credentials.provider.class", "Use connection.password, with a config provider.",
                       "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
           {"date.calendar.system", unused, unset, "Dates are proleptic Gregorian, as in PostgreSQL."},
-          {"connection.attempts", unused, unset, "errors.retry.timeout decides."},
-          {"connection.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
+          {"connection.attempts", unused, unset, "Use errors.retry.timeout."},
+          {"connection.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
           {property_prefix, string, unset, "A parameter, as in connection.url."},
       });
 }

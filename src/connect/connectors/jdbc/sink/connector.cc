@@ -11,14 +11,13 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
   using enum KeyType;
   keys.insert(keys.begin(),
               {
-                  {"insert.mode", string, "insert", "The statement for a record.", "insert,upsert,update"},
+                  {"insert.mode", string, "insert", "How records are written.", "insert,upsert,update"},
                   {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
-                  {"batch.size", int32, "3000", "Most records in a transaction."},
+                  {"batch.size", int32, "3000", "Maximum records per transaction."},
                   {"unavailable.value.placeholder", string, cdc::default_placeholder,
-                   "A column with this value keeps the one that it has."},
+                   "Value that leaves a column unchanged (for TOAST values)."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long a record whose row is missing, or which conflicts with other rows, waits once its source "
-                   "has caught up."},
+                   "How long to retry a record with a missing or conflicting row after its source has caught up."},
                   {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
               });
   return keys;
@@ -27,22 +26,21 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
 std::vector<ConfigKey> confluent_jdbc_keys() {
   using enum KeyType;
   auto keys = with_table_sink_keys({
-      {"table.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE."},
-      {"pk.mode", string, "none", "Where the primary key comes from.", "none,kafka,record_key,record_value"},
-      {"pk.fields", list, unset, "The fields of the primary key; by default all."},
-      {"fields.whitelist", list, unset, "The fields of the value to write; by default all."},
+      {"table.name.format", string, "${topic}", "Target table: TABLE or SCHEMA.TABLE."},
+      {"pk.mode", string, "none", "Source of the primary key.", "none,kafka,record_key,record_value"},
+      {"pk.fields", list, unset, "The fields of the primary key; default: all."},
+      {"fields.whitelist", list, unset, "The fields of the value to write; default: all."},
       {"auto.create", boolean, "false", "Create missing tables."},
       {"auto.evolve", boolean, "false", "Add missing columns, and widen those that are too narrow."},
       {"replace.null.with.default", boolean, "false", "Write the default of a field's schema in place of null."},
       refused_key("timestamp.fields.list", "Use the transform TimestampConverter, or Debezium's class."),
-      {"timestamp.precision.mode", unused, unset, "It belongs to timestamp.fields.list."},
-      {"date.timezone", unused, unset, "db.timezone never moves a date."},
+      {"timestamp.precision.mode", unused, unset, "It applies only to timestamp.fields.list."},
+      {"date.timezone", unused, unset, "db.timezone does not apply to dates."},
       {"table.types", unused, unset, "Any table or view is written."},
       {"mssql.use.merge.holdlock", unused, unset, "It is for SQL Server."},
-      {"trim.sensitive.log", boolean, "false",
-       "Report a refused row without the server's message, which may quote it."},
-      {"max.retries", unused, unset, "errors.retry.timeout decides."},
-      {"retry.backoff.ms", unused, unset, "errors.retry.delay.max.ms decides."},
+      {"trim.sensitive.log", boolean, "false", "Omit server messages, which may contain row data, from errors."},
+      {"max.retries", unused, unset, "Use errors.retry.timeout."},
+      {"retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
   });
   jdbc::add_confluent_address_keys(keys);
   return keys;
@@ -54,16 +52,16 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       {"connection.username", string, unset, "The database user."},
       {"collection.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE, with ${topic} and ${source.FIELD}."},
       older_key("table.name.format", "collection.name.format"),
-      {"primary.key.mode", string, "none", "Where the primary key comes from.",
+      {"primary.key.mode", string, "none", "Source of the primary key.",
        "none,kafka,record_key,record_value,record_header"},
-      {"primary.key.fields", list, unset, "The fields of the primary key; by default all."},
-      {"field.include.list", list, unset, "The FIELD or TOPIC:FIELD to write; by default all."},
+      {"primary.key.fields", list, unset, "The fields of the primary key; default: all."},
+      {"field.include.list", list, unset, "The FIELD or TOPIC:FIELD to write; default: all."},
       {"field.exclude.list", list, unset, "The FIELD or TOPIC:FIELD to leave out."},
       {"truncate.enabled", boolean, unset,
-       "A truncate event removes the rows of its source table. By default it leaves a gap; with false it is ignored."},
+       "true: a truncate event deletes its source table's rows; false: it is ignored; default: report a gap."},
       {"schema.evolution", string, "none", "With basic, create tables, and add and widen columns.", "none,basic"},
-      {"quote.identifiers", boolean, "false", "With false, PostgreSQL gets names in lower case."},
-      {"use.time.zone", string, "UTC", "The zone in which MySQL's DATETIME gets a ZonedTimestamp."},
+      {"quote.identifiers", boolean, "false", "With false, PostgreSQL names are lowercased."},
+      {"use.time.zone", string, "UTC", "Time zone for writing a ZonedTimestamp to a MySQL DATETIME."},
       older_key("database.time_zone", "use.time.zone"),
       refused_key("collection.naming.strategy", "Use collection.name.format or the transform RegexRouter.",
                   "io.debezium.sink.naming.DefaultCollectionNamingStrategy,"
@@ -77,11 +75,11 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       refused_key("hibernate.connection.", "Put the parameter into connection.url."),
       {"hibernate.", unused, unset, "The sink writes its own SQL."},
       {"use.reduction.buffer", unused, unset, "Every change is applied, in order."},
-      {"flush.retry.delay.ms", unused, unset, "errors.retry.delay.max.ms decides."},
+      {"flush.retry.delay.ms", unused, unset, "Use errors.retry.delay.max.ms."},
   });
   jdbc::add_address_keys(keys);
   add_unused_keys(keys, {"connection.pool.", "connection.provider"}, "A task has one connection.");
-  add_unused_keys(keys, {"flush.max.retries", "connection.restart.on.errors"}, "errors.retry.timeout decides.");
+  add_unused_keys(keys, {"flush.max.retries", "connection.restart.on.errors"}, "Use errors.retry.timeout.");
   add_unused_keys(keys, {"dialect.", "openlineage.integration."}, "");
   return keys;
 }

@@ -78,7 +78,7 @@ std::optional<std::size_t> fixed_length(const Schema& bits) {
 
 Result<serde::Decimal> variable_decimal(const Value& value) {
   const auto number = cdc::variable_decimal(value);
-  if (!number) return failure("it is no decimal number, or has too many digits");
+  if (!number) return failure("it is not a decimal number, or has too many digits");
   return *number;
 }
 

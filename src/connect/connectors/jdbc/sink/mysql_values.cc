@@ -181,13 +181,13 @@ class Literal {
       if (target_.keeps_text && cdc::is_padded_number(text)) HW_TRY(round());
       // MySQL would compare any other text as 0.
       const auto number = Decimal::parse(trim(text));
-      return number ? append_number(*number) : misfit("text that is no number");
+      return number ? append_number(*number) : misfit("non-numeric text");
     }
     if (!is_utf8(text)) return misfit("text that is not UTF-8");
     // A number that is no member would be taken as the position of one.
     if (target_.kind == Kind::enumeration && Decimal::parse(trim(text)) &&
         !target_.type.contains(mysql::quote_text(text)))
-      return misfit("a number that is no member");
+      return misfit("a number that is not an ENUM member");
     mysql::append_text(sql_, text);
     return {};
   }
@@ -230,10 +230,10 @@ class Literal {
   // In the stored form: floats in little-endian order.
   Result<void> append_vector(const Value& value) {
     std::string stored(value.type() == Type::bytes ? value.as_string() : "");
-    if (value.type() != Type::bytes && value.type() != Type::array) return misfit("a value that is no array");
+    if (value.type() != Type::bytes && value.type() != Type::array) return misfit("a non-array value");
     for (const Value& item : value.items()) {
       if (!serde::is_number(item.type()) || !(std::abs(item.as_double()) <= std::numeric_limits<float>::max()))
-        return misfit("an element that is no finite float");
+        return misfit("a non-finite element");
       const auto number = static_cast<float>(item.as_double());
       std::string shortest;
       serde::append_float(shortest, number);
@@ -462,7 +462,7 @@ Result<void> append_literal(std::string& sql, const Value& value, const Schema& 
   }
   if (!value.is_null()) return Literal(sql, schema, target, options).append(value);
   // MySQL may take the current time instead.
-  if (target.kind == Kind::timestamp && !target.is_nullable) return failure("its column admits no null");
+  if (target.kind == Kind::timestamp && !target.is_nullable) return failure("its column is NOT NULL");
   sql += "NULL";
   return {};
 }

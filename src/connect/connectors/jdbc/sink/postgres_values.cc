@@ -267,7 +267,7 @@ Result<void> append_logical(std::string& out, const Value& value, const Schema& 
       return {};
     case Form::bits:
       if (kind == Kind::bytea) break;
-      if (kind == Kind::number || kind == Kind::money || kind == Kind::json) return failure("bits are no number");
+      if (kind == Kind::number || kind == Kind::money || kind == Kind::json) return failure("bits are not numeric");
       return append_bits(out, value.as_string(), kind == Kind::varbit ? 0 : fixed_length(schema).value_or(0));
     case Form::point:
       if (kind == Kind::other) return append_point(out, value, schema);

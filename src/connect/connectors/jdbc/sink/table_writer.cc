@@ -222,7 +222,7 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
   HW_TRY(database_->end(Database::commit_if(is_stored)));
   // The first origin would take these rows for its own.
   if (commented == Database::Commented::busy && !table.origins.first.empty())
-    return retriable(fmt::format("a long transaction or query keeps the sink from setting the comment of {}", name));
+    return retriable(fmt::format("a long transaction or query prevents the sink from setting the comment of {}", name));
   if (!is_stored) table.comment_at_ms = monotonic_ms() + comment_pause_ms;
   if (!is_stored && !table.origins.first.empty()) {
     context_.report_warning(fmt::format(

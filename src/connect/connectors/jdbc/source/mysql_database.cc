@@ -48,7 +48,7 @@ class KeyCursor {
     if (row.size() != 2) return std::nullopt;
     is_open_ = true;
     const auto key = order_.key_of(row[0], row[1]);
-    if (!key) return fatal(fmt::format("{} is no 64-bit integer", row[1].value_or("null").substr(0, 40)));
+    if (!key) return fatal(fmt::format("{} is not an int64", row[1].value_or("null").substr(0, 40)));
     return key;
   }
 
@@ -286,7 +286,7 @@ class MysqlReader final : public TableReader {
     if (!rows) return cannot_read(rows.error());
     if (rows->is_null(0, 0)) return std::nullopt;
     const auto highest = whole_number<std::int64_t>(rows->text(0, 0));
-    if (!highest) return cannot_read({.text = fmt::format("{} is no 64-bit integer", rows->text(0, 0).substr(0, 40))});
+    if (!highest) return cannot_read({.text = fmt::format("{} is not an int64", rows->text(0, 0).substr(0, 40))});
     if (numbered_) HW_TRY(follow_numbering(now_ms));
     return RowKey{0, *highest};
   }

@@ -197,7 +197,7 @@ class PostgresReader final : public TableReader {
     if (rows.is_null(0, 0)) return std::nullopt;
     const auto highest = whole_number<std::int64_t>(rows.text(0, 0));
     if (!highest)
-      return fatal(fmt::format("Cannot read {}: {} is no 64-bit integer", title_, rows.text(0, 0).substr(0, 40)));
+      return fatal(fmt::format("Cannot read {}: {} is not an int64", title_, rows.text(0, 0).substr(0, 40)));
     const IdRange ids{.lowest = rows.integer(0, 1),
                       .highest = *highest,
                       .issued = whole_number<std::int64_t>(rows.text(0, 2)),

@@ -30,10 +30,9 @@ Result<const ResultColumn*> column_named(std::span<const ResultColumn> columns, 
 }
 
 auto admits_null(std::string_view name) {
-  return failure(
-      fmt::format("its column {} admits null, and such rows would not be read; make it NOT NULL, or set "
-                  "validate.non.null=false",
-                  name));
+  return failure(fmt::format(
+      "its column {} is nullable, and such rows would not be read; make it NOT NULL, or set validate.non.null=false",
+      name));
 }
 
 }  // namespace

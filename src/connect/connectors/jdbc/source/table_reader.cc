@@ -125,7 +125,7 @@ TaskResult<bool> TableReader::adopt_columns(std::vector<ResultColumn> columns) {
 TaskResult<std::int64_t> TableReader::time_bound(std::string_view now, std::int64_t shift_seconds, SourceBatch& batch) {
   constexpr std::int64_t second_us = 1'000'000;
   const auto now_us = parse_instant(now, {});
-  if (!now_us) return fatal("The server's now() is no time");
+  if (!now_us) return fatal("The server's now() is not a valid time");
   // The columns may have the server's earlier time, unless a row has a later one.
   std::int64_t written_us = *now_us + (std::min<std::int64_t>(shift_seconds, 0) * second_us);
   if (shift_seconds < 0) {

@@ -74,7 +74,7 @@ Result<std::string_view> RowReader::read_partial_columns() {
 Result<void> RowReader::read_image(const Image& image, std::string_view partial_columns, std::vector<Cell>& cells) {
   Cursor in(rest_);
   const std::string_view nulls = in.take(bitmap_bytes(image.count));
-  if (in.failed()) return damaged("it is cut short");
+  if (in.failed()) return damaged("it is truncated");
   for (std::size_t column = 0, present = 0, documents = 0; column < columns_.size(); ++column) {
     const ColumnType type = columns_[column].type;
     const bool is_partial =

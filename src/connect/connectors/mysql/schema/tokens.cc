@@ -72,7 +72,7 @@ void Tokens::enter_comment() {
     }
   }
   const std::size_t end = statement_.find("*/", position_);
-  if (end == std::string_view::npos) return fail("a comment does not end");
+  if (end == std::string_view::npos) return fail("unterminated comment");
   position_ = end + 2;
 }
 
@@ -107,7 +107,7 @@ void Tokens::read_quoted(Token::Kind kind) {
     }
     position_ += c == quote || (escapes && c == '\\') ? 2 : 1;
   }
-  fail("a quotation does not end");
+  fail("unterminated quoted string");
 }
 
 // Names may begin with digits: 1st, and the second part of db.1e3.

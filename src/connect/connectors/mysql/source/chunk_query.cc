@@ -59,7 +59,7 @@ std::string signal_table(const Options& options) {
 
 std::unexpected<TaskError> stuck() {
   return fatal(TaskError::Cause::no_row_order,
-               "the server does not compare the values of its order as it sorts them; name another surrogate-key");
+               "the server compares and sorts its key values inconsistently; name another surrogate-key");
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ TaskResult<Chunk> ChunkQuery::read(const ChunkRequest& request) {
   HW_TRY(connect());
   if (server_.identity != request.streamed.server) {
     connection_.reset();
-    return Chunk{.outcome = Outcome::delayed, .reason = "the stream to be of the server that queries reach"};
+    return Chunk{.outcome = Outcome::delayed, .reason = "the binlog stream and queries to reach the same server"};
   }
   Chunk chunk{.progress = request.progress};
   const TaskResult<> done = read_between_watermarks(request, chunk);

@@ -59,7 +59,7 @@ TaskResult<> DefinitionCheck::ask(std::span<const TableId> tables, const Positio
     if (std::ranges::equal(present_, again, is_same)) return read_statements(position, end.at);
     present_ = std::move(again);
   }
-  return retriable("The table " + tables.front().to_string() + " is altered whenever its definition is checked");
+  return retriable("The table " + tables.front().to_string() + " was altered during every check of its definition");
 }
 
 TaskResult<> DefinitionCheck::read_statements(const Position& from, const Coordinates& to) {

@@ -140,7 +140,7 @@ TaskResult<> History::flush() {
   // A failure here would leave the offset before this statement, and the history could then not be rebuilt.
   if (std::exchange(was_recreated_, false))
     context_.log().error(
-        "The schema history topic {} has lost its records, as after a deletion. The task goes on, but its next start "
+        "The schema history topic {} has lost its records, as after a deletion. The task continues, but its next start "
         "needs snapshot.mode=recovery; set that before a captured table is altered while the task is down",
         options_.history_topic);
   return {};

@@ -21,7 +21,7 @@ TaskResult<std::string> find_indirect_writes(mysql::Connection& connection, cons
   HW_ASSIGN(const bool has_triggers, mysql_catalog::has_triggers(connection, id.database, id.table));
   if (has_triggers) return "it has triggers";
   HW_ASSIGN(const bool is_certain, mysql_catalog::sees_triggers(connection, id.database, id.table));
-  return is_certain ? "" : "the user needs the right TRIGGER to see whether it has triggers";
+  return is_certain ? "" : "the user needs the TRIGGER privilege to see whether it has triggers";
 }
 
 std::optional<std::string> find_call(const Statement& statement, const mysql_schema::Server& dialect,
@@ -80,9 +80,9 @@ TaskResult<> LoggedStatements::check(const Statement& statement, const Effect& e
       HW_TRY(incremental_.on_event(id, capture::TableEvent::unlogged_write, problem(id.to_string())));
     if (is_system_database(id.database) || options_.incomplete_tables.matches(id.to_string())) continue;
     for (const TableId& child : cascades_.children_of(id))
-      HW_TRY(incremental_.on_event(
-          child, capture::TableEvent::cascaded,
-          problem(fmt::format("{}, from which a foreign key leads to {},", id.to_string(), child.to_string()))));
+      HW_TRY(
+          incremental_.on_event(child, capture::TableEvent::cascaded,
+                                problem(fmt::format("{}, which cascades to {},", id.to_string(), child.to_string()))));
     HW_ASSIGN(const std::string reason, ask_server(id));
     if (!reason.empty()) {
       HW_TRY(report(id, at, reason));
@@ -96,8 +96,7 @@ TaskResult<> LoggedStatements::check(const Statement& statement, const Effect& e
 TaskResult<> LoggedStatements::follow(const Effect& effect, const Coordinates& at) {
   asked_.clear();
   if (effect.verb != Effect::Verb::drop_program || !last_answer_ || at >= last_answer_->second) return {};
-  return report(last_answer_->first, at,
-                "a trigger, a view or a function was dropped before the server could be asked");
+  return report(last_answer_->first, at, "a trigger, a view or a function was dropped before it could be checked");
 }
 
 }  // namespace highwater::connect::mysql_source

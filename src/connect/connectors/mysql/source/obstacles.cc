@@ -46,8 +46,8 @@ class ObstacleSearch {
     HW_ASSIGN(const bool sees_triggers, mysql_catalog::sees_triggers(connection_));
     if (!sees_triggers)
       found_.risks.emplace_back(
-          "Without the right TRIGGER, all tables are read again after any change that is logged as a statement, as by "
-          "pt-table-checksum");
+          "Without the TRIGGER privilege, all tables are read again after any change that is logged as a statement, as "
+          "by pt-table-checksum");
     return std::move(found_);
   }
 
@@ -130,7 +130,7 @@ std::optional<TableGap> find_hidden_table(mysql::Connection& connection, const s
   const TableId id{name.substr(0, dot), name.substr(dot + 1)};
   if (!options.captures(id) || show_create(connection, id) || !is_denied(connection.last_error_code()))
     return std::nullopt;
-  return TableGap{name, "The snapshot would leave out " + name + ", because the user has no SELECT right on it"};
+  return TableGap{name, "The snapshot would leave out " + name + ", because the user has no SELECT privilege on it"};
 }
 
 TaskResult<> check_server(Config& config, TaskContext& context) {

@@ -63,11 +63,11 @@ TaskResult<> Schemas::check_completeness(mysql::Connection& connection, const Of
     HW_TRY(check_.ask({&id, 1}, offset.position));
     if (check_.judge(catalog_, TemporaryTables(offset, server_.dialect, options_)) != DefinitionCheck::Verdict::differs)
       continue;
-    HW_TRY(gaps_.report(id.to_string(),
-                        fmt::format("The schema history has other columns for {} than the server, so its events "
-                                    "may have had values in the wrong fields; "
-                                    "rebuild the history with snapshot.mode=recovery",
-                                    id.to_string())));
+    HW_TRY(
+        gaps_.report(id.to_string(),
+                     fmt::format("The schema history has different columns for {} than the server, so its events may "
+                                 "have had values in the wrong fields; rebuild the history with snapshot.mode=recovery",
+                                 id.to_string())));
   }
   HW_ASSIGN(const std::vector<TableId> tables, list_tables(connection));
   if (std::ranges::any_of(tables, [&](const TableId& id) { return options_.stores(id) && !catalog_.find(id); }))
@@ -149,7 +149,7 @@ TaskResult<bool> Schemas::was_temporary(const Statement& statement, const Effect
   if (effect.verb == Effect::Verb::rename && options_.captures(id) &&
       (if_real == differs || (if_real == unknown && if_temporary != differs)))
     gaps_.add(id.to_string(), capture::TableEvent::unsent,
-              fmt::format("The statement at {} counts as a rename of {}, but may have renamed a temporary table",
+              fmt::format("The statement at {} is treated as a rename of {}, but may have renamed a temporary table",
                           at.text(), id.to_string()));
   if ((if_real == agrees && if_temporary == differs) || effect.verb == Effect::Verb::rename || !options_.reads(id))
     return false;
@@ -248,11 +248,11 @@ TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
   HW_ASSIGN(const std::string ddl, show_create(connection, id));
   HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
   if (const auto change = changed.find(id); change != changed.end())
-    return fatal(fmt::format("The server's present one does not apply, because the table was changed at {}; {}",
+    return fatal(fmt::format("The server's current definition does not apply, because the table was changed at {}; {}",
                              change->second.text(), capture::reset_remedy));
   context_.log().info("Took the definition of {} from the server", id.to_string());
   HW_TRY(add(id, ddl, position));
-  if (!catalog_.find(id)) return fatal("The server's present one cannot be read");
+  if (!catalog_.find(id)) return fatal("The server's current definition cannot be read");
   return history_.flush();
 }
 
@@ -289,9 +289,8 @@ TaskResult<> Schemas::adopt_labels(const mysql_binlog::TableMap& map, const Posi
     if (fetched) continue;
     const std::string problem = fmt::format(
         "A label of {} has a '?', which the server also prints for a character beyond U+FFFF. If it is a '?', add the "
-        "column to highwater.literal.label.columns. Reading the label, for which MySQL needs the right CREATE "
-        "TEMPORARY "
-        "TABLES, failed: {}",
+        "column to highwater.literal.label.columns. Reading the label, for which MySQL needs the CREATE TEMPORARY "
+        "TABLES privilege, failed: {}",
         name, fetched.error().text);
     if (fetched.error().is_retriable()) return retriable(problem);
     HW_TRY(gaps_.report(id.to_string(), problem));

@@ -154,7 +154,7 @@ TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connectio
 TaskResult<std::int64_t> count_unfinished_commits(mysql::Connection& connection) {
   HW_ASSIGN(const mysql::Rows anonymous,
             connection.query("SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'"));
-  if (anonymous.size() != 1) return fatal("The server does not tell which of its commits have ended");
+  if (anonymous.size() != 1) return fatal("The server does not report which commits have completed");
   // As in UUID:7#THREAD:8#THREAD.
   HW_ASSIGN(const mysql::Rows owned, connection.query("SELECT @@GLOBAL.gtid_owned"));
   return anonymous.integer(0, 1) + std::ranges::count(owned.text(0, 0), '#');
@@ -167,7 +167,7 @@ TaskResult<Coordinates> read_view_position(mysql::Connection& connection) {
     if (status.text(row, 0).ends_with("_file")) at.file = status.text(row, 1);
     if (status.text(row, 0).ends_with("_position")) at.position = static_cast<std::uint64_t>(status.integer(row, 1));
   }
-  if (at.file.empty()) return fatal("The server does not tell the binlog position of the snapshot");
+  if (at.file.empty()) return fatal("The server does not report the binlog position of the snapshot");
   return at;
 }
 

@@ -106,7 +106,7 @@ class BinlogSource final : public CaptureTask {
       if (const auto hidden = snapshot_ && reads_rows() ? find_hidden_table(connection, text, options_) : std::nullopt)
         HW_TRY(gaps_.report(hidden->table, hidden->reason, capture::TableEvent::gained_rows));
       context_.log().warn(
-          "No known table matches {} of table.include.list. If one exists, check the user's SELECT right and the "
+          "No known table matches {} of table.include.list. If one exists, check the user's SELECT privilege and the "
           "database lists, and send its rows with an incremental snapshot",
           text);
     }
@@ -293,7 +293,7 @@ class BinlogSource final : public CaptureTask {
   }
 
   TaskResult<> begin_stream(LogReader log) {
-    if (log.server().identity != server_.identity) return retriable("The address leads to another server now");
+    if (log.server().identity != server_.identity) return retriable("The address now points to a different server");
     const Position& position = offset_.position;
     context_.log().info("Reading the binlog from {}",
                         log.started_by_gtid() ? "the GTIDs " + position.gtids->text() : position.at.text());

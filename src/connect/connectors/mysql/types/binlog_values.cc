@@ -119,7 +119,7 @@ Result<Value> ColumnType::convert(mysql_binlog::Date date) const { return conver
 Result<Value> ColumnType::convert(mysql_binlog::Time time) const {
   const bool is_text = schema_.type() == Type::string;
   if ((is_text || unit_us_ != 1) && (time.microseconds < 0 || time.microseconds > us_per_day - (is_text ? 1 : 0)))
-    return failure("the value is no time of day; set time.precision.mode=adaptive_time_microseconds");
+    return failure("the value is not a time of day; set time.precision.mode=adaptive_time_microseconds");
   return time_value(time.microseconds);
 }
 
@@ -142,7 +142,7 @@ Result<Value> ColumnType::time_value(std::int64_t microseconds) const {
                           datetime::floor_div(microseconds, type == DataType::date ? us_per_day : unit_us_));
   if (std::int64_t nanoseconds = 0; !__builtin_mul_overflow(microseconds, 1000, &nanoseconds))
     return Value::int64(nanoseconds);
-  return failure("nanoseconds reach only from 1677 to 2262; set time.precision.mode=microseconds");
+  return failure("nanoseconds cover only the years 1677 to 2262; set time.precision.mode=microseconds");
 }
 
 Result<Value> ColumnType::convert(mysql_binlog::Timestamp time) const {
@@ -210,7 +210,7 @@ Result<Value> ColumnType::convert(mysql_binlog::Geometry geometry) const {
   if (!is_point) return Value::structure({Value::bytes(wkb), srid});
   const bool is_little_endian = wkb.starts_with({"\1\1\0\0\0", 5});
   if (wkb.size() != 21 || !(is_little_endian || wkb.starts_with({"\0\0\0\0\1", 5})))
-    return failure("the geometry is no point");
+    return failure("the geometry is not a point");
   const auto coordinate = [&](std::size_t at) {
     const auto bits = read_little_endian<std::uint64_t>(wkb, at);
     return Value::float64(std::bit_cast<double>(is_little_endian ? bits : std::byteswap(bits)));

@@ -303,8 +303,8 @@ Result<std::string> Charset::to_utf8(std::string_view bytes) const {
     if (!point && name().empty())
       return failure("its character set is unknown, or needs the C library's gconv modules");
     if (!point || point->value > 0x10FFFF || (point->value >= 0xD800 && point->value <= 0xDFFF))
-      return failure("byte " + std::to_string(at + 1) + " of the text begins no character of " + std::string(name()) +
-                     "; correct the value or the column's character set");
+      return failure("byte " + std::to_string(at + 1) + " of the text is not a valid character in " +
+                     std::string(name()) + "; correct the value or the column's character set");
     append_utf8(text, point->value);
     at += point->bytes;
   }

@@ -286,7 +286,7 @@ Result<void> ColumnType::check(const mysql_binlog::ColumnFormat& logged) const {
     return differs("it has the type code " + std::to_string(static_cast<int>(logged.type)));
   const bool is_text = has_charset(column_.type);
   if (is_text && charset_.name().empty()) return {};
-  if (!has_size(column_, is_text ? charset_.max_character_bytes() : 1, logged)) return differs("it has another size");
+  if (!has_size(column_, is_text ? charset_.max_character_bytes() : 1, logged)) return differs("its size differs");
   if (column_.type <= DataType::bigint && logged.is_unsigned && *logged.is_unsigned != column_.is_unsigned)
     return differs(column_.is_unsigned ? "it is signed" : "it is unsigned");
   const std::string_view charset = Charset::of_collation(logged.collation);

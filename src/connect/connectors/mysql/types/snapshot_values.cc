@@ -15,7 +15,7 @@ namespace {
 
 using mysql_schema::DataType;
 
-std::unexpected<Failure> unreadable() { return failure("the text is no value of the column's type"); }
+std::unexpected<Failure> unreadable() { return failure("the text is not valid for the column's type"); }
 
 // 838:59:59.999999 in microseconds. A default value may lack the seconds.
 std::optional<std::int64_t> parse_clock(std::string_view text) {

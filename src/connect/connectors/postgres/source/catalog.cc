@@ -170,10 +170,10 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
   if (options.key_format == KeyFormat::unknown) {
     if (const auto first = create(KeyFormat::first);
         first && first->events().key_schema() != table.events().key_schema())
-      return fatal(fmt::format(
-          "the keys of {} depend on highwater.key.format, which the edited offset does not tell; set it to the "
-          "key_format of the earlier offset, to 1 if that had none, or to 2 if it was Debezium's",
-          full_name(relation)));
+      return fatal(
+          fmt::format("the keys of {} depend on highwater.key.format, which the edited offset does not specify; set it "
+                      "to the key_format of the earlier offset, to 1 if that had none, or to 2 if it was Debezium's",
+                      full_name(relation)));
   }
   return table;
 }

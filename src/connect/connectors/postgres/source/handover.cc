@@ -81,7 +81,7 @@ class SlotHandover {
     }
     if (offset_ == nullptr && options_.snapshot_mode != "no_data")
       handover_.notes.emplace_back(
-          "It has committed no offset yet. Unless it does when it stops, it takes a snapshot.");
+          "The connector has no committed offset. Unless it commits one on stopping, it takes a snapshot.");
     // The validation of the configuration reports the risks.
     Findings findings;
     Options resumed = options_;

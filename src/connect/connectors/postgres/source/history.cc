@@ -44,11 +44,11 @@ std::string find_gap(const Position& position, const Server& server, std::string
   const std::string log_end = format_lsn(server.log_end);
   const Lsn reach = std::max(position.lsn, position.last ? position.last->commit : 0);
   if (!position.timeline.system.empty() && position.timeline.system != server.timeline.system)
-    return fmt::format("{} is of the database system {}, but this server is {}, at {}", offset,
+    return fmt::format("{} is from the database system {}, but this server is {}, at {}", offset,
                        position.timeline.system, server.timeline.system, log_end);
   if (const std::string fork = find_fork(position.timeline, reach, server); !fork.empty()) return offset + " " + fork;
   if (reach > server.log_end)
-    return fmt::format("{} is beyond the end of this server's log, {}, so it is of another server", offset, log_end);
+    return fmt::format("{} is beyond the end of this server's log, {}, so it is from another server", offset, log_end);
   // Debezium confirms positions beyond its offset.
   if (server.slot && (position.is_own ? server.slot->confirmed : server.slot->restart) <= position.lsn) return "";
   return fmt::format("the replication slot {} no longer has the changes after {}: {}", slot_name, offset,

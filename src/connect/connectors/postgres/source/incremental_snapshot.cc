@@ -249,7 +249,7 @@ void IncrementalSnapshot::wait(Wait reason) {
   std::string_view cause;
   if (reason == Wait::lock) cause = "a lock";
   if (reason == Wait::commit) cause = "a commit to become visible";
-  if (reason == Wait::standby) cause = "a moment in which the standby replays nothing";
+  if (reason == Wait::standby) cause = "a pause in the standby's WAL replay";
   if (reason == Wait::writers && is_repeated) cause = "the end of a transaction that has written to it";
   context_.report_waiting(
       cause.empty() ? queue_.refusal

@@ -24,7 +24,7 @@ TaskResult<std::string> source_of(postgres::Connection& connection, const Captur
   const postgres_catalog::TableId id(heap.table);
   HW_ASSIGN(const auto name, postgres_catalog::find_name(connection, id));
   HW_ASSIGN(const auto attached, postgres_catalog::find_attachment(connection, heap.table));
-  if (!name || !attached) return retriable("a partition has left its table");
+  if (!name || !attached) return retriable("a partition was detached from its table");
   HW_ASSIGN(const bool is_readable, postgres_catalog::is_readable_table(connection, id));
   if (is_readable) return quoted_name(Relation{heap.table, name->schema, name->name});
   return fmt::format("{} WHERE tableoid = {} AND ({})", table.source(), heap.table, attached->bounds);

@@ -454,7 +454,7 @@ TaskResult<> TableWatch::follow(postgres::Connection& connection, const Captured
   if (table.is_published && known.has_events) {
     HW_TRY(on_event(connection, table, TableEvent::replaced,
                     is_same ? name + " had another name, or was not published, for a while"
-                            : "Another table has taken the name " + name));
+                            : "Another table now has the name " + name));
   } else if (table.is_published) {
     HW_TRY(on_new_rows(connection, table));
   }

@@ -10,17 +10,17 @@
 // The elements of a list of ConfigKey. A macro, because the names must be literals.
 // clang-format off
 #define HW_CONNECTOR_TLS_KEYS(prefix)                                                                                 \
-  {prefix "ssl.truststore.location", KeyType::path, unset, "Trusted authorities; by default the system's."},          \
+  {prefix "ssl.truststore.location", KeyType::path, unset, "Trusted CA certificates; default: the system's."},        \
   {prefix "ssl.truststore.password", KeyType::password, unset, "Password of the trust store."},                       \
   {prefix "ssl.truststore.type", KeyType::string, unset, "Format of the trust store.", "PEM,PKCS12,JKS"},             \
   {prefix "ssl.keystore.location", KeyType::path, unset, "Client certificate and key."},                              \
   {prefix "ssl.keystore.password", KeyType::password, unset, "Password of the key store."},                           \
   {prefix "ssl.keystore.type", KeyType::string, unset, "Format of the key store.", "PEM,PKCS12,JKS"},                 \
   {prefix "ssl.key.password", KeyType::password, unset, "Password of the key."},                                      \
-  {prefix "ssl.endpoint.identification.algorithm", KeyType::string, unset, "Empty: do not check the host name."}, \
-  {prefix "ssl.truststore.certificates", KeyType::string, unset, "Trusted authorities as PEM text."},                 \
+  {prefix "ssl.endpoint.identification.algorithm", KeyType::string, unset, "Empty disables host name verification."}, \
+  {prefix "ssl.truststore.certificates", KeyType::string, unset, "Trusted CA certificates as PEM text."},             \
   {prefix "ssl.keystore.certificate.chain", KeyType::string, unset, "The client certificate as PEM text."},           \
-  {prefix "ssl.keystore.key", KeyType::password, unset, "Its key as PEM text."}
+  {prefix "ssl.keystore.key", KeyType::password, unset, "The client key as PEM text."}
 
 // The further TLS keys of the Java connectors that take all of Kafka's. Needs validate_tls_versions().
 #define HW_CONNECTOR_JAVA_TLS_KEYS(prefix)                                                                            \
@@ -28,10 +28,10 @@
   refused_key(prefix "ssl.cipher.suites", "Restrict the cipher suites at the server."),                               \
   refused_key(prefix "ssl.engine.factory.class", "Use a key store and a trust store."),                               \
   {prefix "ssl.protocol", KeyType::unused, unset, "TLS 1.2 and 1.3 are used."},                                       \
-  {prefix "ssl.provider", KeyType::unused, unset, "It belongs to Java."},                                             \
-  {prefix "ssl.keymanager.algorithm", KeyType::unused, unset, "It belongs to Java."},                                 \
-  {prefix "ssl.trustmanager.algorithm", KeyType::unused, unset, "It belongs to Java."},                               \
-  {prefix "ssl.secure.random.implementation", KeyType::unused, unset, "It belongs to Java."}
+  {prefix "ssl.provider", KeyType::unused, unset, "It applies only to Java."},                                        \
+  {prefix "ssl.keymanager.algorithm", KeyType::unused, unset, "It applies only to Java."},                            \
+  {prefix "ssl.trustmanager.algorithm", KeyType::unused, unset, "It applies only to Java."},                          \
+  {prefix "ssl.secure.random.implementation", KeyType::unused, unset, "It applies only to Java."}
 // clang-format on
 
 namespace highwater::connect::web {

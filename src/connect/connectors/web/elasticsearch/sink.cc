@@ -167,11 +167,10 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     }
     const auto field = fields.changed_field(record.value.value);
     if (!field) return {};
-    return gaps().report_rows(
-        change.table, "type",
-        fmt::format("Searches find other values in {} than the documents have: the type of that field in the mapping "
-                    "drops leading zeros or fractions, so a new index needs another",
-                    printable(record.value.schema.fields()[*field].name)));
+    return gaps().report_rows(change.table, "type",
+                              fmt::format("Indexed values of {} differ from the documents: the field's mapped type "
+                                          "drops leading zeros or fractions, so use a new index with a different type",
+                                          printable(record.value.schema.fields()[*field].name)));
   }
 
   TaskResult<> fill_pending() {
