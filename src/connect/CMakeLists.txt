@@ -91,7 +91,7 @@ highwater_module(connect/verify COLD
   HOT_FILES .*database iceberg_target probe record_keys survey table_route)
 highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
 highwater_module(connect/migration/command ADMIN
-  DEPS cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
+  DEPS cli/framework cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
   DEPS cli/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
     connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config connect/runtime/storage

@@ -7,12 +7,12 @@
 #include "apply/cluster/plan.h"
 #include "cli/service_client/connector_status.h"
 #include "cli/usage/admin/survey.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/regex/regex.h"
 #include "common/http/message.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
-#include "connect/api/secrets.h"
 
 namespace highwater::declared {
 namespace {
@@ -124,19 +124,8 @@ bool is_provider_reference(std::string_view value) {
   return value.starts_with("${") && value.find('}') == value.size() - 1 && value.contains(':');
 }
 
-// Errs towards secrets: the token of a webhook is in its path, and that of an API in a header.
 bool may_be_secret(const std::string& key, const std::string& value) {
-  connect::Secrets known;
-  known.add_from(key, value);
-  const std::string lower = http::to_lower(value);
-  if (known.redact(value) != value || value.contains(connect::hidden) || lower.contains("authorization") ||
-      lower.contains("bearer "))
-    return true;
-  const std::size_t scheme = lower.find("://");
-  if (scheme == std::string::npos) return false;
-  const std::size_t path = lower.find('/', scheme + 3);
-  return lower.find_first_of("?;@", scheme) != std::string::npos ||
-         (lower.starts_with("http") && path != std::string::npos && path + 1 < lower.size());
+  return value.contains(hidden_text) || !secret_parts(key, value).empty();
 }
 
 // The keys that the connector knows, and that are no passwords.
@@ -260,7 +249,7 @@ void plan_connector(Planner& planner, const Site& site, const std::string& name,
     config.set(key, *text);
     // An old value is never shown, because only the worker knows which are secrets.
     details.push_back(fmt::format(
-        "{}: {}", key, !has_secret_reference(value.text) && may_be_secret(key, *text) ? connect::hidden : value.text));
+        "{}: {}", key, !has_secret_reference(value.text) && may_be_secret(key, *text) ? hidden_text : value.text));
   }
   std::vector<std::string> others;
   for (const auto& [key, value] : config.members())

@@ -19,6 +19,7 @@
 #include "cli/framework/shown.h"
 #include "client/cluster/setting_keys.h"
 #include "client/cluster/settings.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
@@ -63,17 +64,15 @@ constexpr ProgramRule profile_program{
 std::string without_secrets(const std::string& key, const std::string& value) {
   if (key.ends_with(".url")) {
     std::vector<std::string> urls = split_urls(value);
-    for (std::string& url : urls) {
-      const std::size_t end = url.rfind('@'), scheme = url.find("://"), start = scheme < end ? scheme + 3 : 0;
-      if (end != std::string::npos) url.replace(start, end - start, "[hidden]");
-      if (url.contains('?')) url = url.substr(0, url.find('?')) + "?[hidden]";
-    }
+    for (std::string& url : urls)
+      url = url.contains("://") ? hide_secrets(key, url) : hide_secrets(key, "://" + url).substr(3);
     return fmt::format("{}", fmt::join(urls, ","));
   }
   constexpr std::array harmless = {".location", ".type", ".mechanism", ".algorithm", ".source", ".class"};
   const bool is_plain = !key.starts_with("ssl.") && !key.starts_with("sasl.") && !client::unknown_setting(key);
-  return is_plain || std::ranges::any_of(harmless, [&](const char* end) { return key.ends_with(end); }) ? value
-                                                                                                        : "[hidden]";
+  return is_plain || std::ranges::any_of(harmless, [&](const char* end) { return key.ends_with(end); })
+             ? hide_secrets(key, value)
+             : std::string(hidden_text);
 }
 
 // References to secrets stay unresolved.

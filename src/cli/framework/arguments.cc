@@ -8,6 +8,7 @@
 #include "cli/framework/console.h"
 #include "cli/framework/endings.h"
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater::tools {
@@ -159,8 +160,8 @@ class ArgumentReader {
       if (command_ == nullptr && !program_->commands.empty()) return choose_command(word);
       while (positional < rules.size() && !is_positional(rules[positional])) ++positional;
       if (positional == rules.size())
-        return misread(fmt::format("unrecognized arguments: '{}'", word),
-                       fmt::format("unexpected argument '{}'", word));
+        return misread(fmt::format("unrecognized arguments: '{}'", hide_secrets("", word)),
+                       fmt::format("unexpected argument '{}'", hide_secrets("", word)));
       if (auto refused = refuse_value(rules[positional], std::string(word)))
         return misread(fmt::format("argument {}: {}", rules[positional].name, *refused),
                        no_number(rules[positional], word));
@@ -204,7 +205,7 @@ class ArgumentReader {
       rule = implied;
       beginnings = 1;
     }
-    if (beginnings != 1) return unrecognized(rules, word);
+    if (beginnings != 1) return unrecognized(rules, name);
     if (rule == &implied_json_rule) arguments_.given_["--output"].emplace_back("json");
     std::vector<std::string>& values = arguments_.given_[rule->name];
     if (rule->takes == Takes::nothing) return check_alone(rules, *rule);

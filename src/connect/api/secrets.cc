@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "common/foundation/base/secret_text.h"
 #include "common/http/message.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
@@ -14,6 +15,7 @@ constexpr std::size_t npos = std::string_view::npos;
 // A shorter secret is replaced only as a whole word: "[hidden]ion refused" would give it away.
 constexpr std::size_t distinctive_bytes = 12;
 constexpr int max_parameters = 16;  // of one name in one value
+constexpr int max_tokens = 16;      // in one secret
 
 bool is_word_character(std::string_view text, std::size_t at) {
   return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
@@ -24,14 +26,16 @@ void add_with_decoded(Secrets& secrets, std::string_view secret) {
   if (const auto decoded = http::unescape(secret); decoded && *decoded != secret) secrets.add(*decoded);
 }
 
-// As in https://user:password@host.
-void add_user_passwords(Secrets& secrets, std::string_view text) {
-  for (std::size_t scheme = 0; (scheme = text.find("://")) != npos;) {
-    text.remove_prefix(scheme + 3);
-    const std::string_view authority = text.substr(0, text.find('/'));
-    const std::size_t colon = authority.find(':');
-    const std::size_t end = authority.rfind('@');
-    if (end != npos && colon < end) add_with_decoded(secrets, authority.substr(colon + 1, end - colon - 1));
+// A server that repeats a path or a header may cut it or escape its separators.
+void add_tokens(Secrets& secrets, std::string_view text) {
+  constexpr std::string_view separators = "/?#&;=:|,\"' ";
+  for (int count = 0; !text.empty() && count < max_tokens;) {
+    const std::string_view word = text.substr(0, text.find_first_of(separators));
+    text.remove_prefix(std::min(word.size() + 1, text.size()));
+    // Shorter ones are words, which errors need.
+    if (word.size() < (word.find_first_of("0123456789") == npos ? 16U : 7U)) continue;
+    add_with_decoded(secrets, word);
+    ++count;
   }
 }
 
@@ -53,12 +57,7 @@ void add_parameters(Secrets& secrets, std::string_view text, std::string_view ma
 
 }  // namespace
 
-bool is_secret_key(std::string_view key) {
-  const std::string name = http::to_lower(key);
-  constexpr std::string_view endings[] = {"password",  "secret",      "token",        "secret.key", "secret.access.key",
-                                          "user.info", "jaas.config", "keystore.key", "api.key"};
-  return std::ranges::any_of(endings, [&](std::string_view ending) { return name.ends_with(ending); });
-}
+bool is_secret_key(std::string_view key) { return names_secret(key); }
 
 void Secrets::add(std::string_view secret, std::string_view replacement) {
   secret = trim(secret);
@@ -69,8 +68,20 @@ void Secrets::add(std::string_view secret, std::string_view replacement) {
 }
 
 void Secrets::add_from(std::string_view key, std::string_view value) {
-  if (is_secret_key(key)) add(value);
-  add_user_passwords(*this, value);
+  for (const std::string_view part : secret_parts(key, value)) {
+    const auto start = static_cast<std::size_t>(part.data() - value.data());
+    const std::size_t colon = part.find(':');
+    if (value.substr(start + part.size()).starts_with('@')) {  // the user info of a URL
+      add_with_decoded(*this, colon == npos ? part : part.substr(colon + 1));
+    } else if (start > 0) {
+      // With the sign before it: the path /orders must not hide the topic orders.
+      add(value.substr(start - 1, part.size() + 1), std::string(trim(value.substr(start - 1, 1))).append(hidden));
+      add_tokens(*this, part);
+    } else {
+      add(part);
+      if (key.contains("header")) add_tokens(*this, part);
+    }
+  }
   for (const std::string_view marker : {"password=", "secret=", "token=", "api_key=", "apikey="})
     add_parameters(*this, value, marker);
 }
@@ -81,8 +92,8 @@ std::string Secrets::redact(std::string_view text) const {
     const auto found = std::ranges::find_if(replacements_, [&](const auto& known) {
       const std::string& secret = known.first;
       if (!text.substr(at).starts_with(secret)) return false;
-      return secret.size() >= distinctive_bytes ||
-             (!is_word_character(text, at - 1) && !is_word_character(text, at + secret.size()));
+      return secret.size() >= distinctive_bytes || (!(is_word_character(text, at - 1) && is_word_character(text, at)) &&
+                                                    !is_word_character(text, at + secret.size()));
     });
     out += found == replacements_.end() ? text.substr(at, 1) : std::string_view(found->second);
     at += found == replacements_.end() ? 1 : found->first.size();

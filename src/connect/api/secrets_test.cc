@@ -19,15 +19,25 @@ TEST_CASE("secrets are found by their key and inside URLs and JAAS lines") {
 
 TEST_CASE("every secret of a URL is found, whatever characters it has") {
   for (const auto& [url, shown] :
-       {std::pair{"jdbc:postgresql://h/d?sslpassword=one&password=two",
-                  "jdbc:postgresql://h/d?sslpassword=[hidden]&password=[hidden]"},
-        {"jdbc:postgresql://h/d?password=one;two&ssl=true", "jdbc:postgresql://h/d?password=[hidden]&ssl=true"},
+       {std::pair{"jdbc:postgresql://h/d?sslpassword=one&password=two", "jdbc:postgresql://h/d?[hidden]"},
+        {"jdbc:postgresql://h/d?password=one;two&ssl=true", "jdbc:postgresql://h/d?[hidden]"},
         {"https://user:one,two@h/", "https://user:[hidden]@h/"},
-        {"https://h/?access_token=one&api_key=two", "https://h/?access_token=[hidden]&api_key=[hidden]"}}) {
+        {"https://h/?access_token=one&api_key=two", "https://h/[hidden]"}}) {
     Secrets secrets;
     secrets.add_from("url", url);
     CHECK(secrets.redact(url) == shown);
   }
+}
+
+TEST_CASE("a path or a header is hidden in an error that repeats it, also in part") {
+  Secrets secrets;
+  secrets.add_from("http.api.url", "https://h/services/T0K3N99?access_token=one");
+  secrets.add_from("connection.url", "http://h:9200/orders");
+  secrets.add_from("headers", "Accept:json|X-Key:k3y-k3y");
+  CHECK(secrets.redact("404 /services/T0K3N99?access_token=one") == "404 /[hidden]");
+  CHECK(secrets.redact(R"(no \/services\/T0K3N99 for one, k3y-k3y)") ==
+        R"(no \/services\/[hidden] for [hidden], [hidden])");
+  CHECK(secrets.redact("http://h:9200/orders has orders as json") == "http://h:9200/[hidden] has orders as json");
 }
 
 TEST_CASE("the longest secret is replaced first, also inside a word") {

@@ -14,6 +14,7 @@
 #include "cli/service_client/output_format.h"
 #include "cli/service_client/table.h"
 #include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
@@ -21,7 +22,6 @@
 #include "connect/api/and_then.h"
 #include "connect/api/config.h"
 #include "connect/api/connector_file.h"
-#include "connect/api/secrets.h"
 #include "connect/cli/verify_command.h"
 #include "serde/datetime/calendar.h"
 
@@ -181,7 +181,9 @@ void show_gaps(const Json& status, const Arguments& arguments) {
 // `cluster` is empty if there is only one.
 Result<void> show(const Endpoint& endpoint, const Arguments& arguments, const std::string& cluster) {
   const std::string name = arguments.text("name").value_or("");
-  const auto config = endpoint.call("GET", path_of(name) + "/config");
+  // Only the worker knows the types of the keys. Scripts read the JSON to copy or change a connector.
+  const auto config =
+      endpoint.call("GET", path_of(name) + (wants_json(arguments) ? "/config" : "/config?hide_secrets=true"));
   const auto status =
       connect::and_then(config, [&](const Json&) { return endpoint.call("GET", path_of(name) + "/status"); });
   if (!status) return std::unexpected(status.error());
@@ -208,11 +210,8 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments, const st
   if (const Json problem = connector_problem(*status); problem.contains("remedy"))
     fmt::print("\n{}\n", printable(tools::with_cluster_named(problem["remedy"].text(), arguments)));
   fmt::print("\n");
-  for (const auto& [key, value] : config->members()) {
-    connect::Secrets secrets;
-    secrets.add_from(key, value.text());
-    fmt::print("{}={}\n", printable(key), printable(secrets.redact(value.text())));
-  }
+  for (const auto& [key, value] : config->members())
+    fmt::print("{}={}\n", printable(key), printable(hide_secrets(key, value.text())));
   return {};
 }
 

@@ -152,7 +152,7 @@ class Migrate(unittest.TestCase):
         path = write_properties(f"{self.files}/worker.properties", {"producer.schema.registry.url": "http://user:hunter2@127.0.0.1:1"})
         with Migration(self.old.worker, self.new.worker, "--worker-config", path) as migration:
             for output in (migration.run(), migration.run("-o", "json")):
-                self.assertIn("http://user:[hidden]@", output)
+                self.assertIn("http://[hidden]@", output)
 
     def test_a_connector_of_the_same_name_on_a_second_cluster_stays(self):
         self.copy_file("twin")

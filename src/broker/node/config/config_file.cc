@@ -8,6 +8,7 @@
 
 #include "common/foundation/base/properties.h"
 #include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/config_table.h"
 #include "common/machines/configs/values.h"
@@ -35,9 +36,10 @@ std::string chosen_directories(std::string_view as_java, std::string_view as_typ
   return fmt::format("{}", fmt::join(chosen, ","));
 }
 
-std::string_view shown(std::string_view name, std::string_view value) {
+std::string shown(std::string_view name, std::string_view value) {
   const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
-  return (key != nullptr && key->sensitive()) || sasl::is_secret_ldap_key(name) ? "[hidden]" : value;
+  return (key != nullptr && key->sensitive()) || sasl::is_secret_ldap_key(name) ? std::string(hidden_text)
+                                                                                : hide_secrets(name, value);
 }
 
 // Java takes each byte above 127 for a character of Latin-1, whatever the editor meant.

@@ -57,8 +57,7 @@ Result<Components> split_components(std::string_view list) {
     more = comma != std::string_view::npos;
     if (more) list.remove_prefix(comma + 1);
     const std::size_t equals = one.find('=');
-    if (equals == std::string_view::npos)
-      return failure(fmt::format("No equals sign found in SCRAM component: {}", one));
+    if (equals == std::string_view::npos) return failure("No equals sign found in SCRAM component");
     std::string_view value = one.substr(equals + 1);
     if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
     components[std::string(one.substr(0, equals))] = std::string(value);
@@ -89,7 +88,7 @@ Result<void> take_password(Components& components, Wanted& wanted) {
   if (!salted) return failure("You must supply one of 'password' or 'saltedpassword' to add-scram");
   if (!wanted.salt) return failure("You must supply 'salt' with 'saltedpassword' to add-scram");
   auto bytes = decode_base64(*salted);
-  if (!bytes || bytes->empty()) return failure(fmt::format("Failed to decode given saltedPassword: {}", *salted));
+  if (!bytes || bytes->empty()) return failure("Failed to decode given saltedPassword");
   wanted.salted_password = std::move(*bytes);
   return {};
 }

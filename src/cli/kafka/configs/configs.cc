@@ -15,6 +15,7 @@
 #include "cli/kafka/configs/quotas.h"
 #include "cli/queries/catalog.h"
 #include "cli/queries/groups.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/machines/configs/java_order.h"
 #include "common/protocol/api/request_log.h"
 
@@ -274,7 +275,9 @@ int run_configs(std::span<const std::string> arguments) {
   if (done) return success;
   if (done.error().type.empty()) return tell_usage(config_rules(), done.error().text);
   if (is_told_alone(done.error())) return tell_thrown(terse(done.error().text).error());
-  complain("Error while executing config command with args '{}'\n{}\n", fmt::join(arguments, " "),
+  std::vector<std::string> words;
+  for (const std::string& argument : arguments) words.push_back(hide_secrets("", argument));
+  complain("Error while executing config command with args '{}'\n{}\n", fmt::join(words, " "),
            done.error().as_thrown());
   return failed;
 }

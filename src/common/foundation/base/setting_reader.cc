@@ -5,18 +5,11 @@
 #include <algorithm>
 
 #include "common/foundation/base/nearest_word.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 
 namespace highwater {
-namespace {
-
-bool names_secret(std::string_view key) {
-  constexpr std::string_view endings[] = {"password", "secret", "token", "jaas.config", "user.info", ".key"};
-  return std::ranges::any_of(endings, [&](std::string_view ending) { return key.ends_with(ending); });
-}
-
-}  // namespace
 
 std::optional<std::string> SettingReader::untrimmed(std::string_view key) const {
   read_.emplace(key);
@@ -104,7 +97,7 @@ std::string SettingReader::choice(std::string_view key, std::initializer_list<st
 
 void SettingReader::refuse(WrongSetting wrong) {
   read_.insert(wrong.key);
-  if (names_secret(wrong.key)) wrong.value = "[hidden]";
+  wrong.value = hide_secrets(wrong.key, wrong.value);
   wrong_.push_back(std::move(wrong));
 }
 

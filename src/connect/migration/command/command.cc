@@ -5,12 +5,13 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "cli/framework/cluster_choice.h"
 #include "cli/service_client/output_format.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/program/text_file.h"
 #include "connect/api/config.h"
-#include "connect/api/secrets.h"
 #include "connect/migration/command/driver.h"
 
 namespace highwater::connect::migration {
@@ -24,19 +25,13 @@ Json texts_json(const std::vector<std::string>& texts) {
   return list;
 }
 
-std::string shown_value(std::string_view key, std::string_view value) {
-  Secrets secrets;
-  secrets.add_from(key, value);
-  return secrets.redact(value);
-}
-
 Json plan_json(const Plan& plan) {
   constexpr std::string_view actions[] = {"move", "none", "stay", "conflict"};  // in the order of Outcome
   Json connectors = Json::array();
   for (const ConnectorPlan& one : plan.connectors) {
     Json added = Json::object();
     for (const AddedSetting& setting : one.translation.added)
-      added.set(setting.key, shown_value(setting.key, setting.value));
+      added.set(setting.key, hide_secrets(setting.key, setting.value));
     connectors.push(Json::object({{"name", one.name},
                                   {"class", trimmed_value(one.translation.config, "connector.class")},
                                   {"version", one.translation.version},
@@ -47,7 +42,7 @@ Json plan_json(const Plan& plan) {
                                   {"notes", texts_json(one.notes)}}));
   }
   Json settings = Json::object();
-  for (const auto& [key, value] : plan.worker_settings) settings.add(key, shown_value(key, value));
+  for (const auto& [key, value] : plan.worker_settings) settings.add(key, hide_secrets(key, value));
   return Json::object({{"connectors", connectors},
                        {"worker_settings", settings},
                        {"obstacles", texts_json(plan.obstacles)},
@@ -68,7 +63,7 @@ void print_connector(const ConnectorPlan& plan, Direction direction) {
   for (const std::string& text : plan.reasons) print("because", text);
   if (plan.outcome != Outcome::move) return;
   for (const AddedSetting& setting : plan.translation.added)
-    print("set", fmt::format("{}={} ({})", setting.key, shown_value(setting.key, setting.value), setting.why));
+    print("set", fmt::format("{}={} ({})", setting.key, hide_secrets(setting.key, setting.value), setting.why));
   for (const std::string& text : plan.translation.differences) print("differs", text);
   for (const std::string& text : plan.notes) print("note", text);
 }
@@ -78,7 +73,7 @@ void print_plan(const Plan& plan, Direction direction) {
   if (!plan.worker_settings.empty())
     fmt::print("\nAdd to the file of the new workers, keeping the items that its lists have, and restart them:\n");
   for (const auto& [key, value] : plan.worker_settings)
-    fmt::print("  {}={}\n", printable(key), printable(shown_value(key, value)));
+    fmt::print("  {}={}\n", printable(key), printable(hide_secrets(key, value)));
   for (const std::string& text : plan.notes) fmt::print("\n{}\n", text);
   if (plan.obstacles.empty())
     fmt::print("\nConnectors to move: {} of {}.\n",
@@ -97,6 +92,13 @@ Result<std::optional<Properties>> read_worker_file(const Arguments& arguments) {
 Result<services::Endpoint> open_old_worker(const Arguments& arguments) {
   const std::string url = arguments.text("--from").value_or("");
   if (url.empty()) return failure("--from is empty: it takes the URL of a worker of the old cluster.");
+  const auto choice = tools::choose_cluster(arguments);
+  if (choice && !choice->profile.empty() && !choice->client.has_url(url) && !url.contains('@') &&
+      choice->client.settings.contains("security.protocol"))
+    fmt::print(stderr,
+               "Note: the profile's login and certificates are not used for --from, because it does not list that URL. "
+               "To use them, add it to the profile's {}.\n",
+               tools::connect_service.key);
   return services::Endpoint::open_at(arguments, url, "--from");
 }
 

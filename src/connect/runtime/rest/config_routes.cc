@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "connect/runtime/rest/api.h"
@@ -14,40 +15,12 @@ namespace {
 using http::Request;
 using Mode = ConfigWriter::Mode;
 
-// Where the next URL of a list begins, as in http://a/x,http://b/y.
-std::size_t end_of_url(std::string_view text) {
-  constexpr std::string_view scheme_characters = "abcdefghijklmnopqrstuvwxyz ";
-  for (std::size_t at = 0; (at = text.find("://", at + 1)) != std::string_view::npos;)
-    if (const std::size_t comma = text.find_last_not_of(scheme_characters, at - 1);
-        comma != std::string_view::npos && text[comma] == ',')
-      return comma;
-  return text.size();
-}
-
-// Any other part of a URL can be a secret: the token of a webhook is in its path, and a signature in its query.
-std::string with_url_origins(std::string_view text) {
-  std::string shown;
-  for (std::size_t scheme = 0; (scheme = text.find("://")) != std::string_view::npos;) {
-    shown += text.substr(0, scheme + 3);
-    text.remove_prefix(scheme + 3);
-    std::string_view url = text.substr(0, end_of_url(text));
-    text.remove_prefix(url.size());
-    if (const std::size_t at = url.substr(0, url.find_first_of("/?#")).rfind('@'); at != std::string_view::npos) {
-      shown += hidden;
-      url.remove_prefix(at);
-    }
-    const std::size_t target = std::min(url.find_first_of("/?#; "), url.size());
-    shown += url.substr(0, target + 1);
-    if (target + 1 < url.size()) shown += hidden;
-  }
-  return shown.append(text);
-}
-
-// Hides the secrets in a configuration from a user who may only read.
+// Hides the secrets in a configuration from a user who may only read, or who asks for that.
 class ConfigView {
  public:
   ConfigView(const Api& api, const Request& request, const std::string& name, const ConnectorState& state)
-      : api_(api), shows_secrets_(may_change(*services::user_of(request), name, state)) {}
+      : api_(api),
+        shows_secrets_(!request.query_flag("hide_secrets") && may_change(*services::user_of(request), name, state)) {}
 
   Json operator()(const Properties& config) const {
     if (shows_secrets_) return to_json(config);
@@ -57,7 +30,7 @@ class ConfigView {
       // Nothing tells whether the value of an ignored key is a secret.
       const bool is_unknown =
           parsed.type == nullptr ? key != "name" && key != "connector.class" : parsed.warnings.contains(key);
-      shown[key] = is_unknown ? std::string(hidden) : with_url_origins(parsed.secrets.redact(value));
+      shown[key] = is_unknown ? std::string(hidden) : hide_secrets(key, parsed.secrets.redact(value));
     }
     return to_json(shown);
   }
