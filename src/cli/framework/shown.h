@@ -6,7 +6,7 @@
 
 namespace highwater::tools {
 
-// Without what a terminal would obey: a line end is \n, an escape \x1b.
+// The same as printable().
 std::string shown(std::string_view text);
 
 }  // namespace highwater::tools

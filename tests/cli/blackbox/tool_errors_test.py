@@ -59,9 +59,9 @@ class ToolErrors(NodeTest):
         self.assertEqual(reset.returncode, 0, reset.stdout + reset.stderr)
         for arguments in (["--list"], ["--list", "--state"], ["--describe", "--group", bold]):
             told = self.run_tool("kafka-consumer-groups", "--bootstrap-server", place, *arguments)
-            self.assertIn("\\x1b[1mreaders\\n", told.stdout + told.stderr)
+            self.assertIn("\\x1b[1mreaders\\x0a", told.stdout + told.stderr)
             self.assertNotIn("\x1b", told.stdout + told.stderr)
-        self.assertIn("\\x1b[1mreaders\\n", self.run_tool("kafka-groups", "--bootstrap-server", place, "--list").stdout)
+        self.assertIn("\\x1b[1mreaders\\x0a", self.run_tool("kafka-groups", "--bootstrap-server", place, "--list").stdout)
 
 
 class MetadataShell(NodeTest):

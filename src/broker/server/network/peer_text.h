@@ -1,4 +1,4 @@
-// What a peer says is shown in a log only after this: printable ASCII, cut at shown_text_max, the rest escaped.
+// What a peer says is shown in a log only after this: printable(), and cut at shown_text_max.
 #pragma once
 
 #include <string>

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/utf8.h"
 #include "common/protocol/api/acl_names.h"
 
 namespace highwater::access {
@@ -14,17 +14,12 @@ namespace names = api::acl_names;
 
 constexpr std::size_t logged_bytes_max = 512;
 
-bool is_control(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
-
 std::string escaped(std::string_view text) {
-  std::string result;
-  for (const char c : text.substr(0, logged_bytes_max))
-    result += is_control(c) ? fmt::format("\\x{:02x}", static_cast<int>(c)) : std::string(1, c);
-  return text.size() > logged_bytes_max ? result + "..." : result;
+  return printable(text.substr(0, logged_bytes_max)) + (text.size() > logged_bytes_max ? "..." : "");
 }
 
 bool fits_command(std::string_view text) {
-  return !text.empty() && text.size() <= logged_bytes_max && std::ranges::none_of(text, is_control);
+  return !text.empty() && text.size() <= logged_bytes_max && printable(text) == text;
 }
 
 // The `=` keeps a value that starts with a dash from being read as an option.
