@@ -6,7 +6,7 @@ highwater_compile_together(client_records client/cluster client/consumer client/
 highwater_compile_together(client_administration client/admin client/balance client/health client/rights)
 
 highwater_module(client/cluster NO_EXCEPTIONS
-  DEPS common/auth/client common/io common/io/tls common/link common/protocol/api common/protocol/messages
+  DEPS common/auth/client common/io common/io/linux/identity common/io/tls common/link common/protocol/api common/protocol/messages
   TEST_DEPS common/foundation/wire common/io/sim)
 highwater_module(client/consumer NO_EXCEPTIONS
   DEPS client/cluster common/foundation/compress common/foundation/regex common/foundation/wire common/io common/link common/protocol/api
@@ -33,7 +33,7 @@ highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/found
   common/protocol/activity)
 highwater_module(client/library
   DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
-    common/io common/io/linux common/protocol/messages)
+    common/io common/io/linux common/machines/sasl common/protocol/api common/protocol/messages)
 highwater_module(client/rights COLD NO_EXCEPTIONS DEPS client/admin common/machines/access common/machines/metadata common/protocol/api)
 highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/library client/producer client/rights
   common/protocol/api)
@@ -50,3 +50,8 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/include/highwater DESTINATION ${CMAKE_INST
 install(EXPORT Highwater NAMESPACE Highwater:: FILE HighwaterTargets.cmake DESTINATION ${highwater_package_folder} COMPONENT client)
 install(FILES ${CMAKE_SOURCE_DIR}/build_support/cmake/HighwaterConfig.cmake ${CMAKE_BINARY_DIR}/HighwaterConfigVersion.cmake
   DESTINATION ${highwater_package_folder} COMPONENT client)
+
+# The file finds the installation from its own place, because `cmake --install --prefix` may choose that later.
+file(RELATIVE_PATH pc_to_include ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_FULL_INCLUDEDIR})
+configure_file(highwater-client.pc.in ${CMAKE_BINARY_DIR}/highwater-client.pc @ONLY)
+install(FILES ${CMAKE_BINARY_DIR}/highwater-client.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT client)

@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "cli/framework/text_file.h"
+#include "client/cluster/librdkafka_keys.h"
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/saved_text.h"
+#include "common/foundation/base/utf8.h"
 
 namespace highwater::tools {
 namespace {
@@ -51,7 +53,10 @@ std::optional<int> line_of_key(std::string_view text, std::string_view key) {
 Outcome<Properties> read_properties_file(const std::string& path) {
   Outcome<std::string> text = read_text_file(path);
   if (!text) return std::unexpected(text.error());
-  Result<Properties> properties = parse_properties(*text);
+  // Java's clients share the other files, and read them as Latin-1.
+  const bool is_profile = path.contains("/highwater/profiles/");
+  Result<Properties> properties =
+      parse_properties(*text, is_profile && is_utf8(*text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
   if (!properties) return thrown("java.lang.IllegalArgumentException", path + ": " + properties.error().text);
   properties->emplace(source_path_key, path);
   properties->emplace(source_text_key, std::move(*text));  // a pipe cannot be read again
@@ -66,8 +71,10 @@ Properties without_source(Properties properties) {
 
 Outcome<Properties> resolve_settings(const Properties& properties) {
   // add-controller takes a node's file.
-  const auto resolve = properties.contains("process.roles") ? auth::resolve_node_file : auth::resolve_client_settings;
-  Result<Properties> resolved = resolve(without_source(properties));
+  const bool is_of_node = properties.contains("process.roles");
+  Result<Properties> resolved =
+      (is_of_node ? auth::resolve_node_file : auth::resolve_client_settings)(without_source(properties));
+  if (resolved && !is_of_node) resolved = client::with_java_keys(std::move(*resolved));
   if (!resolved) return thrown("org.apache.kafka.common.config.ConfigException", resolved.error().text);
   return std::move(*resolved);
 }

@@ -42,7 +42,7 @@ Result<void> check_tls_key(const std::string& key) {
     if (known == key) return {};
     nearest.offer(known);
   }
-  const std::string hint(key == "ssl.ca.location" ? "ssl.truststore.location" : nearest.found());
+  const std::string hint(nearest.found());
   return failure("there is no setting " + key + (hint.empty() ? "" : "; did you mean " + hint + "?"));
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "client/cluster/librdkafka_keys.h"
 #include "client/cluster/settings.h"
 #include "common/auth/client/logins.h"
 #include "common/foundation/base/nearest_word.h"
@@ -154,6 +155,7 @@ std::optional<std::string> unknown_setting(std::string_view key) {
   if (is_security_key(key) || find_setting_key(key) != nullptr) return std::nullopt;
   if (is_share_group_key(key))
     return fmt::format("{} is no client setting. Set it for the group with kafka-configs --alter --group", key);
+  if (auto advice = librdkafka_advice(key)) return advice;
   const std::string similar = similar_setting(key);
   return similar.empty() ? fmt::format("No client of Kafka has a setting {}", key)
                          : fmt::format("There is no setting {}. Did you mean {}?", key, similar);

@@ -33,7 +33,7 @@ Duration to_duration(Milliseconds time) {
 Result<Admin> AdminBody::open(const Config& config, const Runtime* runtime) {
   HW_ASSIGN(AdminSettings settings, read_admin_settings(config));
   HW_ASSIGN(std::shared_ptr<Loop> loop, Loop::attach(std::move(settings.cluster), runtime));
-  return Admin(std::make_unique<AdminBody>(settings.calls, std::move(loop)));
+  return Admin(std::make_unique<AdminBody>(settings.calls, Denials(config), std::move(loop)));
 }
 
 void AdminBody::apply(const CallOptions& options) {

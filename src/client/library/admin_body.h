@@ -13,6 +13,7 @@
 
 #include "client/admin/nodes.h"
 #include "client/admin/replicas.h"
+#include "client/library/denials.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
@@ -33,7 +34,8 @@ Duration to_duration(Milliseconds time);
 // Copies share the loop.
 class AdminBody {
  public:
-  AdminBody(const admin::Options& options, std::shared_ptr<Loop> loop) : options_(options), loop_(std::move(loop)) {}
+  AdminBody(const admin::Options& options, Denials denials, std::shared_ptr<Loop> loop)
+      : options_(options), denials_(std::move(denials)), loop_(std::move(loop)) {}
 
   static Result<Admin> open(const Config& config, const Runtime* runtime);
   static const AdminBody& of(const Admin& client) { return *client.body_; }
@@ -41,6 +43,7 @@ class AdminBody {
 
   // A call may be created on any thread; it does nothing until it runs on the loop.
   admin::Client handle() const { return {.cluster = &loop_->cluster(), .options = options_}; }
+  const Denials& denials() const { return denials_; }
   admin::Leaderless leaderless() const { return leaderless_; }
 
   template <class T>
@@ -82,6 +85,7 @@ class AdminBody {
 
  private:
   admin::Options options_;
+  Denials denials_;
   admin::Leaderless leaderless_ = admin::Leaderless::wait;
   std::optional<std::string> label_;
   std::shared_ptr<Loop> loop_;

@@ -51,12 +51,15 @@ Result<GroupFacts> Admin::describe_group(const std::string& group) { return desc
 Results<std::string, GroupFacts> Admin::describe_groups(const std::set<std::string>& groups) {
   Results<std::string, GroupFacts> results;
   for (auto& [id, group] : body_->wait(admin::describe_groups(body_->handle(), groups)))
-    results.emplace(id, group_facts(*body_, id, std::move(group)));
+    results.emplace(
+        id, body_->denials().explain(group_facts(*body_, id, std::move(group)), {.on_group = "DESCRIBE", .group = id}));
   return results;
 }
 
 Result<void> Admin::delete_group(const std::string& group) {
-  return body_->run(fmt::format("Deleting group '{}'", group), admin::delete_group(body_->handle(), group));
+  return body_->denials().explain(
+      body_->run(fmt::format("Deleting group '{}'", group), admin::delete_group(body_->handle(), group)),
+      {.on_group = "DELETE", .group = group});
 }
 
 Result<void> Admin::remove_group_member(const std::string& group, const std::string& member_id) {
@@ -79,10 +82,12 @@ Result<Offsets> Admin::group_offsets(const std::string& group, Pending pending) 
 
 Result<CommittedOffsets> Admin::group_offsets_with_metadata(const std::string& group, Pending pending) {
   const auto stability = pending == Pending::wait ? client::Stability::required : client::Stability::any;
-  HW_ASSIGN(const auto committed,
-            body_->run(fetching_offsets(group), admin::list_group_offsets(body_->handle(), group, stability)));
+  const auto committed =
+      body_->run(fetching_offsets(group), admin::list_group_offsets(body_->handle(), group, stability));
+  if (!committed)
+    return std::unexpected(body_->denials().explain(committed.error(), {.on_group = "DESCRIBE", .group = group}));
   CommittedOffsets offsets;
-  for (const auto& [partition, entry] : committed) offsets[to_program(partition)] = {entry.offset, entry.metadata};
+  for (const auto& [partition, entry] : *committed) offsets[to_program(partition)] = {entry.offset, entry.metadata};
   return offsets;
 }
 
@@ -90,14 +95,17 @@ Result<void> Admin::set_group_offsets(const std::string& group, const Offsets& o
   std::map<admin::Partition, std::int64_t> wanted;
   for (const auto& [partition, offset] : offsets) wanted[from_program(partition)] = offset;
   const auto results = body_->wait(admin::alter_group_offsets(body_->handle(), group, std::move(wanted)));
-  return first_error(body_->convert_each(fmt::format("Setting the offsets of group '{}' for", group), results));
+  return body_->denials().explain(
+      first_error(body_->convert_each(fmt::format("Setting the offsets of group '{}' for", group), results)),
+      {"READ", "", "READ", group});
 }
 
 Result<void> Admin::delete_group_offsets(const std::string& group, const Partitions& partitions) {
   const std::string what = fmt::format("Deleting offsets of group '{}'", group);
   const auto results = body_->run(what, admin::delete_group_offsets(body_->handle(), group, from_program(partitions)));
-  if (!results) return std::unexpected(results.error());
-  return first_error(body_->convert_each(what + " for", *results));
+  if (!results)
+    return std::unexpected(body_->denials().explain(results.error(), {.on_group = "DELETE", .group = group}));
+  return body_->denials().explain(first_error(body_->convert_each(what + " for", *results)), {"READ"});
 }
 
 Result<ShareGroupFacts> Admin::describe_share_group(const std::string& group) {

@@ -37,6 +37,7 @@ Result<Metadata> read_metadata(const AdminBody& body, std::string_view what, std
       entry = topic_facts(std::move(*topic));
     } else {
       entry = admin_error(topic.error(), body.label(describing_topic(name)));
+      entry = body.denials().explain(std::move(entry), {"DESCRIBE", name});
     }
   }
   return metadata;
@@ -69,15 +70,18 @@ Result<void> send_settings(const AdminBody& body, decltype(&admin::alter_config)
                            const std::string& name, const SettingChanges& changes) {
   std::vector<admin::ConfigChange> list;
   for (const auto& [key, value] : changes) list.push_back({key, value});
-  return body.run(fmt::format("Changing the settings of '{}'", name),
-                  send(body.handle(), {static_cast<admin::ConfigKind>(owner), name}, list));
+  return body.denials().explain(body.run(fmt::format("Changing the settings of '{}'", name),
+                                         send(body.handle(), {static_cast<admin::ConfigKind>(owner), name}, list)),
+                                {"ALTER_CONFIGS", name, "ALTER_CONFIGS", name});
 }
 
-Results<std::string, void> outcomes_of(const AdminBody& body, std::string_view verb, const auto& results) {
+Results<std::string, void> outcomes_of(const AdminBody& body, std::string_view verb, std::string_view operation,
+                                       const auto& results) {
   Results<std::string, void> outcomes;
   for (const auto& [name, result] : results) {
     Result<void>& outcome = outcomes[name];
     if (!result) outcome = admin_error(result.error(), body.label(fmt::format("{} topic '{}'", verb, name)));
+    outcome = body.denials().explain(std::move(outcome), {operation, name});
   }
   return outcomes;
 }
@@ -88,12 +92,13 @@ Results<std::string, void> create_topic_batch(const Admin& client, std::span<con
   const AdminBody& body = AdminBody::of(client);
   std::vector<admin::NewTopic> created;
   for (const NewTopic& topic : topics) created.push_back(topic_to_create(topic));
-  return outcomes_of(body, "Creating", body.wait(admin::create_topics(body.handle(), created)));
+  return outcomes_of(body, "Creating", "CREATE", body.wait(admin::create_topics(body.handle(), created)));
 }
 
 Results<std::string, void> delete_topic_batch(const Admin& client, std::span<const std::string> names) {
   const AdminBody& body = AdminBody::of(client);
-  return outcomes_of(body, "Deleting", body.wait(admin::delete_topics(body.handle(), {names.begin(), names.end()})));
+  return outcomes_of(body, "Deleting", "DELETE",
+                     body.wait(admin::delete_topics(body.handle(), {names.begin(), names.end()})));
 }
 
 Result<std::vector<std::string>> Admin::list_topics() {
@@ -117,8 +122,9 @@ Result<Metadata> Admin::describe_topics(const std::set<std::string>& names) {
 Result<Metadata> Admin::describe_all_topics() { return read_metadata(*body_, "Listing topics", std::nullopt); }
 
 Result<void> Admin::create_topic(const NewTopic& topic) {
-  HW_TRY(body_->run(fmt::format("Creating topic '{}'", topic.name),
-                    admin::create_topic(body_->handle(), topic_to_create(topic))));
+  const auto created = body_->run(fmt::format("Creating topic '{}'", topic.name),
+                                  admin::create_topic(body_->handle(), topic_to_create(topic)));
+  if (!created) return std::unexpected(body_->denials().explain(created.error(), {"CREATE", topic.name}));
   return {};
 }
 
@@ -129,12 +135,15 @@ Result<void> Admin::validate_topic(const NewTopic& topic) {
 }
 
 Result<void> Admin::delete_topic(const std::string& name) {
-  return body_->run(fmt::format("Deleting topic '{}'", name), admin::delete_topic(body_->handle(), name));
+  return body_->denials().explain(
+      body_->run(fmt::format("Deleting topic '{}'", name), admin::delete_topic(body_->handle(), name)),
+      {"DELETE", name});
 }
 
 Result<void> Admin::add_partitions(const std::string& topic, std::int32_t total) {
-  return body_->run(fmt::format("Giving topic '{}' {} partitions", topic, total),
-                    admin::create_partitions(body_->handle(), topic, total));
+  return body_->denials().explain(body_->run(fmt::format("Giving topic '{}' {} partitions", topic, total),
+                                             admin::create_partitions(body_->handle(), topic, total)),
+                                  {"ALTER", topic});
 }
 
 Result<Offsets> Admin::delete_records(const Offsets& below) {
@@ -142,16 +151,19 @@ Result<Offsets> Admin::delete_records(const Offsets& below) {
   for (const auto& [partition, offset] : below) wanted[from_program(partition)] = offset;
   const auto results = body_->convert_each(
       "Deleting records of", body_->wait(admin::delete_records(body_->handle(), wanted, body_->leaderless())));
-  HW_TRY(first_error(results));
+  HW_TRY(body_->denials().explain(first_error(results), {"DELETE"}));
   Offsets starts;
   for (const auto& [partition, start] : results) starts[partition] = *start;
   return starts;
 }
 
 Results<Partition, std::int64_t> Admin::list_offsets(const Partitions& partitions, std::int64_t timestamp) {
-  return body_->convert_each(
+  auto results = body_->convert_each(
       "Listing the offsets of",
       body_->wait(admin::list_offsets(body_->handle(), from_program(partitions), timestamp, body_->leaderless())));
+  for (auto& [partition, result] : results)
+    result = body_->denials().explain(std::move(result), {"DESCRIBE", partition.topic});
+  return results;
 }
 
 Result<Settings> Admin::describe_settings(Owner owner, const std::string& name, const SettingQuery& query) {
@@ -168,8 +180,11 @@ Results<std::string, Settings> Admin::describe_settings_of(Owner owner, const st
     if (entries) {
       results[resource.name] = settings_of(*entries);
     } else {
-      results[resource.name] =
-          admin_error(entries.error(), body_->label(fmt::format("Describing the settings of '{}'", resource.name)));
+      const std::string& name = resource.name;
+      Error error =
+          admin_error(entries.error(), body_->label(fmt::format("Describing the settings of '{}'", name))).error();
+      results[name] = std::unexpected(
+          body_->denials().explain(std::move(error), {"DESCRIBE_CONFIGS", name, "DESCRIBE_CONFIGS", name}));
     }
   }
   return results;

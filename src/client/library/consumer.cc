@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/library/consumer_types.h"
+#include "client/library/denials.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
@@ -33,8 +34,8 @@ class ConsumerBody {
  public:
   static Result<std::unique_ptr<ConsumerBody>> open(const Config& config, const std::vector<Assignor>& assignors,
                                                     const Runtime* runtime);
-  ConsumerBody(client::ConsumerOptions options, std::unique_ptr<Loop> loop)
-      : options_(std::move(options)), loop_(std::move(loop)) {
+  ConsumerBody(client::ConsumerOptions options, Denials denials, std::unique_ptr<Loop> loop)
+      : options_(std::move(options)), denials_(std::move(denials)), loop_(std::move(loop)) {
     loop_->call([this] {
       core_ = std::make_unique<Core>(loop_->cluster(), options_);
       core_->consumer.on_ready([this] { signal_ready(); });
@@ -63,7 +64,8 @@ class ConsumerBody {
   Result<T> run(Start start, Arguments... arguments) {
     const std::shared_lock lock(core_used_);
     if (core_ == nullptr) return closed_error();
-    return to_program(loop_->wait(std::invoke(start, core_->consumer, std::move(arguments)...)));
+    return denials_.explain(to_program(loop_->wait(std::invoke(start, core_->consumer, std::move(arguments)...))),
+                            consumer_needs);
   }
   // Reads from the thread-safe buffer without involving the loop.
   template <class T, class... Arguments>
@@ -113,6 +115,7 @@ class ConsumerBody {
   bool wait_until_ready(Instant deadline);
 
   client::ConsumerOptions options_;
+  Denials denials_;
   std::mutex polling_;  // held by poll() and close()
   std::mutex mutex_;    // guards the members up to finished_commits_
   std::condition_variable signalled_;
@@ -135,7 +138,7 @@ Result<std::unique_ptr<ConsumerBody>> ConsumerBody::open(const Config& config, c
   HW_ASSIGN(ConsumerSettings settings, read_consumer_settings(config, adapted));
   if (runtime != nullptr) settings.consumer.topic_check_interval = runtime_topic_check_interval;
   HW_ASSIGN(std::unique_ptr<Loop> loop, Loop::attach(std::move(settings.cluster), runtime));
-  return std::make_unique<ConsumerBody>(std::move(settings.consumer), std::move(loop));
+  return std::make_unique<ConsumerBody>(std::move(settings.consumer), Denials(config), std::move(loop));
 }
 
 void ConsumerBody::signal_ready() {
@@ -179,7 +182,7 @@ void ConsumerBody::on_topic_event(OnTopicEvent listener) {
 
 std::optional<Error> ConsumerBody::trouble() {
   const std::lock_guard lock(mutex_);
-  return trouble_ ? std::optional(to_program(*trouble_)) : std::nullopt;
+  return trouble_ ? std::optional(denials_.explain(to_program(*trouble_), consumer_needs)) : std::nullopt;
 }
 
 void ConsumerBody::wakeup() {
@@ -270,7 +273,7 @@ Result<Records> ConsumerBody::poll_until(Instant deadline) {
 Result<void> ConsumerBody::handle_event() {
   using Kind = client::ConsumerEvent::Kind;
   const client::ConsumerEvent event = loop_->wait(core_->consumer.take_event());
-  if (event.kind == Kind::error) return std::unexpected(to_program(event.error));
+  if (event.kind == Kind::error) return std::unexpected(denials_.explain(to_program(event.error), consumer_needs));
   if (event.kind == Kind::topic) return handle_topic_event(event.topic);
   std::unique_lock lock(mutex_);
   const auto callback = event.kind == Kind::assigned  ? listener_.assigned
@@ -321,7 +324,7 @@ Result<void> ConsumerBody::commit_async(client::OffsetsToCommit offsets, OnCommi
 io::Task<void> ConsumerBody::finish_commit(client::OffsetsToCommit offsets, OnCommit done) {
   const client::ConsumerResult<void> result = co_await core_->consumer.commit(offsets);
   if (!done) co_return;
-  FinishedCommit finished{.done = std::move(done), .result = to_program(result)};
+  FinishedCommit finished{.done = std::move(done), .result = denials_.explain(to_program(result), consumer_needs)};
   for (const auto& [partition, offset] : offsets) finished.offsets.emplace(to_program(partition), offset.offset);
   {
     const std::lock_guard lock(mutex_);

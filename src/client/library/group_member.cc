@@ -4,6 +4,7 @@
 
 #include "client/consumer/custom_member.h"
 #include "client/library/consumer_types.h"
+#include "client/library/denials.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/settings.h"
@@ -15,8 +16,9 @@ class GroupMemberBody final : private client::GroupProtocol {
  public:
   static Result<std::unique_ptr<GroupMemberBody>> open(const Config& config, kafka::GroupProtocol protocol,
                                                        const Runtime* runtime);
-  GroupMemberBody(const client::GroupOptions& group, kafka::GroupProtocol protocol, std::unique_ptr<Loop> loop)
-      : protocol_(std::move(protocol)), loop_(std::move(loop)) {
+  GroupMemberBody(const client::GroupOptions& group, kafka::GroupProtocol protocol, Denials denials,
+                  std::unique_ptr<Loop> loop)
+      : protocol_(std::move(protocol)), denials_(std::move(denials)), loop_(std::move(loop)) {
     loop_->call([&] {
       member_ =
           std::make_unique<client::CustomMember>(loop_->cluster(), group, static_cast<client::GroupProtocol&>(*this));
@@ -30,7 +32,7 @@ class GroupMemberBody final : private client::GroupProtocol {
     const std::lock_guard lock(polling_);
     if (member_ == nullptr) return error_of(Error::Kind::closed, "The group member is closed");
     const auto event = loop_->wait(member_->poll(poll_deadline(limit)));
-    if (!event) return std::unexpected(to_program(event.error()));
+    if (!event) return std::unexpected(denials_.explain(to_program(event.error()), consumer_needs));
     const auto& [identity, leader, protocol, assignment] = event->generation;
     return GroupEvent{kind_of(event->kind), identity.generation, identity.member_id, leader, protocol, assignment};
   }
@@ -87,6 +89,7 @@ class GroupMemberBody final : private client::GroupProtocol {
   }
 
   kafka::GroupProtocol protocol_;
+  Denials denials_;
   std::mutex polling_;                            // held by poll() and close()
   std::unique_ptr<client::CustomMember> member_;  // lives on the loop
   std::unique_ptr<Loop> loop_;                    // last: its thread uses all of the above
@@ -108,7 +111,7 @@ Result<std::unique_ptr<GroupMemberBody>> GroupMemberBody::open(const Config& con
     return error_of(Error::Kind::config, "A group member needs group.id and group.protocol=classic");
   Result<std::unique_ptr<Loop>> loop = Loop::attach(std::move(settings->cluster), runtime);
   if (!loop) return std::unexpected(loop.error());
-  return std::make_unique<GroupMemberBody>(*group, std::move(protocol), std::move(*loop));
+  return std::make_unique<GroupMemberBody>(*group, std::move(protocol), Denials(config), std::move(*loop));
 }
 
 Result<GroupMember> GroupMember::open(const Config& config, GroupProtocol protocol) {

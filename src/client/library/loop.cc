@@ -1,5 +1,7 @@
 #include "client/library/loop.h"
 
+#include <cerrno>
+
 #include "client/library/runtime_body.h"
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/try.h"
@@ -20,6 +22,7 @@ Result<std::unique_ptr<Loop>> Loop::attach(client::ClusterOptions cluster, const
     HW_ASSIGN(loop->own_thread_, start_event_loop(nullptr));
     loop->thread_ = loop->own_thread_.get();
   } else {
+    if (cluster.channel.client_id.empty()) cluster.channel.client_id = program_invocation_short_name;
     loop->runtime_ = RuntimeBody::of(*runtime);
     loop->shared_ = &loop->runtime_->least_used_loop();
     ++loop->shared_->clients;

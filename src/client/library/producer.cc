@@ -17,6 +17,7 @@
 #include "client/consumer/consumer.h"
 #include "client/library/bulk_sender.h"
 #include "client/library/consumer_types.h"
+#include "client/library/denials.h"
 #include "client/library/errors.h"
 #include "client/library/loop.h"
 #include "client/library/partitions.h"
@@ -57,9 +58,11 @@ Error delivery_error(const client::DeliveryReport& report) {
 
 struct DeliveryCallback {
   OnDelivery done;
+  const Denials* denials;  // the producer's
 
   void operator()(const client::DeliveryReport& report) const {
-    if (report.status != client::DeliveryStatus::delivered) return done(std::unexpected(delivery_error(report)));
+    if (report.status != client::DeliveryStatus::delivered)
+      return done(std::unexpected(denials->explain(delivery_error(report), {"WRITE"})));
     done(Delivered{.partition = report.partition, .offset = report.offset});
   }
 };
@@ -71,8 +74,9 @@ io::Task<client::ClientResult<void>> begin_on(client::Producer& producer) { co_r
 class ProducerBody {
  public:
   static Result<std::unique_ptr<ProducerBody>> open(const Config& config, const Runtime* runtime);
-  ProducerBody(client::ProducerOptions options, std::unique_ptr<Loop> loop)
+  ProducerBody(client::ProducerOptions options, Denials denials, std::unique_ptr<Loop> loop)
       : options_(std::move(options)),
+        denials_(std::move(denials)),
         accumulator_(options_.limits, options_.partitioning,
                      static_cast<std::uint64_t>(io::read_monotonic().nanoseconds),
                      {.now = io::read_monotonic, .on_progress = [this] { notify_progress(); }}),
@@ -103,7 +107,7 @@ class ProducerBody {
   Result<void> check_transactions();
   // Runs `task(producer)` on the loop and waits for it.
   template <class Task>
-  Result<void> ask(std::string_view what, Task task);
+  Result<void> ask(std::string_view what, Task task, const Denials::Needs& needs = {"WRITE"});
   Result<void> wait_for_topic(std::string_view topic);
   Result<void> wait_for_memory(std::size_t bytes);
   template <class Condition>
@@ -124,6 +128,7 @@ class ProducerBody {
   }
 
   client::ProducerOptions options_;
+  Denials denials_;
   std::mutex progress_mutex_;
   std::condition_variable progress_;
   client::RecordAccumulator accumulator_;
@@ -146,7 +151,7 @@ Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
   for (std::size_t i = 0; i < headers.size(); ++i)
     headers[i] = {as_bytes(record.headers[i].key), nullable(record.headers[i].value)};
   const std::int64_t timestamp = record.timestamp ? *record.timestamp : io::read_wall().ms;
-  DeliveryCallback callback{std::move(done)};
+  DeliveryCallback callback{std::move(done), &denials_};
   return append(record, {timestamp, nullable(record.key), nullable(record.value), headers},
                 callback.done ? &callback : nullptr);
 }
@@ -209,8 +214,13 @@ Result<void> ProducerBody::wait_for_topic(std::string_view topic) {
   if (is_loop())
     return error_of(Error::Kind::config,
                     fmt::format("OnDelivery may only send to topics that the producer knows: not yet to '{}'", topic));
-  return ask(fmt::format("Looking for topic '{}'", topic),
-             [topic](client::Producer& producer) { return producer.wait_for_topic(std::string(topic)); });
+  Result<void> found = ask(fmt::format("Looking for topic '{}'", topic),
+                           [topic](client::Producer& producer) { return producer.wait_for_topic(std::string(topic)); },
+                           {"WRITE", topic});
+  if (!found && found.error().code == api::wire_code(api::ErrorCode::topic_authorization_failed) &&
+      loop_->cluster().options().auto_create == client::ClusterOptions::Creation::allowed)
+    found.error().text += ", and CREATE if it does not exist";
+  return found;
 }
 
 Result<void> ProducerBody::wait_for_memory(std::size_t bytes) {
@@ -242,7 +252,7 @@ Result<void> ProducerBody::check_transactions() {
 }
 
 template <class Task>
-Result<void> ProducerBody::ask(std::string_view what, Task task) {
+Result<void> ProducerBody::ask(std::string_view what, Task task, const Denials::Needs& needs) {
   const std::shared_lock lock(core_used_);
   if (core_ == nullptr) return error_of(Error::Kind::closed, "The producer is closed");
   const client::ClientResult<void> answer = loop_->wait(task(*core_));
@@ -250,7 +260,7 @@ Result<void> ProducerBody::ask(std::string_view what, Task task) {
   Error error = failed(answer.error(), what);
   if (error.kind == Error::Kind::fenced)
     error.text = fmt::format("{}: another producer has taken over transactional.id={}", what, options_.transactions.id);
-  return std::unexpected(std::move(error));
+  return std::unexpected(denials_.explain(std::move(error), needs));
 }
 
 Result<void> ProducerBody::init_transactions() {
@@ -283,7 +293,8 @@ Result<void> ProducerBody::send_offsets(const CommittedOffsets& offsets, const M
     each.topic_id = Uuid::from_text(limit->second.topic_id).value_or(Uuid());
   }
   return ask(fmt::format("Sending offsets of group '{}'", reader.group),
-             [&](client::Producer& producer) { return producer.send_offsets(reader.group, who, wanted); });
+             [&](client::Producer& producer) { return producer.send_offsets(reader.group, who, wanted); },
+             {"READ", "", "READ", reader.group});
 }
 
 Result<void> ProducerBody::end_transaction(client::Transactions::End end) {
@@ -330,7 +341,7 @@ Result<std::unique_ptr<ProducerBody>> ProducerBody::open(const Config& config, c
   HW_ASSIGN(ProducerSettings settings, read_producer_settings(known));
   settings.producer.compresses_refused = compresses_refused && settings.producer.codec == records::Codec::none;
   HW_ASSIGN(auto loop, Loop::attach(std::move(settings.cluster), runtime));
-  return std::make_unique<ProducerBody>(std::move(settings.producer), std::move(loop));
+  return std::make_unique<ProducerBody>(std::move(settings.producer), Denials(config), std::move(loop));
 }
 
 Producer::Producer(std::unique_ptr<ProducerBody> body) : body_(std::move(body)) {}

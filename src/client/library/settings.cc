@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/cluster/librdkafka_keys.h"
 #include "client/cluster/setting_keys.h"
 #include "client/consumer/consumer_settings.h"
 #include "client/library/errors.h"
@@ -48,10 +49,15 @@ std::string sentence_about(const WrongSetting& wrong) {
   return told;
 }
 
+highwater::Result<Properties> resolved_settings(const Config& config) {
+  const auto resolved = auth::resolve_client_settings({config.begin(), config.end()});
+  return resolved ? client::with_java_keys(*resolved) : resolved;
+}
+
 // Of one client. The first thing that is wrong is kept, whoever finds it.
 class Reader : public SettingReader {
  public:
-  explicit Reader(const Config& config) : Reader(auth::resolve_client_settings({config.begin(), config.end()})) {}
+  explicit Reader(const Config& config) : Reader(resolved_settings(config)) {}
 
   using SettingReader::refuse;
   void refuse(std::string sentence) {

@@ -25,11 +25,6 @@ constexpr std::string_view registry_prefix = "schema.registry.";
 // A value that cannot contain quotes or a semicolon loses them, as in our clients.
 std::string word_of(const Properties& settings, std::string_view key) { return SettingReader(settings).word(key, ""); }
 
-std::optional<std::string> take(Properties& settings, const std::string& key) {
-  auto entry = settings.extract(key);
-  return entry ? std::optional(std::move(entry.mapped())) : std::nullopt;
-}
-
 bool is_connection_key(std::string_view key) {
   constexpr std::string_view beginnings[] = {
       "bootstrap.servers", "security.protocol", "ssl.",      "sasl.",      "client.id",
@@ -42,8 +37,12 @@ bool has_reference(const Properties& settings) {
   return std::ranges::any_of(settings, [](const auto& entry) { return entry.second.contains("${"); });
 }
 
-std::string jaas_text(std::string_view value) {
-  return '"' + connect::replace_all(connect::replace_all(trimmed(value), "\\", "\\\\"), "\"", "\\\"") + '"';
+// Java takes a relative path from the working directory. Downloaded stores usually lie beside the file.
+std::string locate(const std::string& file, const std::string& location) {
+  const std::string beside = file.substr(0, file.rfind('/') + 1) + location;
+  const bool is_beside = !location.empty() && !location.starts_with('/') && access(location.c_str(), F_OK) != 0 &&
+                         access(beside.c_str(), F_OK) == 0;
+  return is_beside ? beside : location;
 }
 
 class SourceReader {
@@ -55,7 +54,6 @@ class SourceReader {
     for (const char* key : {"sasl.jaas.config", "basic.auth.user.info", "schema.registry.basic.auth.user.info"})
       if (connect::trimmed_value(settings_, key).find_first_of("\"'") == 0) settings_[key] = word_of(settings_, key);
     take_registry_keys();
-    HW_TRY(translate_librdkafka_keys());
     HW_TRY(take_connection_keys());
     HW_TRY(embed_stores(file_.cluster));
     HW_TRY(check_security());
@@ -91,39 +89,6 @@ class SourceReader {
     } else if (!registry.empty()) {
       file_.warnings.emplace_back("Schemas are not copied, because schema.registry.url is not set");
     }
-  }
-
-  Result<void> translate_librdkafka_keys() {
-    constexpr std::pair<const char*, const char*> spellings[] = {
-        {"metadata.broker.list", "bootstrap.servers"},
-        {"sasl.mechanisms", "sasl.mechanism"},
-        {"ssl.ca.location", "ssl.truststore.location"},
-        {"ssl.ca.pem", "ssl.truststore.certificates"},
-        {"ssl.key.pem", "ssl.keystore.key"},
-        {"ssl.certificate.pem", "ssl.keystore.certificate.chain"}};
-    for (const auto& [other, key] : spellings)
-      if (auto value = take(settings_, other)) settings_.emplace(key, std::move(*value));
-    if (word_of(settings_, "ssl.endpoint.identification.algorithm") == "none")
-      settings_["ssl.endpoint.identification.algorithm"].clear();
-    for (const auto& [other, key] : {std::pair("ssl.key.location", "ssl.keystore.key"),
-                                     std::pair("ssl.certificate.location", "ssl.keystore.certificate.chain")}) {
-      if (!settings_.contains(other)) continue;
-      HW_ASSIGN(settings_[key], program::read_text_file(locate(word_of(settings_, other))));
-      settings_.erase(other);
-    }
-    const auto user = take(settings_, "sasl.username");
-    const auto password = take(settings_, "sasl.password");
-    if (user.has_value() != password.has_value()) return failure("sasl.username and sasl.password go together");
-    if (!user) return {};
-    if (trimmed(*user).empty()) return failure("sasl.username is empty");
-    if (user->starts_with('"') || user->starts_with('\''))
-      return failure("quotes would be a part of sasl.username and sasl.password; remove them");
-    const bool is_plain = lower_case(word_of(settings_, "sasl.mechanism")) == "plain";
-    settings_.emplace("sasl.jaas.config",
-                      fmt::format("org.apache.kafka.common.security.{} required username={} password={};",
-                                  is_plain ? "plain.PlainLoginModule" : "scram.ScramLoginModule", jaas_text(*user),
-                                  jaas_text(*password)));
-    return {};
   }
 
   Result<void> take_connection_keys() {
@@ -168,14 +133,6 @@ class SourceReader {
     return failure(wrong.reason.empty() ? fmt::format("{} must be one of {}", wrong.key, wrong.choices) : wrong.reason);
   }
 
-  // Java takes a relative path from the working directory. Downloaded stores usually lie beside the file.
-  std::string locate(const std::string& location) const {
-    const std::string beside = path_.substr(0, path_.rfind('/') + 1) + location;
-    const bool is_beside = !location.empty() && !location.starts_with('/') && access(location.c_str(), F_OK) != 0 &&
-                           access(beside.c_str(), F_OK) == 0;
-    return is_beside ? beside : location;
-  }
-
   Result<void> embed_stores(Properties& settings) const {
     for (const std::string prefix : {"ssl.truststore.", "ssl.keystore."}) {
       Properties store;
@@ -184,7 +141,7 @@ class SourceReader {
       if (store.empty() || has_reference(store)) continue;
       for (const std::string& key : {prefix + "location", prefix + "type"})
         if (store.contains(key)) store[key] = word_of(store, key);
-      if (store.contains(prefix + "location")) store[prefix + "location"] = locate(store[prefix + "location"]);
+      if (store.contains(prefix + "location")) store[prefix + "location"] = locate(path_, store[prefix + "location"]);
       HW_ASSIGN(const io::tls::ClientPem pem, io::tls::load_client_pem(io::tls::Settings(store)));
       for (const char* name : {"location", "password", "type"}) settings.erase(prefix + name);
       if (!pem.trusted.empty()) settings["ssl.truststore.certificates"] = pem.trusted;
@@ -207,8 +164,10 @@ class SourceReader {
 
 Result<SourceFile> read_source_file(const std::string& path, const std::optional<std::string>& servers) {
   HW_ASSIGN(const std::string text, program::read_text_file(path == "-" ? "/dev/stdin" : path));
-  const auto written = parse_properties(text, is_utf8(text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
+  auto written = parse_properties(text, is_utf8(text) ? TextEncoding::utf_8 : TextEncoding::latin_1);
   if (!written) return failure(fmt::format("{}: {}.", path, written.error().text));
+  for (const char* key : {"ssl.key.location", "ssl.certificate.location"})
+    if (written->contains(key)) (*written)[key] = locate(path, word_of(*written, key));
   auto settings = tools::resolve_settings(*written);
   if (!settings) return failure(fmt::format("{}: {}.", path, settings.error().text));
   if (servers) (*settings)["bootstrap.servers"] = *servers;

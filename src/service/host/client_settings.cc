@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/internal/librdkafka_keys.h"
 #include "client/internal/settings.h"
 #include "common/auth/bearer/bearer_login.h"
 #include "common/auth/providers/config_providers.h"
@@ -35,11 +36,21 @@ kafka::Config read_kafka_config(Settings& settings, kafka::Config base, std::spa
       if (const auto value = settings.find(std::string(prefix) + key)) base[key] = *value;
   const std::string protocol = security_protocol(base);
   for (const std::string_view prefix : prefixes) {
+    Properties given;
     for (const auto& [full_key, value] : settings.all()) {
       if (!full_key.starts_with(prefix)) continue;
       const std::string key = full_key.substr(prefix.size());
-      if (!is_service_key(key) && has_effect(key, value, protocol)) base[key] = settings.text(full_key);
+      const bool is_login = key == "sasl.username" || key == "sasl.password" || key == "sasl.mechanisms";
+      if (is_login ? protocol.contains("sasl") : !is_service_key(key) && has_effect(key, value, protocol))
+        given[key] = settings.text(full_key);
     }
+    // Here, so that the service sees a password or a certificate under one name.
+    if (base.contains("security.protocol")) given["security.protocol"] = base.at("security.protocol");
+    if (base.contains("sasl.mechanism") && !given.contains("sasl.mechanisms"))
+      given.emplace("sasl.mechanism", base.at("sasl.mechanism"));
+    const auto translated = client::with_java_keys(std::move(given));
+    if (!translated) settings.reject("Kafka client", translated.error().text);
+    for (const auto& [key, value] : translated.value_or(Properties())) base[key] = value;
   }
   std::erase_if(base, [&](const auto& entry) { return !has_effect(entry.first, entry.second, protocol); });
   return base;

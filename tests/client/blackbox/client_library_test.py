@@ -1,11 +1,13 @@
 """The client for other programs: installed, found by CMake, and used by the examples against a node."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
 import tempfile
 import unittest
+from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.paths import BUILD, ROOT
@@ -55,6 +57,16 @@ class ClientLibrary(NodeTest):
         consumer = Process([f"{self.place}/built/consume", self.servers, group, topic], log)
         self.addCleanup(consumer.kill)
         return consumer
+
+    def test_the_program_of_the_page_builds_with_pkg_config(self) -> None:
+        page = (ROOT / "docs/clients/client.md").read_text(encoding="utf-8")
+        program = re.findall(r"(?s)```cpp\n(.*?)```", page)[0].replace("localhost:9092", self.servers)
+        Path(self.folder, "first.cc").write_text(program.replace('{"group.id"', '{"message.timeout.ms", "60000"}, {"group.id"'))
+        (build,) = re.findall(r"(?m)^g\+\+ (.*)", page)
+        (found,) = Path(self.place, "installed").rglob("highwater-client.pc")
+        made("env", "-C", self.folder, f"PKG_CONFIG_PATH={found.parent}", "bash", "-ec", f"{COMPILER} {build}")
+        printed = subprocess.check_output([f"{self.folder}/a.out"], env={"LD_LIBRARY_PATH": str(found.parent.parent)}, text=True, timeout=PATIENCE)
+        self.assertEqual(printed, "two apples\n")
 
     def test_a_share_group_works_through_jobs(self) -> None:
         self.said("administer", "create", "jobs", "1")
