@@ -12,6 +12,7 @@
 #include "client/admin/groups.h"
 #include "client/admin/live_view.h"
 #include "client/admin/timed_calls.h"
+#include "common/protocol/api/service_clients.h"
 
 namespace highwater::activity {
 namespace {
@@ -49,10 +50,14 @@ Json client_summary(const ClientKey& key, const Client& client, Duration window)
   json.add("new_producer_ids", counters.new_producer_ids);
   json.add("throttled_ms", counters.throttled_ms);
   json.add("slow_requests", counters.slow_requests);
+  std::map<std::string, std::uint64_t> faults = client.errors;
+  if (key.client_id == api::state_client_id) faults.erase("UNKNOWN_TOPIC_OR_PARTITION");
+  if (key.client_id == api::rights_client_id)
+    std::erase_if(faults, [](const auto& entry) { return entry.first.ends_with("_AUTHORIZATION_FAILED"); });
   std::uint64_t errors = 0;
-  for (const auto& [name, count] : client.errors) errors += count;
+  for (const auto& [name, count] : faults) errors += count;
   json.add("error_count", errors);
-  json.add("errors", named_counts(client.errors));
+  json.add("errors", named_counts(faults));
   json.add("requests", named_counts(client.requests));
   Json topics = Json::array();
   for (const auto& [name, traffic] : client.topics)

@@ -69,7 +69,7 @@ std::vector<std::string> add_work_problems(std::span<const usage::Dependent> dep
       problems.push_back({.code = "service_unreachable",
                           .summary = printable(gap.text),
                           .count = 1,
-                          .remedy = "Start the service, and see its log and /readyz"});
+                          .remedy = "If the service is down, start it. Otherwise see its log and /readyz"});
     } else if (gap.prevents_deletion && gap.source != "groups" && gap.topics.empty()) {
       cluster.skipped.insert(gap.source);
       notes.push_back(printable(fmt::format("Not checked: {}.", gap.text)));

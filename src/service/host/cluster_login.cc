@@ -7,6 +7,7 @@
 #include "common/io/linux/clock.h"
 #include "common/machines/sasl/ldap.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/service_clients.h"
 #include "service/host/password_guard.h"
 
 namespace highwater::services {
@@ -78,7 +79,9 @@ Result<void, LoginFailure> ClusterLogin::start(Attempt& attempt, const Credentia
     attempt.guard->reopen(attempt.mechanism == plain ? settings_.refusal_time : Duration{});
     attempt.config["sasl.jaas.config"] = attempt.guard->jaas_config();
   }
-  auto probe = ClusterProbe::open(attempt.config, runtime_);
+  kafka::Config named = attempt.config;
+  named.emplace("client.id", api::rights_client_id);
+  auto probe = ClusterProbe::open(named, runtime_);
   if (!probe) return cluster_unavailable(probe.error().text);
   attempt.probe = std::move(*probe);
   attempt.answer = attempt.probe->start_ping();

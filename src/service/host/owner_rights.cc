@@ -278,9 +278,11 @@ Json OwnerRights::service_warning() {
   if (!has_cluster_login_) return {};
   const auto rules = state_->rules_since(io::read_monotonic(), state_->context.login_cache_time());
   if (rules) return {};
-  if (lacks_describe(rules.error()))
+  if (lacks_describe(rules.error())) {
+    const std::string own = state_->probe->principal().value_or(std::nullopt).value_or("The service's user");
     return work_problem("unchecked", "It may not list the ACLs",
-                        "Grant the service's own user DESCRIBE on the cluster. It needs no restart.");
+                        own + " needs DESCRIBE on the cluster. Granting it needs no restart.");
+  }
   if (rules.error().kind != kafka::Error::Kind::unsupported) return {};
   return work_problem("unchecked", "The cluster does not list its ACLs",
                       "When you withdraw a user's rights, also hand over or delete the user's work.");

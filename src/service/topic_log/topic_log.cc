@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
+#include "common/protocol/api/error_code.h"
+#include "common/protocol/api/service_clients.h"
 #include "service/topic_log/follower.h"
 #include "service/topic_log/topic_setup.h"
 
@@ -39,7 +41,7 @@ struct TopicLog::State {
 };
 
 kafka::Result<std::unique_ptr<TopicLog>> TopicLog::open(TopicLogOptions options, Logger log) {
-  options.client.emplace("client.id", "highwater-service-state");
+  options.client.emplace("client.id", api::state_client_id);
   if (!options.runtime) {
     HW_ASSIGN(options.runtime, kafka::Runtime::open({.event_loops = 1}));
   }
@@ -132,7 +134,13 @@ kafka::Result<kafka::Offsets> TopicLog::deliver(kafka::Producer& producer, std::
   [[maybe_unused]] const auto flushed = producer.flush();  // bounded by delivery.timeout.ms
   kafka::Offsets ends;
   for (const auto& result : results) {
-    if (!result) return std::unexpected(result.error());
+    if (!result) {
+      kafka::Error error = result.error();
+      if (error.code == api::wire_code(api::ErrorCode::topic_authorization_failed) ||
+          error.code == api::wire_code(api::ErrorCode::cluster_authorization_failed))
+        error.text = fmt::format("Topic {}: {}", topic, error.text);
+      return std::unexpected(std::move(error));
+    }
     if (result->partition == 0 && result->offset >= 0 && result->offset < known_end)
       return state_->follower->fail_as_replaced();
     last = *result;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "service/host/group_account.h"
+#include "service/host/own_rights.h"
 #include "sql/engine/rebuild.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/runtime/former_rows.h"
@@ -133,7 +134,8 @@ SqlResult<Command> prepare_command(const Session& session, const Statement& stat
 
 struct Validated {
   Applied applied;
-  services::UserPtr owner;  // of what it creates
+  services::UserPtr owner;    // of what it creates
+  std::string query_id = {};  // of the query that it starts or replaces
 };
 
 SqlResult<Validated> validate_one(const Session& session, const Statement& statement, Engine& engine,
@@ -165,7 +167,7 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
       HW_TRY(Rights(*owner, engine).to_run(engine.queries().at(command.query_id).latest()));
   }
   if (command.source) HW_TRY(check_may_create(session, command.source->topic));
-  return Validated{std::move(applied), std::move(owner)};
+  return Validated{std::move(applied), std::move(owner), command.query_id};
 }
 
 // The brokers may have refused the topic's min.compaction.lag.ms, or the topic may have existed without one.
@@ -231,6 +233,22 @@ void await_replacement(Session& session, const PersistentQuery& query, Applied& 
   session.state = session.backend.commands.state();
 }
 
+SqlResult<void> check_server_may_run(const Session& session, const std::string& query_id, const Engine& engine) {
+  if (query_id.empty() || session.user->acts_as_service()) return {};
+  const auto missing =
+      services::find_missing_own_right(session.backend.context, permissions_of(engine.queries().at(query_id).latest()));
+  if (!missing) return {};
+  return denied(fmt::format("The query would run as the SQL server's own user. {}.", *missing));
+}
+
+std::string settings_warning(const Session& session, const PersistentQuery& query) {
+  if (session.user->acts_as_service()) return "";
+  const services::Permission needed{Operation::describe_configs, api::AclResource::topic, query.target->topic};
+  const auto missing = services::find_missing_own_right(session.backend.context, {&needed, 1});
+  return missing ? fmt::format("The SQL server cannot take the result topic's settings into account. {}.", *missing)
+                 : "";
+}
+
 SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
   ClusterEnvironment environment(*session.clients, session.registry);
@@ -243,6 +261,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
       return entity("warning_entity", statement, {{"message", expected.message}});
     return status_entity(statement, expected, "", session.state->sequence);
   }
+  HW_TRY(check_server_may_run(session, first.query_id, copy));
   FormerRows former;
   if (statement.kind == Kind::create_as_select && session.engine().query_of(statement.name) == nullptr) {
     HW_ASSIGN(former, delete_former_rows(*copy.catalog().find_source(statement.name), backend.settings,
@@ -275,6 +294,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   if (const auto started = session.engine().queries().find(outcome.query_id);
       statement.query && started != session.engine().queries().end()) {
     warn(repeats_warning(started->second.latest(), session.engine(), backend.settings));
+    warn(settings_warning(session, started->second));
     if (!before->engine.queries().contains(outcome.query_id)) warn(skipped_start_warning(started->second));
   }
   if (statement.or_replace && names_source(statement.kind)) renew_readers(session, statement, applied);

@@ -4,6 +4,7 @@
 
 #include "cli/usage/admin/survey.h"
 #include "common/foundation/base/text.h"
+#include "service/host/own_rights.h"
 #include "sql/runtime/query_supervisor.h"
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
@@ -58,6 +59,25 @@ usage::Dependent use_of_query(const ServerSettings& settings, const PersistentQu
   return dependent;
 }
 
+// No statement fails without these rights, so only the status can name them.
+std::optional<usage::Trouble> missing_right_of(const Backend& backend, const std::set<std::string>& existing) {
+  using Operation = api::AclOperation;
+  if (!backend.context.requires_login()) return std::nullopt;
+  const ProcessingLogSettings& log = backend.settings.processing_log;
+  const std::string of_queries = backend.settings.prefix() + "query_";
+  std::vector<services::Permission> needed{{Operation::remove, api::AclResource::topic, of_queries},
+                                           {Operation::remove, api::AclResource::group, of_queries},
+                                           {Operation::write, api::AclResource::topic, log.topic}};
+  if (log.creates_topic && !existing.contains(log.topic))
+    needed.push_back({Operation::create, api::AclResource::topic, log.topic});
+  const auto missing = services::find_missing_own_right(backend.context, needed);
+  if (!missing) return std::nullopt;
+  return usage::Trouble{"incomplete", *missing,
+                        "The server needs to write its processing log, and to delete its queries' topics and groups, "
+                        "which begin with " +
+                            of_queries + "."};
+}
+
 SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange) {
   HW_ASSIGN(Session session, Session::open(backend, exchange, Json::object()));
   HW_TRY(session.refresh());
@@ -77,6 +97,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
   std::vector<usage::Dependent>& dependents = report.dependents;
   dependents.push_back(use_of_server(settings));
   dependents.back().warning = usage::parse_trouble(backend.owners.service_warning());
+  dependents.back().trouble = missing_right_of(backend, existing);
   for (const auto& [id, query] : engine.queries()) dependents.push_back(use_of_query(settings, query, existing));
   for (const auto& [name, source] : engine.catalog().sources)
     dependents.push_back({.kind = source->kind == SourceKind::table ? usage::Kind::table : usage::Kind::stream,

@@ -9,6 +9,7 @@
 #include "common/io/reactor.h"
 #include "common/machines/access/audit_line.h"
 #include "common/protocol/api/api_table.h"
+#include "common/protocol/api/service_clients.h"
 
 namespace highwater::server {
 namespace {
@@ -43,7 +44,10 @@ bool Authorizer::allows(const RequestContext& context, const access::Action& act
   if (decision.allowed) {
     if (level <= LogLevel::debug) log_.debug("{}", line());
   } else if (audit == Audit::logged && level <= LogLevel::info) {
-    if (level <= LogLevel::debug || may_log_denial(context.doors.reactor->now())) log_.info("{}", line());
+    // A denied DESCRIBE tells a client no more than a listing, which is not logged either.
+    const bool is_check = action.operation == Operation::describe && context.header.client_id == api::rights_client_id;
+    if (level <= LogLevel::debug || (!is_check && may_log_denial(context.doors.reactor->now())))
+      log_.info("{}", line());
   }
   return decision.allowed;
 }

@@ -1,0 +1,41 @@
+#include "service/host/own_rights.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/protocol/api/service_clients.h"
+#include "service/host/cluster_probe.h"
+#include "service/host/cluster_user.h"
+
+namespace highwater::services {
+
+namespace {
+
+// True if the cluster does not tell.
+bool may_have(const ClusterProbe& probe, const Permission& permission) {
+  const std::string name(permission.name);
+  auto operations = probe.authorized_operations(permission.resource, {&name, 1});
+  return !operations ||
+         ((*operations)[name] & (1U << static_cast<unsigned>(std::to_underlying(permission.operation)))) != 0;
+}
+
+}  // namespace
+
+std::optional<std::string> find_missing_own_right(const Context& context, std::span<const Permission> permissions) {
+  kafka::Config config = context.client_config();
+  config.emplace("client.id", api::rights_client_id);
+  const auto probe = ClusterProbe::open(config, context.runtime());
+  if (!probe || !(*probe)->ping()) return std::nullopt;
+  for (const Permission& needed : permissions) {
+    if (may_have(**probe, needed)) continue;
+    if (needed.operation == api::AclOperation::create &&
+        may_have(**probe, {needed.operation, api::AclResource::cluster}))
+      continue;
+    return fmt::format("{} needs {} on {}", (*probe)->principal().value_or(std::nullopt).value_or("The service's user"),
+                       operation_name(needed.operation), resource_text(needed));
+  }
+  return std::nullopt;
+}
+
+}  // namespace highwater::services

@@ -1,0 +1,16 @@
+// Tells whether the service's own user may do what a caller's work needs, before the work is stored.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+
+#include "service/host/service.h"
+
+namespace highwater::services {
+
+// "User:sql needs READ on topic orders", for the first that it lacks. Nothing if it has all, or if the cluster does not
+// respond. Blocks.
+std::optional<std::string> find_missing_own_right(const Context& context, std::span<const Permission> permissions);
+
+}  // namespace highwater::services
