@@ -75,7 +75,8 @@ highwater_module(cli/grow ADMIN NO_EXCEPTIONS
     common/machines/metadata common/protocol/api)
 highwater_module(cli/comparison ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework)
 highwater_module(cli/dispatch)
-highwater_module(cli/status ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework cli/usage cli/usage/map client/health common/http common/io)
+highwater_module(cli/status ADMIN NO_EXCEPTIONS
+  DEPS cli/activity cli/commands cli/framework cli/usage cli/usage/map client/admin client/health common/http common/io)
 highwater_module(cli/activity ADMIN DEPS client/admin common/foundation/json common/protocol/activity common/protocol/api)
 highwater_module(cli/top ADMIN NO_EXCEPTIONS DEPS cli/activity cli/commands cli/framework common/foundation/json common/protocol/activity)
 highwater_module(cli/debug ADMIN NO_EXCEPTIONS
@@ -144,7 +145,7 @@ add_custom_command(TARGET highwater_run POST_BUILD COMMAND ln -sf
   ${CMAKE_SOURCE_DIR}/build_support/build_and_run_services.py $<TARGET_FILE_DIR:highwater_run>/highwater-services)
 
 # Under the name of one of Apache's or Confluent's scripts, the program acts as that script.
-set(scripts ${kafka_tools} server-start server-stop storage)
+set(scripts ${kafka_tools} run-class server-start server-stop storage)
 list(TRANSFORM scripts PREPEND kafka-)
 list(TRANSFORM scripts REPLACE _ -)
 list(APPEND scripts connect-distributed connect-standalone connect-internal-topics connect-mirror-maker)

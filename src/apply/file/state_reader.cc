@@ -31,7 +31,8 @@ Result<std::vector<std::string>> files_of(const std::string& path) {
     // Such as .git, and the ..data folders of a mounted ConfigMap.
     if (found.filename().string().starts_with('.')) {
       entry.disable_recursion_pending();
-    } else if (has_extension(found, ".yaml") || has_extension(found, ".yml") || has_extension(found, ".json")) {
+    } else if (has_extension(found, ".yaml") || has_extension(found, ".yml") || has_extension(found, ".json") ||
+               has_extension(found, ".sql")) {
       files.push_back(found);
     }
     if (files.size() > max_files) return failure(path + " has more than 100,000 files");
@@ -71,12 +72,15 @@ class FileSetReader {
 
   State read(std::span<const std::string> paths) {
     std::vector<std::string> found_json;
+    std::vector<std::string> found_sql;
     for (const std::string& path : paths) {
       const auto files = files_of(path);
       if (!files) findings_.error("", files.error().text);
       for (const std::string& file : files.value_or(std::vector<std::string>())) {
         if (file != path && has_extension(file, ".json")) {
           found_json.push_back(file);
+        } else if (file != path && has_extension(file, ".sql")) {
+          found_sql.push_back(file);
         } else {
           read_file(file, false);
         }
@@ -85,6 +89,10 @@ class FileSetReader {
     // Last, when it is known which of them are schemas.
     for (const std::string& file : state_.included_files) seen_.insert(identity_of(file));
     for (const std::string& file : found_json) read_file(file, true);
+    for (const std::string& file : state_.included_files) seen_.insert(identity_of(file));
+    for (const std::string& file : found_sql)
+      if (seen_.insert(identity_of(file)).second)
+        findings_.note(file, "this is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : context_.skipped_kinds) kinds.push_back(fmt::format("{} ({})", kind, count));
     if (!kinds.empty()) findings_.note("", fmt::format("these kinds are skipped: {}", fmt::join(kinds, ", ")));

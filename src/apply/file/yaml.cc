@@ -249,6 +249,9 @@ Result<std::vector<Node>> parse_yaml(const std::string& source, std::string_view
       if (!node.is_null()) documents.push_back(std::move(node));
     }
   } catch (const YAML::Exception& error) {
+    // Foreign text: yaml-cpp has this message for its limit of depth.
+    if (error.msg == YAML::ErrorMsg::BAD_FILE)
+      return failure(converter.place_of(error.mark) + ": more than 100 levels of nesting");
     return failure(
         fmt::format("{}: this is not valid YAML: {}{}", converter.place_of(error.mark), error.msg, likely_cause(text)));
   }

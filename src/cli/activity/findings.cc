@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "common/foundation/base/utf8.h"
+#include "common/protocol/activity/removed_versions.h"
+#include "common/protocol/api/service_clients.h"
 #include "common/protocol/api/service_topics.h"
 
 namespace highwater::activity {
@@ -117,7 +119,7 @@ void find_refusals(const Report& report, const ClientEntry& entry, Findings& fin
 
 // Administrative tools and the services try what they may lack the right for, and go on without it.
 bool probes_rights(const ClientEntry& entry) {
-  return entry.first.client_id == "highwater-service-state" ||
+  return entry.first.client_id == api::state_client_id || entry.first.client_id == api::rights_client_id ||
          std::ranges::any_of(entry.second.requests, [](const auto& request) {
            const std::string& api = request.first;
            return (api.contains("Describe") && api != "DescribeCluster") ||
@@ -293,8 +295,20 @@ void find_hot_partitions(const Report& report, const PartitionCounts& counts, Fi
 
 }  // namespace
 
-std::vector<Finding> find_outliers(const Report& report, const PartitionCounts& partition_counts) {
+std::vector<Finding> find_refused_clients(const Report& report) {
   Findings findings;
+  for (const auto& [key, client] : report.clients)
+    for (const auto& [name, count] : client.errors)
+      if (name.starts_with(removed_version_prefix))
+        findings.push_back({"old client",
+                            printable(fmt::format("{} sends {}, a version that Kafka 4.0 removed, and is refused.",
+                                                  client_text(key), name.substr(removed_version_prefix.size()))),
+                            fmt::format("{}.", removed_version_remedy)});
+  return findings;
+}
+
+std::vector<Finding> find_outliers(const Report& report, const PartitionCounts& partition_counts) {
+  Findings findings = find_refused_clients(report);
   find_slow_phases(report, findings);
   find_short_producers(report, findings);
   find_leaving_members(report, findings);

@@ -20,5 +20,7 @@ struct Finding {
 using PartitionCounts = std::map<std::string, std::size_t>;  // by topic
 
 std::vector<Finding> find_outliers(const Report& report, const PartitionCounts& partition_counts);
+// Those of them that are about clients of removed protocol versions.
+std::vector<Finding> find_refused_clients(const Report& report);
 
 }  // namespace highwater::activity

@@ -269,17 +269,22 @@ class Reader final : private client::RecordSink {
         !std::exchange(has_warned_of_no_schema_, true))
       complain("Warning: the value in {}-{} at offset {} has no schema. Such values are printed unchanged.\n",
                source.topic, source.partition, fetched.record.offset);
+    if (plan_.codec != nullptr && prints_keys() && fetched.record.key.present && !decoded->key &&
+        plan_.codec->has_key_schema() && !std::exchange(has_warned_of_bare_key_, true))
+      complain("Warning: the key in {}-{} at offset {} has no schema. Such keys are printed unchanged.\n", source.topic,
+               source.partition, fetched.record.offset);
     if (++printed_ == 1 && plan_.codec == nullptr && has_schema_id(fetched.record.value) && isatty(STDOUT_FILENO) == 1)
       complain("These values seem to have a schema: --schema prints them as JSON.\n");
     write_out(plan_.output == Output::json ? json({source.topic, source.partition}, fetched.record, *decoded)
                                            : line(fetched.record, *decoded));
     return true;
   }
+  bool prints_keys() const { return plan_.separator || plan_.output == Output::json; }
   Outcome<Decoded> decode(const records::Record& record) const {
     if (plan_.codec == nullptr) return Decoded{};
     auto value = decode_part(*plan_.codec, RecordCodec::Part::value, record);
     if (!value) return std::unexpected(value.error());
-    if (!plan_.separator && plan_.output != Output::json) return Decoded{{}, std::move(*value)};
+    if (!prints_keys()) return Decoded{{}, std::move(*value)};
     auto key = decode_part(*plan_.codec, RecordCodec::Part::key, record);
     if (!key) return std::unexpected(key.error());
     return Decoded{std::move(*key), std::move(*value)};
@@ -317,6 +322,7 @@ class Reader final : private client::RecordSink {
   std::vector<std::string> left_out_;
   bool has_missed_records_ = false;
   bool has_warned_of_no_schema_ = false;
+  bool has_warned_of_bare_key_ = false;
   Instant next_lookup_;
   Instant next_group_check_;
   Offset source_end_ = INT64_MAX;

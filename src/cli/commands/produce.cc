@@ -39,7 +39,8 @@ constexpr std::array option_rules = {
     ArgumentRule{"--message", "", Takes::text, Need::none, "Protobuf message of the value (default: the first)."},
     ArgumentRule{"--segment", "", Takes::text, Need::none,
                  "Write the committed records of this segment or set-aside file instead."},
-    ArgumentRule{"--partition", "", Takes::integer, Need::none, "Partition for all records (default: chosen by key)."},
+    ArgumentRule{"--partition", "-p", Takes::integer, Need::none,
+                 "Partition for all records (default: chosen by key)."},
     registry_rule,
     server_rule,
     config_rule,
@@ -111,7 +112,7 @@ class Writer final : private Outbox::Listener {
       lines_.add(chunk);
       std::string line;
       while (!refusal_ && lines_.next(line)) {
-        ++line_number_;
+        if (++line_number_ == 1 && line.starts_with(utf8_mark)) line.erase(0, utf8_mark.size());
         if (format_.has_tombstones && !line.contains(*format_.separator)) {
           refusal_ =
               terse(fmt::format("Line {} has no '{}' after its key.", line_number_, shown(*format_.separator))).error();
@@ -163,8 +164,7 @@ class Writer final : private Outbox::Listener {
     return message;
   }
   // Returns nothing for a blank line, and after setting refusal_.
-  std::optional<client::Message> encode(std::string& line) {
-    if (line_number_ == 1 && line.starts_with(utf8_mark)) line.erase(0, utf8_mark.size());
+  std::optional<client::Message> encode(const std::string& line) {
     if (line_number_ == 1 && (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF"))) {
       refusal_ = terse("The input is UTF-16: save it as UTF-8.").error();
       return std::nullopt;

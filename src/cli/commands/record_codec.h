@@ -27,6 +27,7 @@ class RecordCodec {
   // Bytes to JSON, or to nothing if they name no schema. `header` is the value of the header header_name().
   virtual Outcome<std::optional<std::string>> decode(Part part, std::string_view bytes, std::string_view header) = 0;
   virtual std::string_view header_name(Part part) const = 0;
+  virtual bool has_key_schema() const = 0;
 };
 
 using OpenCodec = Outcome<std::unique_ptr<RecordCodec>> (*)(const Arguments& arguments);

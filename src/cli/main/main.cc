@@ -354,6 +354,16 @@ int main(int argc, char** argv) {
   highwater::program::reap_orphans_if_init();
   std::signal(SIGXFSZ, SIG_IGN);  // a file at its limit of size (ulimit -f) fails the write, not the program
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
+  if (argc > 1 && std::string_view(argv[0]).ends_with("highwater")) {
+    if (const std::string sentence = foreign_command(arguments); !sentence.empty()) {
+      fmt::print(stderr, "{}\n", sentence);
+      return static_cast<int>(ExitStatus::error);
+    }
+    if (arguments.front() == "help") {
+      arguments.erase(arguments.begin());
+      arguments.emplace_back("--help");
+    }
+  }
   if (const auto status = highwater::program::exec_service_verb(argc > 0 ? argv[0] : "", arguments)) return *status;
   if (argc > 0)
     if (const auto status = highwater::tools::run_called(argv[0], arguments)) return *status;

@@ -14,12 +14,8 @@ namespace highwater::node {
 namespace {
 
 // What other programs call our verbs.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 6> other_names = {{{"broker", "server"},
-                                                                                       {"help", "--help"},
-                                                                                       {"run", "dev"},
-                                                                                       {"serve", "server"},
-                                                                                       {"start", "server"},
-                                                                                       {"version", "--version"}}};
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> other_names = {
+    {{"broker", "server"}, {"run", "dev"}, {"serve", "server"}, {"start", "server"}, {"version", "--version"}}};
 
 std::string suggestion(std::string_view nearest) {
   return nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest);
@@ -68,6 +64,19 @@ const CLI::App* find_verb(const CLI::App& app, const std::string& word) {
 }
 
 }  // namespace
+
+std::string foreign_command(const std::vector<std::string>& arguments) {
+  // rpk's commands.
+  constexpr std::pair<std::string_view, std::string_view> equivalents[] = {{"cluster health", "status"},
+                                                                           {"cluster info", "status"},
+                                                                           {"topic consume", "consume"},
+                                                                           {"topic produce", "produce"}};
+  if (arguments.size() < 2) return {};
+  for (const auto& [theirs, ours] : equivalents)
+    if (theirs == arguments[0] + ' ' + arguments[1])
+      return fmt::format("highwater: there is no {}; did you mean highwater {}?", theirs, ours);
+  return {};
+}
 
 std::string refuse_choice(const std::string& word, const std::vector<std::string>& choices) {
   const std::string lower = lower_case(word);

@@ -20,4 +20,7 @@ std::string unknown_word(const CLI::App& app, const std::vector<std::string>& ar
 // The sentence for arguments that CLI11 refuses: the name of the command, and `why`.
 std::string refusal(const CLI::App& app, const std::string& why);
 
+// A sentence that names our command for that of another program, or empty.
+std::string foreign_command(const std::vector<std::string>& arguments);
+
 }  // namespace highwater::node

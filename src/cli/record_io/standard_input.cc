@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <memory>
+#include <utility>
 
 namespace highwater::tools {
 
@@ -31,11 +32,12 @@ bool LineSplitter::next(std::string& line) {
     if (text_[at_] == '\n') ++at_;
     after_return_ = false;
   }
-  const std::size_t end = text_.find_first_of("\r\n", at_);
+  const std::size_t end = text_.find_first_of("\r\n", at_ + std::exchange(searched_, 0));
   if (end == std::string::npos) {
     if (!ended_ || at_ == text_.size()) {
       text_.erase(0, at_);
       at_ = 0;
+      searched_ = text_.size();
       return false;
     }
     line = text_.substr(at_);

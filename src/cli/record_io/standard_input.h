@@ -32,6 +32,7 @@ class LineSplitter {
  private:
   std::string text_;
   std::size_t at_ = 0;
+  std::size_t searched_ = 0;  // bytes from at_ on that have no line end
   bool after_return_ = false;
   bool ended_ = false;
 };

@@ -66,6 +66,8 @@ class SchemaCodec final : public tools::RecordCodec {
     return part == Part::key ? serde::key_schema_header : serde::value_schema_header;
   }
 
+  bool has_key_schema() const override { return schemas_.key.has_value(); }
+
  private:
   std::string topic_;
   Schemas schemas_;

@@ -10,12 +10,14 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "cli/activity/findings.h"
 #include "cli/commands/remedy.h"
 #include "cli/commands/target.h"
 #include "cli/commands/topic_use.h"
 #include "cli/framework/console.h"
 #include "cli/status/work_problems.h"
 #include "cli/usage/cluster_survey.h"
+#include "client/admin/diagnostics.h"
 #include "client/health/health.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
@@ -160,6 +162,24 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
   return add_work_problems(dependents, map.gaps(), cluster);
 }
 
+// Only advice, since anyone who reaches a listener can send such a request.
+void check_clients(Session& session, health::Health& cluster) {
+  const auto is_silent = [](const auto& entry) { return entry.second.state == "unreachable"; };
+  if (cluster.status == health::Status::critical || std::ranges::any_of(cluster.brokers, is_silent)) return;
+  const auto seen = session.wait(admin::describe_activity(session.admin(), activity::window_max));
+  if (!seen) return;
+  const std::vector<activity::Finding> refused = activity::find_refused_clients(seen->total);
+  if (refused.empty()) return;
+  health::Problem advice{.severity = health::Status::healthy,
+                         .code = "clients_refused",
+                         .summary = "Old clients were refused in the last minute",
+                         .count = refused.size(),
+                         .remedy = refused.front().remedy};
+  for (const activity::Finding& one : std::span(refused).first(std::min(refused.size(), health::examples_max)))
+    advice.examples.push_back(one.text.substr(0, one.text.size() - 1));  // without the period
+  cluster.advice.push_back(std::move(advice));
+}
+
 // Null without --controllers. Their listener often has another network and login, so it is never tried unasked.
 Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, const Target& target) {
   const auto servers = arguments.text("--controllers");
@@ -214,6 +234,7 @@ int run_status(std::span<const std::string> words) {
   auto cluster =
       target->session->call("describeCluster", health::check_health(target->session->admin(), timeout, options));
   if (!cluster) return tell_person(cluster.error());
+  check_clients(*target->session, *cluster);
   std::vector<std::string> notes = check_work(*target->session, *services, *cluster);
   notes.insert(notes.begin(), cluster->notes.begin(), cluster->notes.end());
   if (*controllers != nullptr) check_controllers(**controllers, timeout, *cluster, notes);

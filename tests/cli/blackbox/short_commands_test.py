@@ -96,7 +96,7 @@ class Words(unittest.TestCase):
         told, listed = (set(re.findall(r"(?m)^  ([a-z0-9-]+) +\S.*$", part)) for part in (verbs, tools))
         links = {name.removeprefix("kafka-") for name in os.listdir(os.path.dirname(BINARY))
                  if name.startswith("kafka-") and not name.endswith(".sh")}
-        self.assertEqual(listed, links - {"server-start", "server-stop", "storage", "rest-start"})
+        self.assertEqual(listed, links - {"run-class", "server-start", "server-stop", "storage", "rest-start"})
         for name in ("topic", "produce", "consume", "group"):
             self.assertIn(name, told)
 

@@ -1,17 +1,36 @@
 // Reads a connection's frames, as far as memory allows.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "broker/server/network/connection.h"
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/foreign_beginning.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/login.h"
+#include "broker/server/network/peer_text.h"
+#include "common/protocol/activity/removed_versions.h"
 
 namespace highwater::server {
 namespace {
 
 // A waiting request takes several times the size of a tiny frame, so little is read ahead of a login.
 constexpr std::size_t read_bytes_before_login = 1 << 10;
+
+// Counts the request for its client, and returns the text for the log.
+std::string report_removed_version(CoreActivity* core, const Peer& peer, const RequestHeader& header) {
+  const std::string request = fmt::format("{} {}", header.api->name, header.version);
+  const std::string_view client_id = header.client_id.value_or("");
+  if (core != nullptr) {
+    activity::Client client{.counters = {.requests = 1}};
+    client.requests.emplace(header.api->name, 1);
+    client.errors.emplace(std::string(activity::removed_version_prefix) + request, 1);
+    core->add(ClientUsage(*core, peer, client_id).key(), std::move(client));
+  }
+  return fmt::format("client '{}' sent {}, a version that Kafka 4.0 removed. {}", shown(client_id), request,
+                     activity::removed_version_remedy);
+}
 
 }  // namespace
 
@@ -92,6 +111,8 @@ void Connection::take_frame(Slice frame) {
                   frames_.in_scratch(), last_active_, first_byte};
   if (request.handler == nullptr) {
     const bool falls_back = header->api != nullptr && header->api->key == api::ApiKey::api_versions;
+    if (!falls_back && header->api != nullptr && header->version >= 0 && header->version < header->api->lowest)
+      return refuse(report_removed_version(room_.doors.activity, peer_, *header));
     if (!falls_back) {
       return refuse("API key " + std::to_string(header->key) + " in version " + std::to_string(header->version) +
                     " is not served on listener " + peer_.listener->name);

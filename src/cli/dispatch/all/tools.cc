@@ -8,6 +8,7 @@
 #include "cli/commands/cli.h"
 #include "cli/commands/tool_address.h"
 #include "cli/debug/debug.h"
+#include "cli/dispatch/all/run_class.h"
 #include "cli/grow/grow.h"
 #include "cli/kafka/acls/acls.h"
 #include "cli/kafka/broker_api_versions/broker_api_versions.h"
@@ -151,6 +152,7 @@ std::optional<int> run_called(std::string_view program, std::span<const std::str
   program.remove_prefix(program.rfind('/') + 1);
   if (program.ends_with(".sh")) program.remove_suffix(3);
   if (!program.starts_with(prefix)) return std::nullopt;
+  if (program == "kafka-run-class") return run_class(arguments);
   if (const Tool* tool = prepare_tool(of_kafka, program.substr(prefix.size()))) return tool->run(arguments);
   return std::nullopt;
 }
