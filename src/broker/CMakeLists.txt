@@ -208,7 +208,8 @@ highwater_module(broker/node COLD NO_EXCEPTIONS
     common/http common/http/client common/io common/io/linux/identity common/io/tls common/link common/machines/access
     common/machines/configs common/machines/metadata common/machines/sasl common/protocol/api common/protocol/messages
   TEST_DEPS broker/node/config)
-highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/sasl common/program)
+highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/metadata common/machines/sasl
+  common/program)
 highwater_module(broker/node/format ADMIN
   DEPS broker/engine/quorum/metadata_log broker/machines/raft broker/node common/link common/protocol/api common/protocol/messages
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
@@ -227,7 +228,7 @@ highwater_module(broker/recovery/backup COLD
   TEST_DEPS common/io/sim)
 highwater_module(broker/node/init ADMIN
   DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
-    common/io/linux common/machines/configs common/machines/sasl)
+    common/io/linux common/machines/configs common/machines/metadata common/machines/sasl)
 highwater_module(broker/node/monitoring
   DEPS broker/engine/coordination broker/engine/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
     broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition

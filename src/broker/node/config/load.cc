@@ -10,6 +10,7 @@
 #include "broker/node/config/config_file.h"
 #include "broker/node/config/host_names.h"
 #include "broker/node/config/slips.h"
+#include "broker/node/config/takeover_warnings.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/utf8.h"
@@ -45,12 +46,6 @@ std::string unknown_sentence(const std::string& name) {
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
   if (nearest.empty()) return fmt::format("Configuration '{}' is not known and has no effect.", name);
   return fmt::format("Configuration '{}' is not known and has no effect; did you mean '{}'?", name, nearest);
-}
-
-bool names_other_reporters(std::string_view value) {
-  return std::ranges::any_of(configs::parse_list(value), [](const std::string& reporter) {
-    return !reporter.empty() && reporter != "org.apache.kafka.common.metrics.JmxReporter";
-  });
 }
 
 Result<void> apply_overrides(configs::ConfigMap& values, const std::vector<std::string>& overrides) {
@@ -183,10 +178,7 @@ std::vector<std::string> config_warnings(const configs::ConfigMap& values) {
     }
     if (const auto why = configs::why_tiering_key_is_unused(name, values))
       warnings.push_back(fmt::format("Configuration '{}' has no effect: {}.", name, *why));
-    if (name == "metric.reporters" && names_other_reporters(value))
-      warnings.push_back(
-          fmt::format("Configuration '{}' is set to '{}': Java classes are not loaded, so nothing is reported to them.",
-                      name, value));
+    if (auto warning = reporter_warning(name, value)) warnings.push_back(std::move(*warning));
     if (key->support != configs::Support::not_yet || configs::is_default(*key, value)) continue;
     warnings.push_back(fmt::format("Configuration '{}' is set to '{}', but this version does not act on it yet.", name,
                                    key->sensitive() ? "[hidden]" : value));
@@ -285,6 +277,7 @@ configs::ConfigMap dev_member(const std::string& data, std::uint16_t port, const
        {"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor",
         "share.coordinator.state.topic.replication.factor"})
     values[key] = copies;
+  if (member.nodes >= 3) values["min.insync.replicas"] = "2";
   std::string controllers;
   for (DevMember each{1, member.nodes}; each.is_controller(); ++each.number)
     controllers += fmt::format("{}localhost:{}", controllers.empty() ? "" : ",", port + each.controller_port());

@@ -6,7 +6,9 @@
 
 #include "broker/node/config/load.h"
 #include "broker/node/config/slips.h"
+#include "broker/node/config/takeover_warnings.h"
 #include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/machines/configs/authorizer_settings.h"
 #include "common/machines/configs/broker_rules.h"
 #include "common/machines/configs/config_table.h"
@@ -21,8 +23,8 @@ namespace {
 KeyVerdict judge_unknown(const std::string& name, const std::string& value, const configs::ConfigMap& values) {
   if (name.starts_with("zookeeper."))
     return values.contains("process.roles")
-               ? KeyVerdict{name, value, KeyFate::ignored, "ZooKeeper was removed in Kafka 4.0"}
-               : KeyVerdict{name, value, KeyFate::refused,
+               ? KeyVerdict{name, hide_secrets(name, value), KeyFate::ignored, "ZooKeeper was removed in Kafka 4.0"}
+               : KeyVerdict{name, hide_secrets(name, value), KeyFate::refused,
                             "ZooKeeper was removed in Kafka 4.0: migrate the cluster to KRaft first"};
   if (configs::is_authorizer_key(name)) {
     const auto settings = configs::authorizer_settings(values);
@@ -46,7 +48,7 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
   }
   if (is_plugin_key(name)) return {name, "[hidden]", KeyFate::ignored, "it configures a Java plug-in"};
   const std::string_view nearest = configs::nearest_config(configs::Scope::broker, name);
-  return {name, value, KeyFate::ignored,
+  return {name, hide_secrets(name, value), KeyFate::ignored,
           nearest.empty() ? std::string("not a Kafka 4.4 key")
                           : fmt::format("not a Kafka 4.4 key; did you mean {}?", nearest)};
 }
@@ -54,12 +56,13 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
 KeyVerdict judge(const std::string& name, const std::string& value, const configs::ConfigMap& values) {
   const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
   if (key == nullptr) return judge_unknown(name, value, values);
-  const std::string shown = key->sensitive() ? "[hidden]" : value;
+  const std::string shown = key->sensitive() ? std::string(hidden_text) : hide_secrets(name, value);
   if (auto checked = check_entry(name, value); !checked)
     return {name, shown, KeyFate::refused, key->sensitive() ? "invalid value" : checked.error().text};
   if (auto checked = configs::check_class(name, configs::trim(value)); !checked)
     return {name, shown, KeyFate::refused, checked.error().text};
   if (const auto why = configs::why_tiering_key_is_unused(name, values)) return {name, shown, KeyFate::ignored, *why};
+  if (reporter_warning(name, value)) return {name, shown, KeyFate::ignored, "Java classes do not load"};
   switch (key->support) {
     case configs::Support::built:
       return {name, shown, KeyFate::acts, ""};

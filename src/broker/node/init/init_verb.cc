@@ -7,10 +7,12 @@
 #include <optional>
 #include <set>
 
+#include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/node/config/config_file.h"
 #include "broker/node/config/load.h"
 #include "broker/node/init/init_directories.h"
 #include "broker/node/init/init_keys.h"
+#include "broker/node/init/init_warnings.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/tiering_settings.h"
@@ -77,8 +79,15 @@ DirectoryQuestion question_of(const InitArguments& arguments, const configs::Con
   return question;
 }
 
-io::Task<void> look(io::Reactor& reactor, DirectoryQuestion question,
+io::Task<void> look(io::Reactor& reactor, DirectoryQuestion question, TakeoverFacts& facts,
                     std::optional<std::vector<DirectoryVerdict>>& outcome) {
+  facts.directories = question.directories;
+  for (const std::string& directory : facts.directories) {
+    const std::string log = directory + "/__cluster_metadata-0";
+    auto stored = co_await engine::read_sound_prefix(reactor, log);
+    if (stored && stored->image != nullptr)
+      facts.metadata_version = std::max(facts.metadata_version, stored->image->metadata_version());
+  }
   auto verdicts = co_await judge_directories(reactor.files(), std::move(question));
   outcome.emplace(std::move(verdicts));
 }
@@ -124,7 +133,7 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
   fmt::print("To switch back to Apache Kafka\n");
   fmt::print("  kill -TERM PID    # highwater's process; wait until it exits with status 0\n");
   fmt::print("  highwater journal replay{}    # needed only after a crash\n", replayed);
-  fmt::print("  kafka-server-start.sh {}    # Apache's, 4.3 or later\n", start);
+  fmt::print("  kafka-server-start.sh {}    # Apache's, of the release that ran before\n", start);
 }
 
 ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values) {
@@ -146,12 +155,14 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   auto reactor = io::make_linux_reactor({});
   if (!reactor) return refuse(ExitStatus::error, reactor.error().text);
   std::optional<std::vector<DirectoryVerdict>> directories;
+  TakeoverFacts facts;
   io::TaskGroup tasks((*reactor)->ready());
   const DirectoryQuestion question = question_of(arguments, values, loaded);
-  tasks.spawn(look(**reactor, question, directories));
+  tasks.spawn(look(**reactor, question, facts, directories));
   (*reactor)->run_until([&directories] { return directories.has_value(); }, looking_max);
   if (!directories) return refuse(ExitStatus::error, "reading the directories took longer than ten minutes");
   print_directories(*directories);
+  print_takeover_warnings(values, keys, facts);
   if (key_refused || !loaded) return ExitStatus::bad_configuration;
   if (std::ranges::find(*directories, DirectoryFate::refused, &DirectoryVerdict::fate) != directories->end())
     return ExitStatus::error;

@@ -97,7 +97,7 @@ class DevCluster {
 
   // The result has the min.insync.replicas of a cluster that was created with these options.
   std::vector<std::string> growth_command() const {
-    std::string in_sync = "1";
+    std::string in_sync = "2";
     for (const std::string& text : options_.overrides)
       if (text.starts_with("min.insync.replicas=")) in_sync = text.substr(text.find('=') + 1);
     std::vector<std::string> command = {"/proc/self/exe",    "grow",          "--execute", "-b",

@@ -12,7 +12,9 @@
 #include <optional>
 #include <system_error>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/node/config/load.h"
+#include "broker/node/config/takeover_warnings.h"
 #include "broker/node/node.h"
 #include "broker/node/process/core_count.h"
 #include "broker/node/process/dev_cluster.h"
@@ -101,6 +103,8 @@ class NodeProcess final : public program::SignalListener {
     peer_names_ = std::make_unique<PeerNames>(config_.settings, cores_, log_);
     node_.set_process_source(reporter_);
     for (const std::string& warning : config_.warnings) log_.named("kafka.server.KafkaConfig").warn("{}", warning);
+    for (const std::string& warning : jvm_warnings(java_options_of_environment(), config_.settings.text))
+      log_.warn("{}", printable(warning));
     tasks_.spawn(watch_throttling(reactor_, host_.throttled_percent));
     tasks_.spawn(start(manner));
     // A signal during the start is heard when the start is over: half-made nodes are not stopped, they are finished.
@@ -115,6 +119,8 @@ class NodeProcess final : public program::SignalListener {
       return ExitStatus::error;
     }
     peer_names_->follow(*node_.components().publisher);
+    if (const auto warning = old_clients_warning(node_.components().publisher->image()->metadata_version()))
+      log_.warn("{} `highwater status` names those that try.", *warning);
     if (monitoring_ != nullptr) monitoring_->on_started(node_.components());
     reporter_.on_started(node_.components(), monitoring_);
     announce(manner);
