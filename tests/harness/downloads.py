@@ -120,6 +120,9 @@ INSTALLERS = {
                                        "org.apache.flink:flink-connector-kafka:3.4.0-1.20", "org.slf4j:slf4j-reload4j:1.7.36"),
     "kafka-2.8": lambda folder: maven(folder, "org.apache.kafka:kafka-clients:2.8.2", "org.slf4j:slf4j-reload4j:1.7.36"),
     "kafka-3.9": lambda folder: maven(folder, "org.apache.kafka:kafka-streams:3.9.2", "org.slf4j:slf4j-reload4j:1.7.36"),
+    "kafka-3.9-server": lambda folder: maven(folder, "org.apache.kafka:kafka_2.13:3.9.2", "org.slf4j:slf4j-reload4j:1.7.36",
+                                             "io.prometheus.jmx:jmx_prometheus_javaagent:1.0.1"),
+    "kafka-node": lambda folder: npm(folder, "kafka-node@5.0.0"),
     "kafka-4.4": lambda folder: maven(folder, "org.apache.kafka:kafka-clients:4.4.0", "org.slf4j:slf4j-reload4j:1.7.36"),
     "kafkajs": lambda folder: npm(folder, "kafkajs@2.2.4"),
     "django": lambda folder: pip(folder, "django==5.2.*", "psycopg[binary]==3.2.*", "pymysql==1.1.*"),
@@ -156,6 +159,6 @@ def make_importable(name: str, first: bool = False) -> str:
 
 if __name__ == "__main__":
     not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
-                          "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres")
+                          "kafka-3.9-server", "kafka-node", "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

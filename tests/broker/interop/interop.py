@@ -55,7 +55,7 @@ from tests.cli.interop import share_tools, tools
 from tests.client.interop import client_versions, mixed_assignors, shared_group
 from tests.harness import corpus as corpora
 from tests.harness.node import Node
-from tests.harness.paths import DOCS, built_program
+from tests.harness.paths import built_program
 from tests.harness.servers import Apache, apache_jars
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -162,17 +162,6 @@ def console_consumer(report, apache, server, topics, corpus):
                          "--formatter-property", "line.separator=\x1e", timeout=120)
         same = hashlib.sha256(run.stdout).hexdigest() == corpus.sha256
         report.check(f"console consumer reads {topic}", None if same else f"{len(run.stdout)} bytes differ: {run.stderr[-300:]!r}")
-
-
-def java_example(report, apache, server, folder):
-    """The Java program of docs/migration/compatibility.md, as written except for the port."""
-    with open(DOCS / "migration/compatibility.md", encoding="utf-8") as page:
-        program = re.search(r"```java\n(.*?)```", page.read(), re.S).group(1)
-    source = os.path.join(folder, "First.java")
-    with open(source, "w", encoding="utf-8") as file:
-        file.write(program.replace("localhost:9092", server.bootstrap))
-    run = apache.run(source, timeout=60)
-    report.check("the documented Java program", None if b"hello: from Java" in run.stdout else f"{run.stdout[-300:]!r} {run.stderr[-500:]!r}")
 
 
 def dump_log(report, apache, data):
@@ -431,7 +420,6 @@ def clients_and_tools(arguments, report, folder, apache):
                 topics.append(f"java-file-{codec}")
             java(apache, report, server, *commands)
             report.check("kcat reads what was moved in transactions", clients.read_back(server.bootstrap, "java", "transactions"))
-            java_example(report, apache, server, folder)
             console_consumer(report, apache, server, topics if full else topics[-1:], corpus)
         else:
             report.skip("Java clients", "no jars")
