@@ -87,6 +87,9 @@ done
 find "$here" -path "$here/monitoring/*" -type f ! -name '*.py' ! -name '*.pyc' ! -name '*_test.yml' ! -name 'requirements.txt' | while read -r file; do
   put 644 "$file" "$share/highwater/${file#"$here"/}"
 done
+for file in "$here"/access/*.yaml; do
+  put 644 "$file" "$share/highwater/access/${file##*/}"
+done
 for sample in "$here"/*.properties; do
   config=$etc/highwater/${sample##*/}
   if [ -e "$destination$config" ]; then

@@ -71,7 +71,8 @@ class Guide(DocTest):
     def test_no_other_page_has_commands(self):
         pages = {page.name: page.read_text(encoding="utf-8") for page in GUIDE.glob("*.md")}
         tested = {"lab.md", "applications.md", "sizing.md", "production.md"}
-        tested |= {"troubleshooting.md", "tour.md", "operations.md", "secure-cluster.md", "maintenance.md", "takeover.md"}  # by other tests
+        tested |= {"troubleshooting.md", "tour.md", "operations.md", "secure-cluster.md", "maintenance.md", "takeover.md",
+                   "shared-installation.md"}  # by other tests
         self.assertEqual({name for name, text in pages.items() if "```" in text}, tested)
 
 

@@ -13,15 +13,20 @@ from tests.harness.waiting import PATIENCE, until
 PAGE = DOCS / "security/security.md"
 
 
+def blocks_of_the_guide(port: int) -> list[str]:
+    page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), (DOCS / "guide/secure-cluster.md").read_text(encoding="utf-8"))
+    return re.findall(r"(?s)```sh\n(.*?)```", page)
+
+
 class SecureSetup(DocTest):
     def follow_instructions(self, node):
         node.wait_for("--list")
         return self.shell("\n".join(re.findall(r"(?m)^  ((?:echo|kcat|highwater) .*)$", node.output)))
 
     def test_the_commands_of_the_page_work(self):
-        port = free_ports(2)
+        port = free_ports(6)
         page = re.sub(r":(909[23])\b", lambda found: f":{port + int(found[1]) - 9092}", PAGE.read_text(encoding="utf-8"))
-        dev, add_user, set_up, server, create_topic, renew, reconfigure = re.findall(r"(?s)```sh\n(.*?)```", page)
+        dev, add_user, renew, reconfigure = re.findall(r"(?s)```sh\n(.*?)```", page)
         node = self.serve(f"{dev} --port {port}")
         node.port_of("SASL_SSL")
         self.assertIn("\nhello\n", self.shell(add_user))
@@ -29,11 +34,13 @@ class SecureSetup(DocTest):
         self.assertIn("Topic authorization failed", self.shell(write_as_alice, 1))
         self.assertEqual(node.stop(), 0)
 
+        set_up, servers, *_ = blocks_of_the_guide(port)
         self.shell(set_up)
-        node = self.serve(server)
+        node = self.serve(servers.splitlines()[0])
         node.port_of("SSL")
-        self.assertIn("Created topic orders", self.shell(create_topic))
-        self.shell("cat server.properties admin.properties > both")
+        create_topic = f"highwater topic create orders --replicas 1 -b localhost:{port} --command-config admin.properties"
+        self.shell(create_topic)
+        self.shell("cat node-1.properties admin.properties > both")
         add_controller = f"highwater metadata-quorum --bootstrap-server localhost:{port} --command-config both add-controller --dry-run"
         self.assertNotIn("WARN", self.shell(add_controller))
         self.shell(renew)
@@ -46,8 +53,7 @@ class SecureSetup(DocTest):
 
     def test_the_recipe_for_three_nodes_works_and_status_notices_a_missing_step(self):
         port = free_ports(6)
-        page = re.sub(r"\b909\d\b", lambda found: str(port + int(found[0]) - 9092), (DOCS / "guide/secure-cluster.md").read_text(encoding="utf-8"))
-        set_up, servers, add_voters, use, use_kcat = re.findall(r"(?s)```sh\n(.*?)```", page)
+        set_up, servers, add_voters, use, use_kcat = blocks_of_the_guide(port)
 
         def status():
             return self.shell(f"highwater status -b localhost:{port} --command-config admin.properties || true")
