@@ -11,6 +11,7 @@
 #include "broker/server/network/login.h"
 #include "broker/server/network/peer_text.h"
 #include "common/protocol/activity/removed_versions.h"
+#include "common/protocol/api/removed_versions.h"
 
 namespace highwater::server {
 namespace {
@@ -111,7 +112,7 @@ void Connection::take_frame(Slice frame) {
                   frames_.in_scratch(), last_active_, first_byte};
   if (request.handler == nullptr) {
     const bool falls_back = header->api != nullptr && header->api->key == api::ApiKey::api_versions;
-    if (!falls_back && header->api != nullptr && header->version >= 0 && header->version < header->api->lowest)
+    if (!falls_back && header->api != nullptr && api::is_removed_version(*header->api, header->version))
       return refuse(report_removed_version(room_.doors.activity, peer_, *header));
     if (!falls_back) {
       return refuse("API key " + std::to_string(header->key) + " in version " + std::to_string(header->version) +
