@@ -50,6 +50,7 @@ Result<DevLayout> DevLayout::create(const DevOptions& options) {
     file.cluster_id = properties_of(options, number).cluster_id.value_or("");
   const bool is_new = file.cluster_id.empty();
   if (is_new) file.cluster_id = random_uuid();
+  layout.is_new_ = is_new;
   const auto stored = DevClusterFile::read(options.data, file.cluster_id);
   const bool has_one_voter = !stored && !is_new && (began_alone(options) || !properties_of(options, 3).cluster_id);
   if (!stored && !is_new && !has_one_voter && options.port == 0)
@@ -97,6 +98,8 @@ Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored
 configs::ConfigMap DevLayout::preset(int number) const {
   const DevMember member{number, file_.nodes};
   configs::ConfigMap values = dev_member(options_->data, file_.port, options_->listen, member);
+  // A cluster stores it at its first start. Later, another value would only cause a warning.
+  if (!is_new_) values.erase("min.insync.replicas");
   if (number > file_.nodes) {  // a later broker skips the ports of voters 2 and 3
     const configs::ConfigMap shifted =
         dev_member(options_->data, file_.port, options_->listen, {number + 2, file_.nodes});

@@ -34,6 +34,7 @@ class DevLayout {
 
   const DevOptions* options_;
   DevClusterFile file_;
+  bool is_new_ = false;
   std::vector<program::PortReservation>
       reservations_;  // with --port 0, so that a node that restarts finds its ports free
 };
