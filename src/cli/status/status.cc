@@ -144,8 +144,19 @@ std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const 
   return std::nullopt;
 }
 
+// Only a note, since a worker is also not ready during a rebalance. The survey reports other services that are down.
+std::optional<std::string> ask_readiness(const usage::ServiceAddress& address) {
+  if (!address.is_configured) return std::nullopt;
+  const auto response = address.send({.url = "/readyz", .timeout = Duration::from_seconds(2)});
+  if (response ? response->status != 503 : address.service != usage::Service::registry) return std::nullopt;
+  const std::string cause = response ? response->body.substr(0, std::min<std::size_t>(response->body.find('\n'), 1000))
+                                     : response.error().text;
+  return printable("The service at " + address.url + " is not ready: " + cause);
+}
+
 // Returns notes.
 std::vector<std::string> check_work(Session& session, usage::Services services, health::Health& cluster) {
+  const std::vector<usage::ServiceAddress> all = services.addresses;
   std::erase_if(services.addresses,
                 [](const usage::ServiceAddress& address) { return address.service == usage::Service::registry; });
   usage::ClusterEvidence evidence{.id = cluster.cluster_id};
@@ -160,7 +171,11 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
     if (work.trouble && work.trouble->condition == "failed") continue;
     if (auto stopped = ask_mirror(services, work.name)) work.trouble = std::move(stopped);
   }
-  return add_work_problems(dependents, map.gaps(), cluster);
+  std::vector<std::string> notes = add_work_problems(dependents, map.gaps(), cluster);
+  if (std::ranges::any_of(map.gaps(), &usage::Gap::is_failure)) return notes;
+  for (const usage::ServiceAddress& address : all)
+    if (auto note = ask_readiness(address)) notes.push_back(std::move(*note));
+  return notes;
 }
 
 // Only advice, since anyone who reaches a listener can send such a request.

@@ -45,7 +45,7 @@ constexpr KeyPair other_keys[] = {
     {"queue.buffering.max.messages", "use buffer.memory, in bytes"},
     {"queued.max.messages.kbytes", "use fetch.max.bytes"},
     {"queued.min.messages", "use fetch.max.bytes"},
-    {"socket.keepalive.enable", "use connections.max.idle.ms"},
+    {"socket.keepalive.enable", "use connections.max.idle.ms, where -1 means never"},
     {"socket.timeout.ms", "use request.timeout.ms"},
     {"statistics.interval.ms", "this client keeps no metrics, so remove it"},
     {"topic.metadata.refresh.interval.ms", "use metadata.max.age.ms"}};
@@ -64,7 +64,8 @@ void translate_values(Properties& settings) {
       {"smallest", "earliest"}, {"beginning", "earliest"}, {"largest", "latest"}, {"end", "latest"}, {"error", "none"}};
   for (const auto& [theirs, ours] : resets)
     if (setting_word(settings, "auto.offset.reset") == theirs) settings["auto.offset.reset"] = ours;
-  if (setting_word(settings, "message.timeout.ms") == "0") settings["message.timeout.ms"] = std::to_string(INT32_MAX);
+  for (const char* key : {"message.timeout.ms", "delivery.timeout.ms"})
+    if (setting_word(settings, key) == "0") settings[key] = std::to_string(INT32_MAX);
   if (setting_word(settings, "ssl.ca.location") == "probe") settings.erase("ssl.ca.location");
   if (setting_word(settings, "ssl.endpoint.identification.algorithm") == "none")
     settings["ssl.endpoint.identification.algorithm"].clear();
@@ -92,13 +93,14 @@ std::string jaas_string(std::string_view value) {
 }
 
 Result<void> translate_login(Properties& settings) {
+  if (settings.contains("sasl.jaas.config")) return {};
   const auto user = take_setting(settings, "sasl.username");
   const auto password = take_setting(settings, "sasl.password");
-  if ((!user && !password) || settings.contains("sasl.jaas.config")) return {};
-  if (!user || !password) return failure("sasl.username and sasl.password go together");
+  if (!user && !password) return {};
+  if (!user || !password) return failure("sasl.username and sasl.password must be set together");
   if (trimmed(*user).empty()) return failure("sasl.username is empty");
   if (user->starts_with('"') || user->starts_with('\''))
-    return failure("quotes would be a part of sasl.username and sasl.password; remove them");
+    return failure("quotes would become part of sasl.username and sasl.password; remove them");
   const bool is_plain = setting_word(settings, "sasl.mechanism") == "plain";
   settings["sasl.jaas.config"] = fmt::format("org.apache.kafka.common.security.{} required username={} password={};",
                                              is_plain ? "plain.PlainLoginModule" : "scram.ScramLoginModule",

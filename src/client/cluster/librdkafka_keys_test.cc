@@ -27,7 +27,7 @@ TEST_CASE("sasl.username and sasl.password become a JAAS entry") {
   CHECK(with_java_keys(settings).value().at("sasl.jaas.config") ==
         R"(org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="a\"b\\c";)");
   settings.erase("sasl.password");
-  CHECK(with_java_keys(settings).error().text == "sasl.username and sasl.password go together");
+  CHECK(with_java_keys(settings).error().text == "sasl.username and sasl.password must be set together");
   settings["security.protocol"] = "plaintext";
   CHECK(with_java_keys(settings).value().contains("sasl.username"));
 }

@@ -234,7 +234,13 @@ void await_replacement(Session& session, const PersistentQuery& query, Applied& 
 }
 
 SqlResult<void> check_server_may_run(const Session& session, const std::string& query_id, const Engine& engine) {
-  if (query_id.empty() || session.user->acts_as_service()) return {};
+  // With such a setting, queries do not run as the server's user.
+  const auto is_login = [](const auto& setting) {
+    return setting.first.contains(".sasl.") || setting.first.contains(".ssl.");
+  };
+  if (query_id.empty() || session.user->acts_as_service() ||
+      std::ranges::any_of(session.backend.settings.streams, is_login))
+    return {};
   const auto missing =
       services::find_missing_own_right(session.backend.context, permissions_of(engine.queries().at(query_id).latest()));
   if (!missing) return {};

@@ -45,6 +45,9 @@ class Page(SharedInstallation):
         self.assertEqual([line for service in services for line in service.lines if " WARN " in line or " ERROR " in line], [])
         self.assertNotIn(password, logs)
 
+        services[list(SERVICE_PORTS).index("registry")].kill()
+        self.assertIn(f"{self.url_of('registry')} is not ready", self.shell(status + " || true"))
+
 
 if __name__ == "__main__":
     unittest.main()

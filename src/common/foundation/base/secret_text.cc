@@ -32,29 +32,36 @@ bool has_public_path(std::string_view scheme) {
   return std::ranges::count(schemes, lower_case(scheme)) > 0;
 }
 
-void add_url_parts(std::string_view scheme, std::string_view url, std::vector<std::string_view>& parts) {
-  const std::string_view authority = url.substr(0, url.find_first_of("/?#"));
-  // The password may have one of these signs without an escape.
-  const bool has_port = authority.find_first_not_of("0123456789", authority.rfind(':') + 1) == std::string_view::npos;
-  if (authority.contains(':') && !has_port && url.substr(authority.size()).contains('@')) return parts.push_back(url);
-  if (const std::size_t at = authority.rfind('@'); at != std::string_view::npos) {
-    if (at > 0) parts.push_back(url.substr(0, at));
-    url.remove_prefix(at);
-  }
-  const std::size_t target = url.find_first_of(has_public_path(scheme) ? "?#; " : "/?#; ");
-  if (target != std::string_view::npos && target + 1 < url.size()) parts.push_back(url.substr(target + 1));
-}
-
 // Whether the text ends with what announces a secret.
 bool announces_secret(std::string_view text) {
   const char sign = text.back();
   if (sign != '=' && sign != ':' && sign != ' ') return false;
   text.remove_suffix(1);
   if (sign == ' ') return lower_case(final_word(text)) == "bearer";
-  if (text.ends_with('"')) return names_secret(final_word(text.substr(0, text.size() - 1), "._-"));
+  text = text.substr(0, text.find_last_not_of(' ') + 1);
+  if (text.ends_with('"') || text.ends_with('\''))
+    return names_secret(final_word(text.substr(0, text.size() - 1), "._-"));
   const std::string_view name = final_word(text, "._-");
   // A colon also follows hosts, and the providers of references.
   return names_secret(name) && (sign == '=' || name.contains('-') || lower_case(name) == "authorization");
+}
+
+void add_url_parts(std::string_view scheme, std::string_view url, std::vector<std::string_view>& parts) {
+  const std::string_view authority = url.substr(0, url.find_first_of("/?#"));
+  // The password may have one of these signs without an escape.
+  const bool has_port = authority.find_first_not_of("0123456789", authority.rfind(':') + 1) == std::string_view::npos;
+  const std::string_view rest = url.substr(authority.size());
+  if (authority.contains(':') && (has_port ? rest.substr(0, rest.find('=')) : rest).contains('@'))
+    return parts.push_back(url);
+  if (const std::size_t at = authority.rfind('@'); at != std::string_view::npos) {
+    if (at > 0) parts.push_back(url.substr(0, at));
+    url.remove_prefix(at);
+  }
+  std::size_t target = url.find_first_of(has_public_path(scheme) ? "?#; " : "/?#; ");
+  // MySQL's URLs may have (host=h,password=p) as their host.
+  for (std::size_t at = url.find('='); at < target; at = url.find('=', at + 1))
+    if (announces_secret(url.substr(0, at + 1))) target = at;
+  if (target != std::string_view::npos && target + 1 < url.size()) parts.push_back(url.substr(target + 1));
 }
 
 }  // namespace

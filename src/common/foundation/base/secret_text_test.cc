@@ -26,6 +26,11 @@ TEST_CASE("secrets within a value are hidden") {
         {"Accept:json|Authorization:Basic P", "Accept:json|Authorization:[hidden]"},
         {R"({"api_key":"P"})", R"({"api_key":[hidden])"},
         {"https://u:p/w@h/", "https://[hidden]"},
+        {"postgresql://u:12/ab@h", "postgresql://[hidden]"},
+        {"jdbc:mysql://(host=h,password=P)/db", "jdbc:mysql://(host=h,password=[hidden]"},
+        {"jdbc:postgresql://h:1/db&password=P", "jdbc:postgresql://h:1/db&password=[hidden]"},
+        {"jdbc:postgresql://h:1/db?user=a@b", "jdbc:postgresql://h:1/db?[hidden]"},
+        {"{'Authorization' : 'Basic P'}", "{'Authorization' :[hidden]"},
         {"Bearer T", "Bearer [hidden]"}})
     CHECK(hide_secrets("", value) == shown);
 }

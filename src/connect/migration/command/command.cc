@@ -19,8 +19,6 @@ namespace {
 
 using tools::Arguments;
 
-}
-
 Json plan_json(const Plan& plan) {
   constexpr std::string_view actions[] = {"move", "none", "stay", "conflict"};  // in the order of Outcome
   Json connectors = Json::array();

@@ -137,8 +137,17 @@ class Translator {
     if (!out_.commits_signals && value("signal.enabled.channels").contains("kafka"))
       out_.return_notes.emplace_back(
           "This release of Debezium ignores the signals that its topic gets during the move.");
+    if (value("signal.enabled.channels").contains("kafka") && !has("signal.kafka.groupId"))
+      out_.differences.emplace_back(
+          "If another connector reads its signal topic, first give it its own signal.kafka.groupId, or it may miss "
+          "signals.");
     if (!is_class("PostgresConnector")) {
       out_.return_notes.emplace_back("If it is stopped within a large transaction, Debezium sends all of that again.");
+      out_.differences.emplace_back(
+          is("provide.transaction.metadata", "true")
+              ? "With provide.transaction.metadata, its last transaction arrives again, even with exactly-once support."
+              : "Its last transaction may arrive again if it is compressed or a DDL statement, or ends with a "
+                "heartbeat.");
     } else if (release < Release{2, 2}) {
       out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
     } else {

@@ -206,8 +206,7 @@ Result<TableSchema> TableSchema::parse(const Json& json) {
 Json TableSchema::to_json() const {
   Json json = type_json(root);
   json.add("schema-id", id);
-  auto identifiers = json_array(identifier_ids);
-  if (!identifiers.is_null()) json.add("identifier-field-ids", std::move(identifiers));
+  if (!identifier_ids.empty()) json.add("identifier-field-ids", json_array(identifier_ids));
   return json;
 }
 
