@@ -17,7 +17,7 @@ Rows two() {
 TEST_CASE("columns are as wide as their letters, and nothing in them reaches the terminal") {
   CHECK(rows_text(two(), Output::table) ==
         "TOPIC      IN SYNC  RACK\n"
-        "a\\nb       1,2      -\n"
+        "a\\x0ab     1,2      -\n"
         "\xC3\xA4\\x1b[31m  -        r\n");
 }
 

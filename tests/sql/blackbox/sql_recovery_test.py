@@ -25,7 +25,10 @@ class Recovery(TopicsTest):
                     "ksql.query.retry.backoff.max.ms": 400})
         self.sql.auth = owner
         self.ksql(stream("guarded", 1))
+        self.assertIn("User:server needs WRITE on topic GUARDED_C", self.ksql(COPY.format("guarded"), status=403)["message"])
+        platform.allow(name, "Write", "--topic", "GUARDED_C")
         query = self.create(COPY.format("guarded"))
+        platform.tool("acls", "--remove", "--force", "--allow-principal", f"User:{name}", "--operation", "Write", "--topic", "GUARDED_C")
         self.insert("guarded", [("a", 1)])
         self.await_error(query, "GUARDED_C")
         platform.allow(name, "Write", "--topic", "GUARDED_C")

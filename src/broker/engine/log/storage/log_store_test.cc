@@ -435,7 +435,7 @@ io::Task<void> asks_again_and_again(StoreProgram& p) {
   }
   REQUIRE(p.errors.lines.size() == 2);
   CHECK(p.errors.lines[0].starts_with("Appending to /log failed: "));
-  CHECK(p.errors.lines[1].starts_with("Appending to /log failed, and "));
+  CHECK(p.errors.lines[1].starts_with("Appending to /log failed (and "));
 }
 
 TEST_CASE("a full disk is told of every ten seconds, not at each attempt") {

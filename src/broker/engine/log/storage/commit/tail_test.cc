@@ -38,10 +38,10 @@ TEST_CASE("the tails of many logs stay within the budget of their core") {
 TEST_CASE("the memory of a tail includes its list of batches") {
   TailMemory memory(48 << 10, 48 << 10);
   Tail tail(memory);
-  append_written(tail, 0, 10);
+  append_written(tail, 0, 6);  // too few for a chunk that is kept for reuse
   CHECK(memory.held() > memory.used());
-  tail.truncate_to(9);
-  tail.forget_below(9);
+  tail.truncate_to(5);
+  tail.forget_below(4);
   tail.clear();
   CHECK(memory.held() == 0);
 }
