@@ -121,7 +121,7 @@ class EarlyReplacement(QuorumTest):
     def test_a_frozen_broker_of_a_separate_controller(self):
         self.start({1: "controller", 2: "broker", 3: "broker", 4: "broker"})
         self.check_frozen("orders", 2)
-        self.assertRegex(self.quorum.members[1].process.output, r"Fenced broker 2: it has sent no report for \d+ ms, .* too: [34]")
+        self.assertRegex(self.quorum.members[1].process.output, r"Fenced broker 2: it has sent no report for \d+ ms, .* either: [34]")
         self.assertGreaterEqual(Scrape(self.http[1]).sum("highwater_silent_brokers_fenced_total"), 1)
         self.assertGreaterEqual(Scrape(self.http[3], self.http[4]).sum("highwater_peer_silences_total"), 1)
 
