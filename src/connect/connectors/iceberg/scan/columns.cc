@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/config.h"
 #include "connect/api/scanning.h"
 
 namespace highwater::connect::iceberg_scan {

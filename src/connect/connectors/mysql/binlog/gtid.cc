@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/foundation/base/bytes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
