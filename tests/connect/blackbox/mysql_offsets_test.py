@@ -44,6 +44,24 @@ class Offsets(CaptureTest):
         self.wait_for_offset("begun")
         self.assertNotIn("row", self.offset("begun"))
 
+    def test_what_debezium_has_sent_with_transaction_metadata_is_skipped(self):
+        """The offsets of its BEGIN, of a heartbeat after the first rows, and of its END, which still precedes the transaction."""
+        for name, event, ids, bounds in (("opened", 0, [1, 2, 3, 9], ["END"]), ("halved", 2, [3, 9], ["END"]), ("ended", 5, [9], [])):
+            with self.subTest(name):
+                self.database.sql(f"CREATE TABLE {name} (id int PRIMARY KEY)")
+                self.stream(name, config={"provide.transaction.metadata": "true"})
+                self.stop(name)
+                file, start = self.database.position()
+                self.database.sql(f"BEGIN; INSERT INTO {name} VALUES (1), (2); INSERT INTO {name} VALUES (3); COMMIT")
+                begin = next(row for row in self.database.sql(f"SHOW BINLOG EVENTS IN '{file}' FROM {start}") if row[5].startswith("BEGIN"))
+                transaction = begin[5].split()[-1] if IS_MARIADB else f"file={file},pos={begin[1]}"
+                self.set_offset(name, {"file": file, "pos": begin[1], "event": event, "transaction_id": transaction})
+                self.resume(name)
+                self.database.sql(f"INSERT INTO {name} VALUES (9)")
+                self.wait_for_offset(name)
+                self.assertEqual(self.ids(name, len(ids)), ids)
+                self.assertEqual([value["status"] for _, value in self.records(f"{name}.transaction", len(bounds) + 2)], [*bounds, "BEGIN", "END"])
+
     def test_a_recovery_does_not_drop_an_interrupted_snapshot(self):
         self.database.sql(f"CREATE TABLE halted (n bigint unsigned); INSERT INTO halted VALUES ({TOO_LARGE})")
         self.capture("halted", config=STRICT)

@@ -1,12 +1,14 @@
 """Exactly-once sources with finished signals move from Apache's worker with Debezium 3.6 and back, under writes, and each event arrives once.
 
 The last transaction before each move is large, and the second move to our worker finds the sources idle.
+All sources but `mysql` have transaction metadata. That one ends with a DDL statement before it is idle.
 """
 
 import argparse
 import collections
 import concurrent.futures
 import contextlib
+import functools
 import json
 import threading
 from collections.abc import Callable, Iterator
@@ -23,7 +25,8 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform, write_properties
 
 SERVERS: dict[str, Callable[[], Any]] = {"postgres": Postgres, "mysql": lambda: MySql("mysql", True), "mysql-files": lambda: MySql("mysql"),
-                                         "mariadb": lambda: MySql("mariadb")}
+                                         "mariadb": lambda: MySql("mariadb"),
+                                         "mysql-compressed": lambda: MySql("mysql", True, ["--binlog-transaction-compression=ON"])}
 STILL_ROWS = 5
 SNAPSHOT_MEMBERS = {"incremental_snapshot_collections", "snapshot_queue"}
 
@@ -43,8 +46,10 @@ class Source:
 
     def create(self, lab: Lab) -> None:
         settings = {"exactly.once.support": "required", "signal.enabled.channels": "source,kafka", "signal.data.collection": f"{self.schema}.signals",
-                    "signal.kafka.topic": f"{self.name}-signal", "signal.kafka.bootstrap.servers": lab.bootstrap, "signal.poll.interval.ms": 500}
+                    "signal.kafka.topic": f"{self.name}-signal", "signal.kafka.bootstrap.servers": lab.bootstrap, "signal.poll.interval.ms": 500,
+                    "provide.transaction.metadata": str(self.name != "mysql").lower()}
         if not self.is_postgres:
+            settings |= {"include.schema.changes": "true"}
             settings |= {"schema.history.internal.kafka.topic": f"{self.name}-history", "schema.history.internal.kafka.bootstrap.servers": lab.bootstrap}
         tables = ",".join(f"{self.schema}.{table}" for table in ("busy", "still", "signals"))
         lab.create(self.name, self.database.source(self.name, tables) | PLAIN | settings)
@@ -77,6 +82,9 @@ class Source:
 
         lab.wait(f"the end of the read of {self.name}", has_ended, START_SECONDS, 0.5)
 
+    def alterations(self, lab: Lab) -> int:
+        return sum("before the move" in json.loads(record["payload"])["ddl"] for record in lab.consume(self.name))
+
     def check(self, lab: Lab) -> None:
         self.write(500)
         found = lab.wait(f"the events of {self.name}", lambda: self.expected[-1] in (events := self.events(lab, "busy")) and events, START_SECONDS, 0.5)
@@ -84,6 +92,10 @@ class Source:
         assert found == self.expected, f"{self.name}: {repeated.total()} repeated, as {list(repeated)[:3]}; {lost.total()} lost, as {list(lost)[:3]}"
         reads = self.events(lab, "still")
         assert reads == [("r", n) for n in range(STILL_ROWS)] * self.reads, f"{self.name}: {len(reads)} rows from {self.reads} reads"
+        if self.name != "mysql":
+            bounds = [json.loads(record["payload"]) for record in lab.consume(f"{self.name}.transaction")]
+            ends = [bound["id"].split(":")[0] if self.is_postgres else bound["id"] for bound in bounds if bound["status"] == "END"]
+            assert len(ends) == len(set(ends)) > 0, f"{self.name}: {len(ends)} END records for {len(set(ends))} transactions"
 
 
 @contextlib.contextmanager
@@ -126,11 +138,16 @@ def main() -> None:
                 step(source, old)
         new.names += old.names
         for lab, direction, written in ((new, (), sources), (old, ("--back",), sources), (new, (), [])):
+            altered = [source for source in sources if source.name == "mysql" and not written]
+            for source in altered:
+                source.sql("ALTER TABLE still COMMENT 'before the move'")
+                old.wait("the DDL statement", functools.partial(source.alterations, old), START_SECONDS, 0.5)
             with writing(written):
                 print(migration.run("--execute", *direction), flush=True)
             for step in (Source.signal, Source.check):
                 for source in sources:
                     step(source, lab)
+            assert all(source.alterations(lab) == 1 for source in altered), "the DDL statement is repeated"
     for source in sources:
         print(f"{source.name}: {len(source.expected)} changes and {source.reads - 1} signals arrived once, through three moves")
 

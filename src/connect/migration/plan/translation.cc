@@ -143,17 +143,15 @@ class Translator {
           "signals.");
     if (!is_class("PostgresConnector")) {
       out_.return_notes.emplace_back("If it is stopped within a large transaction, Debezium sends all of that again.");
-      out_.differences.emplace_back(
-          is("provide.transaction.metadata", "true")
-              ? "With provide.transaction.metadata, its last transaction arrives again, even with exactly-once support."
-              : "Its last transaction may arrive again if it is compressed or a DDL statement, or ends with a "
-                "heartbeat.");
+      if (!is("provide.transaction.metadata", "true"))
+        out_.differences.emplace_back(
+            "Its last transaction may arrive again if it ends with a heartbeat, or is a DDL statement of MariaDB.");
     } else if (release < Release{2, 2}) {
       out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
     } else {
       const char* const text =
-          "If the last row before the move is of a COPY, rows from the same page of its table arrive again, even with "
-          "exactly-once support.";
+          "Even with exactly-once support, the BEGIN record of an open transaction may arrive again. If the last row "
+          "before the move is of a COPY, rows from the same page of its table arrive again.";
       out_.differences.emplace_back(text);
       out_.return_notes.emplace_back(text);
     }

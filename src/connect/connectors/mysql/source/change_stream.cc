@@ -154,6 +154,9 @@ TaskResult<> ChangeStream::begin_delivery(Transaction& transaction) {
   offset_.open_transaction = transaction.id();
   delivered_changes_ = offset_.open_transaction == resumed_transaction_ ? std::exchange(resumed_changes_, 0) : 0;
   offset_.open_changes = delivered_changes_;
+  sent_ = offset_.sent;
+  if (sent_ && sent_->start.at != Coordinates{transaction.end.file, transaction.begin_position}) sent_.reset();
+  if (sent_ && sent_->rows == 0 && sent_->transaction != offset_.open_transaction) sent_.reset();
   origin_.server_id = transaction.server_id;
   origin_.gtid = transaction.gtid ? Value::string(offset_.open_transaction) : Value();
   if (origin_.file.as_string() != content.start.file) origin_.file = Value::string(content.start.file);
@@ -200,7 +203,9 @@ TaskResult<> ChangeStream::read_again() {
 void ChangeStream::end_delivery(std::vector<Record>& records) {
   const std::int64_t time_us =
       transaction_->commit_us != 0 ? transaction_->commit_us : transaction_->time * 1'000'000LL;
+  const std::size_t first = records.size();
   if (bounds_) bounds_->end(offset_.open_transaction, time_us, records);
+  if (was_sent(transaction_->last_index)) records.resize(first);
   advance(offset_.position, *transaction_);
   offset_.history = schemas_.history_head();
   offset_.history_filter = schemas_.history_filter(offset_.position);
@@ -213,16 +218,21 @@ void ChangeStream::end_delivery(std::vector<Record>& records) {
   transaction_ = nullptr;
 }
 
+// Whether Debezium has sent the current row of this event. Without a row, its offset is that of a record after the
+// event's rows, such as END, which precedes its step beyond the transaction (handleTransactionCompletion).
+bool ChangeStream::was_sent(std::uint64_t index) const {
+  // Our index counts MySQL's BEGIN, but not the GTID event that opens a transaction of MariaDB.
+  const std::uint64_t event = index - (transaction_->content.thread ? 1 : 0);
+  return sent_ && (event < sent_->event || (event == sent_->event && (sent_->rows == 0 || origin_.row < sent_->rows)));
+}
+
 // False if an earlier task, or Debezium, has delivered the change.
 bool ChangeStream::count_change() {
   bytes_ += capture::event_overhead_bytes;
-  if (const auto& sent = offset_.sent;
-      sent && sent->start.at == Coordinates{transaction_->end.file, transaction_->begin_position}) {
-    // Our index counts MySQL's BEGIN, but not the GTID event that opens a transaction of MariaDB.
-    const Content& content = transaction_->content;
-    const std::uint64_t event = content.entries[next_entry_ - 1].index - (content.thread ? 1 : 0);
-    if (std::pair(event, origin_.row) < std::pair(sent->event, sent->rows)) delivered_changes_ = changes_ + 1;
-  }
+  const Entry& entry = transaction_->content.entries[next_entry_ - 1];
+  if (was_sent(entry.index) ||
+      (std::holds_alternative<Statement>(entry.body) && transaction_->end == offset_.sent_statement))
+    delivered_changes_ = changes_ + 1;
   if (++changes_ <= delivered_changes_) return false;
   offset_.sent.reset();
   offset_.open_changes = changes_;
@@ -231,7 +241,10 @@ bool ChangeStream::count_change() {
 
 // The events of a delivered change are only numbered.
 void ChangeStream::finish_change(const std::string& table, std::vector<Record>& records, std::size_t first) {
+  const std::size_t size = records.size();
   if (bounds_) bounds_->add(table, offset_.open_transaction, origin_.time_us, records, first);
+  if (sent_ && !sent_->transaction.empty() && records.size() > size)
+    records.erase(records.begin() + static_cast<std::ptrdiff_t>(first));  // Debezium has sent BEGIN
   if (changes_ <= delivered_changes_) records.resize(first);
 }
 

@@ -65,6 +65,7 @@ class ChangeStream {
   TaskResult<> check_repeats(const Table& table);
   TaskResult<> on_row(std::vector<Record>& records);
   TaskResult<> skip_partial_rows(const Failure& cause);
+  bool was_sent(std::uint64_t index) const;
   bool count_change();
   void finish_change(const std::string& table, std::vector<Record>& records, std::size_t first);
 
@@ -94,6 +95,7 @@ class ChangeStream {
   std::size_t next_entry_ = 0;
   std::int64_t changes_ = 0;            // that were read
   std::int64_t delivered_changes_ = 0;  // by an earlier task
+  std::optional<SentRows> sent_;        // by Debezium
   Origin origin_;
   const Binding* binding_ = nullptr;  // while rows_ has an event
   mysql_binlog::RowReader rows_;

@@ -57,9 +57,11 @@ Result<Offset> Offset::from_json(const Json& json) {
   const std::string& snapshot = json["snapshot"].text();
   offset.is_in_snapshot = !snapshot.empty() && snapshot != "false" && snapshot != "INCREMENTAL" &&
                           snapshot != "BLOCKING" && json["snapshot_completed"].text() != "true";
-  // Without rows, Debezium may have counted events outside a transaction.
-  if (const auto rows = number_at<std::int32_t>(json, "row"); rows > 0)
-    offset.sent = {offset.position, number_at<std::uint64_t>(json, "event"), rows};
+  const SentRows sent{offset.position, number_at<std::uint64_t>(json, "event"), number_at<std::int32_t>(json, "row"),
+                      json["transaction_id"].text()};
+  // Otherwise Debezium may have counted events outside a transaction.
+  if (sent.rows > 0 || !sent.transaction.empty()) offset.sent = sent;
+  if (!json.contains("checksum")) offset.sent_statement = offset.position.at;
   if (json["checksum"].as_int() != position_checksum(json)) return offset;
   Position& position = offset.position;
   if (json.contains("gtids") && !position.gtids) position.gtids.emplace();
@@ -88,6 +90,7 @@ Json Offset::to_json() const {
     Json json = sent->start.to_json();
     json.add("event", sent->event);
     json.add("row", sent->rows);
+    if (!sent->transaction.empty()) json.add("transaction_id", sent->transaction);
     return json;
   }
   Json json = position.to_json();

@@ -60,6 +60,7 @@ struct SentRows {
   Position start;
   std::uint64_t event = 0;  // counted from the one that opens the transaction, which is 0
   std::int32_t rows = 0;    // of that event
+  std::string transaction;  // its id, if Debezium has sent a BEGIN record for it
 };
 
 struct Offset {
@@ -76,11 +77,12 @@ struct Offset {
   std::int64_t open_changes = 0;
   std::int64_t open_filter = 0;
   std::optional<SentRows> sent;  // until the stream has passed them, the offset keeps Debezium's form
+  Coordinates sent_statement;    // its end: Debezium's position follows its last DDL statement, but its GTIDs do not
   // Of the last transaction, for people.
   std::uint32_t time = 0;
   std::uint32_t server_id = 0;
 
-  // Of Debezium's offset and an edited one, only file, pos, gtids, snapshot, event and row count.
+  // Of Debezium's offset and an edited one, only file, pos, gtids, snapshot, event, row and transaction_id count.
   static Result<Offset> from_json(const Json& json);
   Json to_json() const;
 };

@@ -118,6 +118,7 @@ void TransactionBuilder::begin(const mysql_binlog::Header& header, const std::st
 
 bool TransactionBuilder::end(Transaction::Kind kind) {
   transaction_.kind = kind;
+  transaction_.last_index = index_;
   state_ = State::outside;
   return true;
 }

@@ -87,6 +87,7 @@ struct Transaction {
   Kind kind = Kind::none;
   Content content;
   std::uint64_t begin_position = 0;
+  std::uint64_t last_index = 0;  // as Entry::index
   Coordinates end;
   Fingerprint fingerprint;
   std::optional<mysql_binlog::Gtid> gtid;
