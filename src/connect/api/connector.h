@@ -30,11 +30,13 @@ struct TableGap {
 class TaskContext {
  public:
   virtual const std::string& connector_name() const = 0;
-  virtual int task_index() const = 0;
-  virtual int task_count() const = 0;
+  virtual int task_index() const { return 0; }
+  virtual int task_count() const { return 1; }
   // Passwords and the values of config providers are removed from its lines, as from all errors.
   virtual const Logger& log() const = 0;
   virtual const AllowedPaths& files() const = 0;
+  // A restricted connector must not use credentials from the worker's environment.
+  virtual bool is_restricted() const { return true; }
 
   // True once the task was told to stop and its time to finish is over: give up blocking I/O. Any thread may ask.
   virtual bool is_cancelled() const = 0;
@@ -81,8 +83,6 @@ class SinkContext : public virtual TaskContext {
   virtual std::string topic_id(const kafka::Partition& partition) const = 0;
   // Within put(): the last result of SinkTask::mark() that was stored.
   virtual TaskResult<SinkMark> stored_mark(const kafka::Partition& partition) = 0;
-  // A restricted connector must not use credentials from the worker's environment.
-  virtual bool is_restricted() const = 0;
 
  protected:
   ~SinkContext() = default;

@@ -11,7 +11,7 @@
 
 namespace highwater::connect::verify {
 
-class Connector final : public SinkContext {
+class Connector final : public TaskContext {
  public:
   // The environment outlives the object.
   Connector(const TaskEnvironment& environment, std::string name, ConnectorPtr state, std::stop_token cancellation);
@@ -30,22 +30,12 @@ class Connector final : public SinkContext {
 
   void report_gaps(std::span<const TableGap> gaps) override { offset_gaps_.assign(gaps.begin(), gaps.end()); }
   const std::string& connector_name() const override { return name_; }
-  int task_index() const override { return 0; }
-  int task_count() const override { return 1; }
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return config_.files; }
   bool is_cancelled() const override { return cancellation_.stop_requested(); }
   bool is_restricted() const override { return config_.is_restricted; }
 
  private:
-  // A verification has no records and no offsets.
-  TaskResult<> reject(const Record&, std::string_view reason) override { return fatal(std::string(reason)); }
-  TaskResult<> discard(const Record&, std::string_view reason) override { return fatal(std::string(reason)); }
-  void seek(const kafka::Partition&, const kafka::Position&) override {}
-  void read_again(const kafka::Partition&, const kafka::Position&) override {}
-  std::string topic_id(const kafka::Partition&) const override { return {}; }
-  TaskResult<SinkMark> stored_mark(const kafka::Partition&) override { return {}; }
-
   const TaskEnvironment& environment_;
   std::string name_;
   ConnectorPtr state_;

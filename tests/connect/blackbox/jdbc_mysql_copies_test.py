@@ -76,6 +76,20 @@ class Copies:
         self.expect("SELECT parent.id FROM parent LEFT JOIN child ON up = parent.id", [(2,)])
         self.assertNotIn("CASCADE", str(gaps_of(self.lab, self.prefix + "parent")))
 
+    def test_a_changed_key_that_two_constraints_block_fails_with_both_and_a_remedy(self):
+        self.run_sql("""CREATE TABLE member (id int PRIMARY KEY, email varchar(50)); CREATE UNIQUE INDEX one_email ON member (email);
+                        CREATE TABLE post (id int PRIMARY KEY, up int, CONSTRAINT its_member FOREIGN KEY (up) REFERENCES member (id));
+                        INSERT INTO member VALUES (1, 'a'); INSERT INTO post VALUES (1, 1)""")
+        self.copy("post", [event(1, up=2)])
+        self.copy("member", [event(1), event(2, op="c", email="a")], **{"highwater.missing.row.timeout.ms": 500})
+        trace = self.failure("member")
+        for words in ("its_member", "one_email" if self.prefix == "pg-" else "unique", "Drop that index"):
+            self.assertIn(words, trace)
+        self.run_sql("DROP INDEX one_email" + ("" if self.prefix == "pg-" else " ON member"))
+        for name in ("member", "post"):
+            self.copy(name, [])
+        self.expect("SELECT member.id, email, up FROM member LEFT JOIN post ON up = member.id", [(2, "a", 2)])
+
     def test_a_delete_or_truncate_that_can_cascade_is_a_gap(self):
         for name, rule, removal in (("erased", "CASCADE", event(1)), ("emptied", "SET NULL", ("", event(1, op="t")[1]))):
             with self.subTest(name):

@@ -238,10 +238,8 @@ bool CopyMachine::forget_before(const std::string& table, const Record& truncate
                                 std::span<const std::int64_t> boundary) {
   const origins::Origin origin = origins::origin_of(truncate);
   const auto is_removed = [&](const Entry& entry) {
-    const kafka::Received& place = *entry.record.origin;
-    const auto index = static_cast<std::size_t>(place.partition);
-    return entry.row.first == table && origins::may_delete(origin, entry.origin) &&
-           place.topic == truncate.origin->topic && index < boundary.size() && place.offset < boundary[index];
+    const Place place{origins::partition_of(entry.record), entry.record.origin->offset, entry.origin};
+    return entry.row.first == table && place.precedes(truncate, origin, boundary);
   };
   return !waiting_.take_if(is_removed).empty();
 }

@@ -49,6 +49,7 @@ class CopyMachine : public SinkTask, private origins::RemovalTargets {
   TaskResult<> refuse(const RowChange& change, const Refusal& refusal);
   // For one that finds missing rows only before a commit: fails once the wait is over. Without a reason, it ends.
   TaskResult<> wait_for_row(const std::string& table, const std::optional<std::string>& reason);
+  TaskResult<bool> forget_truncated(const std::string& topic, std::int64_t since_ms);
   // Whether the oldest row in the change's topic has another type in that field, or without a name in its key. If not,
   // a conversion is intended.
   TaskResult<bool> had_other_type(const RowChange& change, std::string_view field);
@@ -74,8 +75,7 @@ class CopyMachine : public SinkTask, private origins::RemovalTargets {
   origins::Effect effect_of(const Record& record, const std::string& table) override;
   std::unique_ptr<origins::RemovalTarget> open_target(const std::string& table, const Record& truncate,
                                                       std::span<const std::int64_t> boundary) override;
-  bool forget_before(const std::string& table, const Record& truncate, std::span<const std::int64_t> boundary);
-  TaskResult<bool> forget_truncated(const std::string& topic, std::int64_t since_ms);
+  virtual bool forget_before(const std::string& table, const Record& truncate, std::span<const std::int64_t> boundary);
   TaskResult<> write_rows(std::size_t end);
   TaskResult<std::size_t> complete_from_conflicts(std::size_t count);
   TaskResult<RowChange> plan_again(const Record& record);

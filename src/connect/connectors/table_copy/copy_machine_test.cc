@@ -124,6 +124,24 @@ TEST_CASE_FIXTURE(OneTask, "rows that reference each other are written together,
   CHECK(world.copy.tables[parents].size() == 30);
 }
 
+// The delete needs the child's update, that needs the insert, and the insert needs the delete.
+TEST_CASE_FIXTURE(OneTask, "a changed key of a parent with a second unique index fits no order of writes") {
+  const Row parent{.body = "b", .code = 1}, child{.body = "b", .parent = 2};
+  world.copy.tables = {{parents, {{1, parent}}}, {children, {{1, {.body = "b", .parent = 1}}}}};
+  const Database source{{{parents, {{2, parent}}}, {children, {{1, child}}}}};
+  CHECK(!world.copy.can_become(source, {}));
+  world.send({parents, 'd', 1, std::nullopt, world.now_ms});
+  world.send({parents, 'c', 2, parent, world.now_ms});
+  world.send({children, 'u', 1, child, world.now_ms});
+  task.run_for(70'000);
+  for (const char* words : {"a foreign key", "a unique index", "Drop that index"}) CHECK(world.failure.contains(words));
+
+  world.failure.clear();
+  world.constraints.unique_index = false;
+  Task(world, world.partitions()).run_for(2000);
+  CHECK((world.copy.tables == source.tables));
+}
+
 TEST_CASE_FIXTURE(OneTask, "children that come before their parents do not cost a transaction each") {
   for (std::int64_t id = 1; id <= 400; ++id)
     world.send({children, 'c', id, Row{.body = "b", .parent = 1}, world.now_ms});

@@ -12,23 +12,15 @@ namespace {
 constexpr std::int64_t keys_per_table = 7;
 constexpr std::size_t max_replayed = 20;
 
-enum class Fault : std::uint8_t {
-  none,
-  bad_value,
-  unsent_row,
-  no_new_row,
-  unapplied_truncate,
-  foreign_row,
-  crossed_constraints
-};
+enum class Fault : std::uint8_t { none, bad_value, unsent_row, no_new_row, unapplied_truncate, foreign_row };
 
 class History {
  public:
   History(std::uint64_t seed, Fault fault) : world(seed, 1 + (seed % 3)), fault_(fault) {
     world.failure_ppm = 30'000;
     world.tolerates_errors = fault != Fault::none && draw(2) == 0;
-    const std::uint64_t kind = draw(3);
-    const bool has_both = fault == Fault::foreign_row || fault == Fault::crossed_constraints;
+    const std::uint64_t kind = draw(5);
+    const bool has_both = fault == Fault::foreign_row || kind >= 3;
     world.constraints = {has_both || kind == 1, has_both || kind == 2};
     const bool has_constraints = has_both || kind != 0;
     world.defers_constraints = has_constraints && draw(4) == 0;
@@ -40,7 +32,7 @@ class History {
   }
 
   void run() {
-    for (int step = 0; step < 50; ++step) {
+    for (int step = 0; step < 50 && world.failure.empty(); ++step) {
       if (step == 25) inject_fault();
       change_source();
       if (draw(20) == 0) replay();
@@ -60,6 +52,15 @@ class History {
       const auto& log = world.topics.logs[partition.topic][static_cast<std::size_t>(partition.index)];
       return world.committed[partition] == std::ssize(log.records);
     });
+  }
+
+  // Those whose truncate event is not committed.
+  std::set<std::string> truncated_tables() {
+    std::set<std::string> tables;
+    for (const std::string& table : {parents, children})
+      for (const Record& record : world.topics.logs[table][0].records)
+        if (record.key.value.is_null() && record.origin->offset >= world.committed[{table, 0}]) tables.insert(table);
+    return tables;
   }
 
   bool shows_wait() const {
@@ -156,7 +157,7 @@ class History {
 
   void inject_fault() {
     constexpr std::int64_t id = keys_per_table + 1;
-    if (fault_ == Fault::none || fault_ == Fault::crossed_constraints) return;
+    if (fault_ == Fault::none) return;
     if (fault_ == Fault::unapplied_truncate) return truncate(children);
     if (fault_ == Fault::foreign_row) world.copy.tables[children][id + 1] = {.code = id};
     Row& row =
@@ -177,31 +178,28 @@ std::uint64_t history_count() {
   return given != nullptr ? std::strtoull(given, nullptr, 10) : 500;
 }
 
-TEST_CASE("an ordinary history ends equal, without a stop, a gap or a held offset") {
+// The one exception needs both a foreign key and a second unique index; copy_machine_test.cc has its smallest history.
+TEST_CASE("an ordinary history ends equal, without a stop, a gap or a held offset, unless no order of writes can") {
+  std::uint64_t cycles = 0;
   for (std::uint64_t seed = 0; seed < history_count() / 5 * 4; ++seed) {
     CAPTURE(seed);
     History history(seed, Fault::none);
     history.run();
-    CHECK(history.world.failure == "");
-    if (!history.world.failure.empty()) continue;
+    const World& world = history.world;
+    if (!world.copy.can_become(history.source, world.constraints, history.truncated_tables())) {
+      CHECK((world.constraints.foreign_key && world.constraints.unique_index));
+      CHECK((!world.failure.empty() || (!history.is_committed() && history.shows_wait())));
+      ++cycles;
+      continue;
+    }
+    CHECK(world.failure == "");
+    if (!world.failure.empty()) continue;
     CHECK(history.is_committed());
-    CHECK(history.world.gaps.empty());
-    CHECK((history.world.copy.tables == history.source.tables));
+    CHECK(world.gaps.empty());
+    CHECK((world.copy.tables == history.source.tables));
   }
-}
-
-// Outdated rows can then refuse each other's changes in a cycle, which no order of writes resolves.
-TEST_CASE("a copy with both a foreign key and a second unique index rarely stops, and then says so") {
-  std::uint64_t stops = 0;
-  for (std::uint64_t seed = 0; seed < history_count(); ++seed) {
-    CAPTURE(seed);
-    History history(seed, Fault::crossed_constraints);
-    history.run();
-    const bool has_stopped = !history.world.failure.empty() || (!history.is_committed() && history.shows_wait());
-    stops += has_stopped ? 1 : 0;
-    CHECK((has_stopped || (history.is_committed() && history.world.copy.tables == history.source.tables)));
-  }
-  CHECK(stops <= history_count() / 50);
+  CAPTURE(cycles);
+  CHECK(cycles <= history_count() / 100);
 }
 
 TEST_CASE("a history with a fault does not end different in silence") {

@@ -16,6 +16,9 @@ constexpr std::size_t queue_batch_growth = 8;
 constexpr std::string_view too_many_orphans =
     "The sink cannot continue: too many records wait on a foreign key, as when it lags and their parent rows are "
     "already deleted. Drop that key in the copy, restart the task, and add the key again once the sink has caught up";
+constexpr std::string_view cycle_advice =
+    "A foreign key and a second unique index can block each other, as after a change of a referenced key. Drop that "
+    "index in the copy, restart the task, and add the index again once the sink has caught up";
 
 }  // namespace
 
@@ -97,6 +100,13 @@ TaskResult<> CopyMachine::expire_waiting() {
 TaskResult<> CopyMachine::give_up(const Entry& entry) {
   if (!entry.is_conflict() && options_.keeps_incomplete_rows)
     return gaps().report_rows(entry.row.first, "placeholder", entry.refusal.reason);
+  const bool fails = entry.is_conflict() && entry.is_captured && !origins::is_from_repair(entry.record);
+  std::string other = entry.refusal.is_foreign_key ? "" : removals_.obstacle();
+  for (const Entry* waiting : fails ? waiting_.conflicts() : WaitingChanges::Entries())
+    if (waiting->refusal.is_foreign_key != entry.refusal.is_foreign_key) other = waiting->refusal.reason;
+  if (fails && !other.empty())
+    return cannot_write(entry.record,
+                        fmt::format("{}. Also waiting: {}. {}", entry.refusal.reason, other, cycle_advice));
   return refuse({.record = &entry.record, .table = entry.row.first, .is_captured = entry.is_captured}, entry.refusal);
 }
 

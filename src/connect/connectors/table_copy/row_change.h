@@ -52,6 +52,21 @@ struct RowChange {
   bool removes() const { return event.operation != cdc::Operation::upsert; }
 };
 
+// Of a change that waits.
+struct Place {
+  kafka::Partition partition;
+  std::int64_t offset = 0;
+  std::string origin;
+
+  // Whether a truncate event of `truncated` removes its row. `boundary` has the end of each partition at that event.
+  bool precedes(const Record& truncate, const origins::Origin& truncated,
+                std::span<const std::int64_t> boundary) const {
+    const auto index = static_cast<std::size_t>(partition.index);
+    return origins::may_delete(truncated, origin) && partition.topic == truncate.origin->topic &&
+           index < boundary.size() && offset < boundary[index];
+  }
+};
+
 // How the product that a sink replaces reads its records.
 struct RecordFormat {
   enum class Envelopes : std::uint8_t { are_rows, by_name, by_name_or_members };

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,25 @@ struct Database {
       }
     }
     return std::nullopt;
+  }
+
+  // Whether some order of writes, each of one row of `wanted` or its delete, leads there. The rows of `wanted` do not
+  // conflict with each other, so no accepted write prevents another. A `truncated` table loses its old rows in one
+  // write.
+  bool can_become(const Database& wanted, Constraints checked, const std::set<std::string>& truncated = {}) const {
+    for (const auto& [name, rows] : wanted.tables) {
+      Rows both = tables.at(name);
+      both.insert(rows.begin(), rows.end());
+      for (const auto& [id, row] : both) {
+        Database next = *this;
+        next.tables[name].erase(id);
+        if (rows.contains(id)) next.tables[name][id] = rows.at(id);
+        if (!rows.contains(id) && truncated.contains(name))
+          std::erase_if(next.tables[name], [&](const auto& old) { return !rows.contains(old.first); });
+        if (next.tables != tables && !next.violation(checked)) return next.can_become(wanted, checked, truncated);
+      }
+    }
+    return tables == wanted.tables;
   }
 };
 

@@ -11,8 +11,6 @@ class CheckContext final : public TaskContext {
       : config_(config), deadline_ms_(monotonic_ms() + limit.count()) {}
 
   const std::string& connector_name() const override { return config_.common.text("name"); }
-  int task_index() const override { return 0; }
-  int task_count() const override { return 1; }
   const Logger& log() const override { return log_; }
   const AllowedPaths& files() const override { return config_.files; }
   bool is_cancelled() const override { return monotonic_ms() > deadline_ms_; }

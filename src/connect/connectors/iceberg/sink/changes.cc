@@ -10,6 +10,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "connect/connectors/iceberg/sink/stored_rows.h"
+#include "connect/connectors/origins/removals.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -90,7 +91,8 @@ void Changes::store(const Value& key, Change change) {
   entry->second = std::move(change);
 }
 
-void Changes::upsert(const Value& key, Value row, std::vector<std::size_t> unchanged, const origins::Origin& origin) {
+void Changes::upsert(const Value& key, Value row, std::vector<std::size_t> unchanged, const origins::Origin& origin,
+                     const Record& record) {
   Change change{.row = std::move(row), .unchanged = std::move(unchanged), .is_new = truncates_};
   if (origin_column_) {
     const auto found = changes_.find(key);
@@ -123,6 +125,9 @@ void Changes::upsert(const Value& key, Value row, std::vector<std::size_t> uncha
       return true;
     });
   }
+  if (!change.unchanged.empty())
+    change.place =
+        std::make_shared<table_copy::Place>(origins::partition_of(record), record.origin->offset, origin.name);
   store(key, std::move(change));
 }
 
@@ -260,6 +265,20 @@ void Changes::truncate() {
   changes_.clear();
   usage_.bytes -= std::exchange(bytes_, 0);
   truncates_ = true;
+}
+
+bool Changes::remove_lacking(const Record& truncate, std::span<const std::int64_t> boundary) {
+  // A re-read keeps the stored rows, which may have the values.
+  const bool keeps_rows = !origins::header_text(truncate, reread_begin_header).empty();
+  const origins::Origin origin = origins::origin_of(truncate);
+  bool has_removed = false;
+  for (auto& [key, change] : changes_) {
+    if (!change.place || (keeps_rows && !change.is_new) || !change.place->precedes(truncate, origin, boundary))
+      continue;
+    remove(key, origin);
+    has_removed = has_removed || !change.place;
+  }
+  return has_removed;
 }
 
 TaskResult<std::optional<std::string>> Changes::fill_unchanged(const std::string& branch) {

@@ -15,6 +15,7 @@
 #include "connect/connectors/iceberg/sink/append.h"
 #include "connect/connectors/iceberg/table/key_columns.h"
 #include "connect/connectors/origins/origin.h"
+#include "connect/connectors/table_copy/row_change.h"
 
 namespace highwater::connect::iceberg {
 
@@ -46,9 +47,12 @@ class Changes {
   ~Changes() { usage_.bytes -= bytes_; }
 
   // The `unchanged` top-level columns keep the values that the key has.
-  void upsert(const Value& key, Value row, std::vector<std::size_t> unchanged, const origins::Origin& origin);
+  void upsert(const Value& key, Value row, std::vector<std::size_t> unchanged, const origins::Origin& origin,
+              const Record& record);
   void remove(const Value& key, const origins::Origin& origin);
   void truncate();
+  // Of a truncate event that is a removal: deletes the rows before it that lack values. Returns whether there were any.
+  bool remove_lacking(const Record& truncate, std::span<const std::int64_t> boundary);
 
   bool truncates() const { return truncates_; }
   // Reads the unchanged values from the branch. Returns the name of a column whose row the table lacks, if there is
@@ -92,9 +96,10 @@ class Changes {
   struct Change {
     Value row;  // null for a delete
     std::vector<std::size_t> unchanged;
-    bool is_new = false;               // the key has no stored row from which `unchanged` could come
-    bool is_stored = false;            // in searched_snapshot_
-    std::shared_ptr<Origins> origins;  // null without the column
+    bool is_new = false;                             // the key has no stored row from which `unchanged` could come
+    bool is_stored = false;                          // in searched_snapshot_
+    std::shared_ptr<Origins> origins;                // null without the column
+    std::shared_ptr<const table_copy::Place> place;  // only with `unchanged`
   };
   struct Entry {
     Value partition, key;

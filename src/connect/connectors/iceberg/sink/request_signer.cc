@@ -25,7 +25,7 @@ bool wants_signatures(const Properties& settings) {
          trimmed_value(settings, "rest.auth.type") == "sigv4";
 }
 
-TaskResult<RequestSigner> RequestSigner::create(const Properties& settings, SinkContext& context) {
+TaskResult<RequestSigner> RequestSigner::create(const Properties& settings, TaskContext& context) {
   const auto text = [&](std::string_view key) { return std::string(trimmed_value(settings, key)); };
   const auto system = object_store::system_context(
       object_store::with_aws_ca_bundle({.is_cancelled = [&context] { return context.is_cancelled(); }}));

@@ -15,7 +15,7 @@ bool wants_signatures(const Properties& settings);
 class RequestSigner {
  public:
   // Sends nothing. `context` outlives the result.
-  static TaskResult<RequestSigner> create(const Properties& settings, SinkContext& context);
+  static TaskResult<RequestSigner> create(const Properties& settings, TaskContext& context);
 
   // Another login moves to the header Original-Authorization.
   TaskResult<> sign(http::ClientRequest& request) const;

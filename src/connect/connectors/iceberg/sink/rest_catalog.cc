@@ -237,7 +237,7 @@ class RestCatalog final : public Catalog {
 
 }  // namespace
 
-TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, SinkContext& context) {
+TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, TaskContext& context) {
   const auto timeout = Duration::from_ms(config.integer("iceberg.catalog.rest.client.socket-timeout-ms"));
   HW_ASSIGN(web::Target target, web::Target::create(config, tls_prefix, {.timeout = timeout}, context));
   HW_ASSIGN(auto tls, or_fatal(http::load_client_tls(config.values(), tls_prefix)));

@@ -9,6 +9,6 @@
 namespace highwater::connect::iceberg {
 
 // Sends nothing.
-TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, SinkContext& context);
+TaskResult<std::unique_ptr<Catalog>> open_rest_catalog(const Config& config, TaskContext& context);
 
 }  // namespace highwater::connect::iceberg

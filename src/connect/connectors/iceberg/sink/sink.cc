@@ -118,6 +118,12 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     return open_row_remover(truncate, buffer_bytes_, [this, table]() -> TableWriter& { return writer_of(table); });
   }
 
+  bool forget_before(const std::string& table, const Record& truncate,
+                     std::span<const std::int64_t> boundary) override {
+    Changes* const changes = writers_.contains(table) ? writer_of(table).pending_changes() : nullptr;
+    return changes != nullptr && changes->remove_lacking(truncate, boundary);
+  }
+
   TableWriter& writer_of(const std::string& name) {
     const auto found = writers_.find(name);
     if (found != writers_.end()) return found->second;
@@ -176,8 +182,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
   TaskResult<> check_deletes() {
     for (auto& [name, writer] : writers_) {
       if (!writer.has_global_deletes()) continue;
-      writer.mark_outdated();
-      HW_TRY(writer.refresh());
+      HW_TRY(writer.reload());
     }
     check_at_ = now() + std::max(interval_, min_check_interval);
     return {};
@@ -231,7 +236,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     }
     if (tables.empty() && ignores_unrouted()) return {};
     if (tables.empty()) return std::unexpected(unrouted((*route)->reason));
-    auto change = is_change_mode_ ? reader_.read(record) : RowChange{.record = &record, .event = {.row = record.value}};
+    auto change = is_change_mode_ ? reader_.read(record) : RowChange{.record = &record};
     if (!change && change.error().cause == Refusal::Cause::table) return unusable(change.error().reason);
     if (!change) return std::unexpected(change.error());
     change->is_captured =
@@ -249,6 +254,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
   TaskResult<TableWriter*> open_writer(const RowChange& change) {
     HW_TRY(limit_memory());
     HW_TRY(make_room_for(change.table));
+    oldest_ms_ = std::min(due_ == Milliseconds::max() ? INT64_MAX : oldest_ms_, change.record->origin->timestamp);
     if (due_ == Milliseconds::max()) due_ = now() + interval_;
     TableWriter& writer = writer_of(change.table);
     HW_ASSIGN(const bool exists, writer.open());
@@ -326,7 +332,13 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     bool waits = false;
     for (auto& [name, writer] : writers_) {
       HW_ASSIGN(const std::optional<std::string> lacking, writer.lacking_value());
-      HW_TRY(wait_for_row(name, reading == Reading::active ? lacking : std::nullopt));
+      TaskResult<> waited = wait_for_row(name, reading == Reading::active ? lacking : std::nullopt);
+      // After a replay, the row may be one that a truncate event in another task's partition removes.
+      for (auto next = task_.assigned.begin(); !waited && next != task_.assigned.end(); ++next) {
+        HW_ASSIGN(const bool has_forgotten, forget_truncated(next->topic, oldest_ms_));
+        if (has_forgotten) waited = wait_for_row(name, std::nullopt);
+      }
+      HW_TRY(waited);
       if (!lacking) HW_TRY(writer.commit());
       waits = waits || lacking;
     }
@@ -344,6 +356,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
   std::size_t buffer_bytes_;
   std::map<std::string, TableWriter> writers_;
   Milliseconds due_ = Milliseconds::max();  // of the next commit
+  std::int64_t oldest_ms_ = 0;              // the lowest timestamp of its records
   Milliseconds check_at_ = now() + min_check_interval;
   std::shared_ptr<const kafka::Received> last_delete_;  // of Debezium's delete events
   bool has_new_partitions_ = false;

@@ -332,6 +332,29 @@ TEST_CASE("an update without its row holds up the commit while the source sends 
   CHECK(world.committed[0] == 502);
 }
 
+TEST_CASE("an update without its row is settled by a later truncate event, whichever task reads that") {
+  for (const kafka::Partitions& own : {kafka::Partitions{{"t", 1}}, kafka::Partitions{{"t", 0}, {"t", 1}}}) {
+    World world{.random = Random(1)};
+    world.events.logs["t"].resize(partition_count);
+    const Config config = copy_config({{"iceberg.control.commit.interval-ms", "1"}});
+    Runner runner(world, config, own);
+    const auto send = [&](std::int64_t id, const char* text) {
+      const Schema row = Schema::structure({{"id", Type::int64}, {"text", Type::string}}).with_name("t.Value");
+      Record record{.key = origins::test_event("a", 'c', id, 0, 0).key,
+                    .value = {row, Value::structure({Value::int64(id), Value::string(text)})}};
+      record.headers.push_back({std::string(source_block_header),
+                                cdc::member_named(origins::test_event("a", 'c', id, 0, 0).value, "source")});
+      world.events.append("t", std::move(record));
+    };
+    send(1, cdc::default_placeholder);
+    world.events.append("t", origins::test_event("a", 't', 0, 0, 0));
+    send(1 + partition_count, "whole");
+    for (int count = 0; count < 200; ++count) runner.put(10);
+    runner.flush();
+    CHECK(world.committed[1] == 2);
+  }
+}
+
 TEST_CASE("a field may change between a boolean and the numbers 0 and 1") {
   const auto row_of = [](const Value& value) {
     return TypedValue{Schema::structure({{"flag", value.type()}}), Value::structure({value})};

@@ -15,7 +15,7 @@ namespace highwater::connect::iceberg {
 // `settings` are the properties of Iceberg's S3FileIO, GCSFileIO and ADLSFileIO, such as s3.endpoint.
 class Storage {
  public:
-  Storage(SinkContext& context, http::ClientTls tls) : context_(context), tls_(std::move(tls)) {}
+  Storage(TaskContext& context, http::ClientTls tls) : context_(context), tls_(std::move(tls)) {}
 
   object_store::StoreResult<std::string> read(const std::string& location, const Properties& settings,
                                               std::optional<object_store::Range> range = {});
@@ -42,7 +42,7 @@ class Storage {
   object_store::StoreResult<object_store::S3Options> s3_options(const std::string& bucket,
                                                                 const Properties& settings) const;
 
-  SinkContext& context_;
+  TaskContext& context_;
   http::ClientTls tls_;
   std::map<std::pair<std::string, Properties>, std::unique_ptr<object_store::Store>> buckets_;
   bool is_working_ = true;

@@ -1,8 +1,6 @@
 #include "connect/connectors/iceberg/sink/stored_rows.h"
 
 #include <algorithm>
-#include <optional>
-#include <utility>
 #include <vector>
 
 #include "common/foundation/base/try.h"

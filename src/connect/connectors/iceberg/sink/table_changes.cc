@@ -93,8 +93,7 @@ TaskResult<> TableWriter::check_key(const Record& record) {
   if (key_names_.empty()) {
     key_names_ = key_field_names(record);
     if (key_names_.empty()) return unusable(no_key_reason);
-    mark_outdated();
-    HW_TRY(refresh());
+    HW_TRY(reload());
   }
   if (!options_.id_columns.empty() || !has_debezium_key(record) || record.key.schema == checked_key_schema_) return {};
   const std::vector<std::string> names = key_field_names(record);
@@ -162,7 +161,7 @@ TableWriter::Applied TableWriter::apply_upsert(const RowChange& change) {
       changes().remove(*old_key, origin);
   if (!record.key.value.is_null() && !serde::is_container(record.key.value.type()) && !has_other_keys_)
     has_other_keys_ = key_in(record.key).value_or(Value()) != *key;
-  changes().upsert(*key, std::move(*row), std::move(omissions.columns), origin);
+  changes().upsert(*key, std::move(*row), std::move(omissions.columns), origin, record);
   note_written(origin);
   return Outcome(true);
 }

@@ -188,8 +188,7 @@ TaskResult<TableOrigins> TableWriter::origins_after_commit(const State& state) {
 
 TaskResult<RemovalTarget::Facts> TableWriter::removal_facts(const Record& truncate) {
   HW_TRY(commit());
-  mark_outdated();
-  HW_TRY(refresh());
+  HW_TRY(reload());
   HW_ASSIGN(const std::optional<State> state, load());
   if (!state || uuid_.empty()) return RemovalTarget::Facts{.has_rows = false};
   const std::string_view topic = truncate.origin->topic;
@@ -214,8 +213,7 @@ TaskResult<RemovalTarget::Outcome> TableWriter::remove_rows(const Removal& remov
   std::int64_t removed = 0;  // the first of several commits has counted all
   for (int conflicts = 0; conflicts < max_removal_conflicts;) {
     HW_TRY(commit());
-    mark_outdated();
-    HW_TRY(refresh());
+    HW_TRY(reload());
     const auto outcome = attempt_removal(removal, conflicts, removed);
     drop_files();
     if (!outcome) return std::unexpected(outcome.error());

@@ -224,15 +224,16 @@ TaskResult<bool> TableWriter::open() {
 
 TaskResult<std::optional<Refusal>> TableWriter::write(const RowChange& change, const TopicKey& topic) {
   const kafka::Received& origin = *change.record->origin;
+  const TypedValue& row = options_.changes ? change.event.row : change.record->value;  // spares appends a copy
   if (uuid_.empty()) {
     if (change.removes()) return std::nullopt;
-    HW_ASSIGN(const Outcome created, create_table(*change.record, change.event.row));
+    HW_ASSIGN(const Outcome created, create_table(*change.record, row));
     if (!created) return misfit(created.error());
   }
   Cursor& cursor = cursors_[topic][origin.partition];
   HW_ASSIGN(const bool is_wanted, is_new(origin, cursor));
   if (!is_wanted) return std::nullopt;
-  HW_ASSIGN(const Outcome applied, options_.changes ? apply_change(change) : append_row(change.event.row));
+  HW_ASSIGN(const Outcome applied, options_.changes ? apply_change(change) : append_row(row));
   if (!applied) return misfit(applied.error());
   if (!*applied) return std::nullopt;
   if (!cursor.is_pending()) cursor.first = origin.offset;
@@ -285,8 +286,7 @@ TableWriter::Applied TableWriter::create_table(const Record& record, const Typed
   const auto request = creation_request(value, names, options_, task_.unwritten);
   if (!request) return refusal(request.error());
   HW_TRY(table_->create(*request));
-  mark_outdated();
-  HW_TRY(refresh());
+  HW_TRY(reload());
   if (uuid_.empty())
     return repeatable(fmt::format("The catalog does not have the table {} after creating it", options_.name));
   task_.context.log().info("Created the table {}", options_.name);
@@ -304,8 +304,7 @@ TableWriter::Verdict TableWriter::to_row(const TypedValue& value, Omissions* omi
     // Someone may have changed the schema.
     if (row || (loaded_in_batch_ == task_.batch && !has_newer_schema_)) return Verdict(std::in_place, std::move(row));
     if (has_newer_schema_) HW_TRY(commit());
-    mark_outdated();
-    HW_TRY(refresh());
+    HW_TRY(reload());
   }
   return repeatable(fmt::format("Other writers keep changing the schema of the table {}", options_.name));
 }
@@ -331,8 +330,7 @@ TaskResult<> TableWriter::change_schema(TableSchema schema) {
   HW_ASSIGN(const std::optional<State> state, load());
   HW_TRY(check_unchanged(state));
   if (state->metadata.schema.root == layout_->schema.root) HW_TRY(commit_schema(state->metadata, std::move(schema)));
-  mark_outdated();
-  return refresh();
+  return reload();
 }
 
 TaskResult<> TableWriter::commit_schema(const TableMetadata& table, TableSchema schema) {

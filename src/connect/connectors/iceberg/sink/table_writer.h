@@ -51,6 +51,10 @@ class TableWriter {
   // Loads the table if what is known of it may be outdated.
   TaskResult<> refresh();
   void mark_outdated() { is_outdated_ = true; }
+  TaskResult<> reload() {
+    mark_outdated();
+    return refresh();
+  }
   // Precedes each of the next two. False if the table does not exist and may not be created.
   TaskResult<bool> open();
   // Whether a truncate event simply empties the table, so that write() can apply it.
@@ -59,6 +63,8 @@ class TableWriter {
   TaskResult<std::optional<Refusal>> write(const RowChange& change, const TopicKey& topic);
   // Fills in unchanged values, and returns why one remains unknown. No commit succeeds then.
   TaskResult<std::optional<std::string>> lacking_value();
+  // Null without uncommitted changes.
+  Changes* pending_changes() { return changes_.get(); }
   TaskResult<> commit();
 
   // Lowers the offsets to the first records that are not committed.
