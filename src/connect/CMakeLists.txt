@@ -87,9 +87,9 @@ highwater_module(connect/verify COLD
   DEPS common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
-    connect/connectors/postgres/client connect/connectors/postgres/source connect/connectors/table_copy connect/runtime/cluster
-    connect/runtime/config connect/runtime/tasks connect/verify/comparison connect/verify/repair serde/cdc
-  HOT_FILES .*database iceberg_target probe record_keys survey table_route)
+    connect/connectors/postgres/client connect/connectors/postgres/source connect/connectors/table_copy connect/connectors/web/elasticsearch
+    connect/runtime/cluster connect/runtime/config connect/runtime/tasks connect/verify/comparison connect/verify/repair serde/cdc
+  HOT_FILES .*database elasticsearch_target iceberg_target probe record_keys survey table_route)
 highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
 highwater_module(connect/migration/command ADMIN
   DEPS cli/framework cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)

@@ -314,9 +314,8 @@ Result<void> plugins(const Arguments& arguments) {
   if (site.clusters.are_several()) rows.front().emplace_back("CLUSTERS");
   for (const Json& plugin : all.items()) {
     rows.push_back({plugin["type"].text(), plugin["class"].text()});
-    std::string names;
-    for (const Json& cluster : plugin["clusters"].items()) names += (names.empty() ? "" : ", ") + cluster.text();
-    if (site.clusters.are_several()) rows.back().push_back(std::move(names));
+    if (site.clusters.are_several())
+      rows.back().push_back(connect::join_items(plugin["clusters"].items(), ", ", &Json::text));
   }
   wants_json(arguments) ? fmt::print("{}\n", all.dump_indented()) : print_table(rows);
   return {};
@@ -519,7 +518,7 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector delete sink",
        name_rules},
       {"verify",
-       "Compare the copy that a JDBC or Iceberg sink writes with its source tables.\n"
+       "Compare the copy that a JDBC, Iceberg or Elasticsearch sink writes with its source tables.\n"
        "highwater connector verify sink",
        verification_rules},
       {"migrate",

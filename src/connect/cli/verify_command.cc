@@ -15,6 +15,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
+#include "connect/api/clocks.h"
 #include "connect/api/config.h"
 #include "connect/api/results.h"
 
@@ -24,6 +25,8 @@ namespace {
 namespace comparison = tools::comparison;
 using tools::Need;
 using tools::Takes;
+
+constexpr std::int64_t delay_report_ms = 10'000;
 
 Result<Json> options_of(const tools::Arguments& arguments) {
   Json options = Json::object({{"repair", arguments.has("--repair")}});
@@ -51,6 +54,15 @@ void show_progress(const Json& status) {
   fmt::print(stderr, "\r\x1b[K{:.79}", printable(line));
 }
 
+// The line of progress needs a terminal, and has no room for a cause. Returns the text, which it does not repeat.
+std::string show_delay(const Endpoint& endpoint, const Json& status, const std::string& shown) {
+  const std::string path = "/connectors/" + http::escape(status["connector"].text()) + "/status";
+  const std::string cause = endpoint.call("GET", path).value_or(Json())["problem"]["cause"].text();
+  std::string text = status["activity"].text() + (cause.empty() ? "" : ". The sink reports: " + cause);
+  if (text != shown) fmt::print(stderr, "{}Still {}\n", isatty(STDERR_FILENO) != 0 ? "\r\x1b[K" : "", printable(text));
+  return text;
+}
+
 std::string stage_of(const Json& line) { return line["stage"].is_null() ? "-" : line["stage"].text() + "."; }
 
 // Prints the lines from `shown` on, and returns their number.
@@ -74,6 +86,8 @@ Result<Json> follow(const Endpoint& endpoint, const std::string& path, const Jso
   pthread_sigmask(SIG_BLOCK, &stops, &before);
   const Json started = status["started_ms"];
   std::size_t plan_lines = shows_plan ? show_plan(status, 0) : 0;
+  std::string delay_text;
+  std::int64_t shown_ms = connect::monotonic_ms();
   for (Retry retry({Duration::from_ms(10), Duration::from_ms(250)}); status["state"].text() == "RUNNING";) {
     const timespec delay{0, retry.next_delay().nanoseconds};
     if (sigtimedwait(&stops, nullptr, &delay) > 0) {
@@ -85,6 +99,9 @@ Result<Json> follow(const Endpoint& endpoint, const std::string& path, const Jso
     if (status["started_ms"] != started) return failure("Another verification has replaced this one.");
     if (shows_plan) plan_lines = show_plan(status, plan_lines);
     show_progress(status);
+    if (connect::monotonic_ms() < shown_ms + delay_report_ms || status["activity"].text().empty()) continue;
+    delay_text = show_delay(endpoint, status, delay_text);
+    shown_ms = connect::monotonic_ms();
   }
   if (plan_lines > 0) fmt::print("\n");
   static_cast<void>(std::fflush(stdout));

@@ -36,8 +36,7 @@ Json repair_request(const std::string& schema, const std::string& table, std::sp
   Json data = signal_about(schema, table);
   data.add("repair", sink);
   if (keys.empty()) return data;
-  Json names = Json::array(), values = Json::array();
-  for (const comparison::Column& column : columns) names.push(column.name);
+  Json values = Json::array();
   for (const comparison::Key& key : keys) {
     Json& row = values.push(Json::array());
     for (std::size_t i = 0; i < columns.size(); ++i) {
@@ -46,7 +45,7 @@ Json repair_request(const std::string& schema, const std::string& table, std::sp
       row.push(std::move(text));
     }
   }
-  Json& list = data.add("keys", Json::object({{"columns", names}}));
+  Json& list = data.add("keys", Json::object({{"columns", json_array(columns, &comparison::Column::name)}}));
   list.add("values", std::move(values));
   return data;
 }

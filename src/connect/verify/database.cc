@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "connect/api/scanning.h"
+
 namespace highwater::connect::verify {
 namespace {
 
@@ -81,11 +83,7 @@ TaskResult<> SqlTable::select(const Places& wanted, const std::string& condition
     cells.assign(row.begin(), row.end());
     for (const std::size_t i : hexadecimal) {
       if (!cells[i]) continue;
-      const auto digit = [](char letter) { return letter <= '9' ? letter - '0' : letter - 'a' + 10; };
-      const std::string_view text = *cells[i];
-      decoded[i].clear();
-      for (std::size_t at = 2; at + 1 < text.size(); at += 2)
-        decoded[i] += static_cast<char>((digit(text[at]) * 16) + digit(text[at + 1]));
+      decoded[i] = bytes_of_hex(cells[i]->substr(cells[i]->starts_with("\\x") ? 2 : 0)).value_or("");
       cells[i] = decoded[i];
     }
     return on_row(cells);

@@ -59,9 +59,7 @@ class MysqlCapture final : public CaptureSource {
   TaskResult<bool> is_visible(const Json& stored) override {
     const auto offset = mysql_source::Offset::from_json(stored);
     if (!offset || !offset->position.gtids) return true;
-    HW_ASSIGN(const mysql_source::Position end, database_->with_connection([](mysql::Connection& connection) {
-      return mysql_source::read_log_end(connection);
-    }));
+    HW_ASSIGN(const mysql_source::Position end, database_->with_connection(mysql_source::read_log_end));
     return !end.gtids || end.gtids->contains_all(*offset->position.gtids);
   }
 

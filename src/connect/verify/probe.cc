@@ -38,10 +38,9 @@ void mark_fields(TypedValue& target, const std::vector<std::string>& names) {
 }
 
 std::vector<std::string> cast_fields(const Config& config) {
-  std::vector<std::string> names;
-  for (const std::string& entry : config.list("spec"))
-    names.emplace_back(entry.contains(':') ? trim(std::string_view(entry).substr(0, entry.find(':'))) : "");
-  return names;
+  return map_items(config.list("spec"), [](std::string_view entry) {
+    return std::string(entry.contains(':') ? trim(entry.substr(0, entry.find(':'))) : "");
+  });
 }
 
 Result<Verdict> apply_step(const TransformConfig& step, Record& record, std::string& doubt) {

@@ -1,7 +1,5 @@
 #include "connect/verify/survey.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -24,6 +22,7 @@ OpenSource source_opener(const ConnectorClass& type) {
 
 OpenTarget target_opener(const ConnectorClass& type) {
   if (type.name.ends_with(".JdbcSinkConnector")) return jdbc_target;
+  if (type.name.ends_with("searchSinkConnector")) return elasticsearch_target;
   return type.name.ends_with(".IcebergSinkConnector") ? iceberg_target : nullptr;
 }
 
@@ -158,12 +157,7 @@ TaskResult<bool> Survey::is_emptied(const std::string& topic, comparison::Pace& 
     return {};
   }));
   if (landings.empty()) return false;
-  HW_TRY(wait_while(pace, timeout, [&](Milliseconds) -> TaskResult<std::string> {
-    HW_ASSIGN(const std::int64_t offsets, reader.uncommitted(ends));
-    if (offsets == 0) return "";
-    HW_TRY(sink_.check_running());
-    return fmt::format("the sink {} has {} offsets to commit", sink_.connector_name(), offsets);
-  }));
+  HW_TRY(wait_while(pace, timeout, [&](Milliseconds) { return reader.obstacle(ends); }));
   for (const Landing& landing : landings) {
     if (copies.contains(landing.table)) continue;
     HW_ASSIGN(const bool is_filled, has_rows(landing.table));

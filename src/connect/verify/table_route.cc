@@ -156,11 +156,10 @@ TaskResult<std::string> TableRoute::obstacle() {
     are_sources_past_marks_ = true;
   }
   for (Reader& reader : readers_) {
-    HW_ASSIGN(const std::int64_t offsets, reader.topics.uncommitted(reader.marked));
-    if (offsets == 0) continue;
-    HW_TRY(reader.sink.check_running());
+    HW_ASSIGN(std::string behind, reader.topics.obstacle(reader.marked));
+    if (behind.empty()) continue;
     hooks_.on_wait(reader.sink.connector_name());
-    return fmt::format("the sink {} has {} offsets to commit", reader.sink.connector_name(), offsets);
+    return behind;
   }
   return "";
 }
@@ -221,8 +220,7 @@ TaskResult<std::string> TableRoute::request_rows(const comparison::Plan& plan, s
   const Feed& feed = feeds()[source];
   HW_TRY(feed.sink->check_running());
   const comparison::End& end = plan.sources[source];
-  std::vector<comparison::Column> columns;
-  for (const std::size_t place : comparison::key_columns(plan, end)) columns.push_back(end.table->columns[place]);
+  const auto columns = map_items(key_columns(plan, end), [&](std::size_t place) { return end.table->columns[place]; });
   return feed.source->request_rows(feed.table, columns, keys, feed.sink->connector_name());
 }
 

@@ -32,7 +32,7 @@ class Target {
   virtual Result<std::vector<Landing>> landings(const Record& record) = 0;
   virtual TaskResult<std::shared_ptr<comparison::Table>> open(const std::string& table) = 0;
   // Equal for the same table, in all sinks with this destination.
-  virtual TaskResult<std::string> full_name(const std::string& table) = 0;
+  virtual TaskResult<std::string> full_name(const std::string& table) { return table; }
   virtual TaskResult<repair::Links> links(const std::string& /*table*/) { return {}; }
   // As repair::Copy::referenced_rows().
   virtual TaskResult<std::shared_ptr<comparison::Table>> open_referenced(const std::string& /*table*/) {
@@ -49,11 +49,13 @@ class Target {
   std::string deletes_missing;  // the setting that keeps it from deleting rows, if that is the case
   bool creates_tables = false;
   bool adds_columns = false;
+  bool keeps_gaps = false;            // after a repair, because equal rows do not settle them
   bool follows_source_names = false;  // of columns, where schemas have them
 };
 
 // The connector is valid, and outlives the result. They send nothing yet.
 TaskResult<std::unique_ptr<Target>> jdbc_target(Connector& connector);
 TaskResult<std::unique_ptr<Target>> iceberg_target(Connector& connector);
+TaskResult<std::unique_ptr<Target>> elasticsearch_target(Connector& connector);
 
 }  // namespace highwater::connect::verify

@@ -1,5 +1,7 @@
 #include "connect/verify/topics.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
@@ -8,10 +10,6 @@ namespace highwater::connect::verify {
 namespace {
 
 constexpr Milliseconds request_timeout{10'000};
-
-std::int64_t offset_in(const kafka::Offsets& offsets, const kafka::Partition& partition) {
-  return value_or_default(offsets, partition);
-}
 
 }  // namespace
 
@@ -45,24 +43,28 @@ TaskResult<kafka::Offsets> Topics::ends() { return offsets_at(kafka::latest); }
 
 TaskResult<kafka::Offsets> Topics::starts() { return offsets_at(kafka::earliest); }
 
-TaskResult<std::int64_t> Topics::uncommitted(const kafka::Offsets& ends) {
+TaskResult<std::string> Topics::obstacle(const kafka::Offsets& ends) {
   HW_ASSIGN(const kafka::Offsets starts, offsets_at(kafka::earliest));
   const auto committed = admin_->group_offsets(sink_.config().group());
   if (!committed) return kafka_error("Reading the sink's offsets", committed.error());
   std::int64_t count = 0;
   for (const auto& [partition, end] : ends) {
     // Without a committed offset, the sink may hold records that retention has removed since.
-    const std::int64_t done = committed->contains(partition) ? committed->at(partition) : offset_in(starts, partition);
+    const std::int64_t done =
+        committed->contains(partition) ? committed->at(partition) : value_or_default(starts, partition);
     count += std::max<std::int64_t>(0, end - done);
   }
-  return count;
+  if (count == 0) return "";
+  HW_TRY(sink_.check_running());
+  return fmt::format("the sink {} has {} offsets to commit", sink_.connector_name(), count);
 }
 
 TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit) {
   HW_ASSIGN(kafka::Offsets remaining, ends());
   for (const auto& [partition, start] : starts)
-    if (offset_in(remaining, partition) < start) return retriable("The topic " + partition.topic + " has lost records");
-  std::erase_if(remaining, [&](const auto& entry) { return entry.second == offset_in(starts, entry.first); });
+    if (value_or_default(remaining, partition) < start)
+      return retriable("The topic " + partition.topic + " has lost records");
+  std::erase_if(remaining, [&](const auto& entry) { return entry.second == value_or_default(starts, entry.first); });
   if (remaining.empty()) return {};
 
   kafka::Config settings = with_defaults({{"isolation.level", "read_uncommitted"},
@@ -78,7 +80,7 @@ TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit
   for (const auto& entry : remaining) partitions.insert(entry.first);
   auto prepared = consumer->assign(partitions);
   for (const kafka::Partition& partition : partitions)
-    if (prepared) prepared = consumer->seek(partition, offset_in(starts, partition));
+    if (prepared) prepared = consumer->seek(partition, value_or_default(starts, partition));
   if (!prepared) return kafka_error("Reading the topics", prepared.error());
 
   HW_ASSIGN(Pipeline pipeline, Pipeline::create(sink_.config()));
@@ -88,7 +90,9 @@ TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit
     if (sink_.is_cancelled() || (records->empty() && monotonic_ms() > deadline))
       return retriable("The topics cannot be read");
     for (const kafka::Received& received : *records) {
-      if (received.offset >= offset_in(remaining, {std::string(received.topic), received.partition})) continue;
+      if (received.offset >=
+          value_or_default(remaining, kafka::Partition{std::string(received.topic), received.partition}))
+        continue;
       Record record{.origin = std::make_shared<kafka::Received>(received)};
       if (!pipeline.decode(received, record)) {
         HW_TRY(visit(nullptr, {}));

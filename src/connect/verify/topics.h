@@ -18,8 +18,8 @@ class Topics {
   // The high watermarks. A topic that does not exist has none.
   TaskResult<kafka::Offsets> ends();
   TaskResult<kafka::Offsets> starts();
-  // How many offsets before `ends` the sink has not committed.
-  TaskResult<std::int64_t> uncommitted(const kafka::Offsets& ends);
+  // As comparison::Route::obstacle(), until the sink has committed `ends`.
+  TaskResult<std::string> obstacle(const kafka::Offsets& ends);
   // Gives the records from `starts` up to the present ends, after the sink's converters and transforms; nothing for one
   // that those fail on. `value` is the record's before the transforms. Records of open and aborted transactions count
   // too.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <thread>
 #include <utility>
 
@@ -28,11 +27,6 @@ std::set<std::string> gaps_of(const Feed& feed) {
     if (gap.table == feed.table.full_name() || gap.table == capture::Gaps::all_tables)
       reasons.insert(printable(gap.reason));
   return reasons;
-}
-
-std::int64_t steady_microseconds() {
-  return std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::steady_clock::now().time_since_epoch())
-      .count();
 }
 
 }  // namespace
@@ -212,7 +206,7 @@ void Verification::on_result(std::size_t table, const Outcome& outcome) {
   std::vector<std::string> notes;
   for (std::size_t i = 0; i < route.feeds().size(); ++i) {
     const Feed& feed = route.feeds()[i];
-    if (closes_gaps && i < earlier_sink_gaps_.size() && !earlier_sink_gaps_[i].empty()) {
+    if (closes_gaps && !feed.target->keeps_gaps && i < earlier_sink_gaps_.size() && !earlier_sink_gaps_[i].empty()) {
       const auto is_earlier = [&](const SinkGaps::Gap& gap) {
         return std::ranges::count(earlier_sink_gaps_[i], gap) > 0 &&
                (gap.shown.table == feed.copy || is_repaired(feed.topic));
@@ -303,7 +297,7 @@ TaskResult<> Verification::on_read(std::size_t bytes) {
   rows_read_.store(rows_read_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
   unpaced_bytes_ += static_cast<std::int64_t>(bytes);
   if (unpaced_bytes_ < std::min(bytes_per_pause, request_.bytes_per_second / 10)) return {};
-  const std::int64_t now = steady_microseconds();
+  const std::int64_t now = monotonic_ms() * 1000;
   const std::int64_t needed = std::exchange(unpaced_bytes_, 0) * 1'000'000 / request_.bytes_per_second;
   paced_until_us_ = std::max(paced_until_us_, now - needed) + needed;
   return pause(Milliseconds((paced_until_us_ - now) / 1000));

@@ -26,6 +26,18 @@ class Verify(VerifyTest):
         self.lab.wait("the copy", lambda: len(self.postgres.rows("SELECT id FROM masks_copy")) == 2)
         self.assertRegex(" ".join(self.result("masks-copy")), "^different.*flags")
 
+    def test_a_wait_for_a_stalled_sink_is_explained(self):
+        self.postgres.run("""CREATE TABLE stuck (id int PRIMARY KEY); INSERT INTO stuck VALUES (1);
+                             CREATE TABLE allowed (id int PRIMARY KEY); CREATE TABLE stuck_copy (id int PRIMARY KEY REFERENCES allowed)""")
+        self.capture("stuck")
+        self.lab.create("stuck-copy", self.postgres.change_event_sink("stuck_copy") | {"topics": "stuck.public.stuck"})
+        self.lab.wait_for_trouble("stuck-copy", "foreign key")
+        process = self.command("stuck-copy")
+        self.addCleanup(process.kill)
+        self.assertRegex(process.stderr.readline(), "^Still .*The sink reports: .*foreign key")
+        self.postgres.run("INSERT INTO allowed VALUES (1)")
+        self.assertEqual(list(self.verify("stuck-copy", process=process).values()), [("equal",)])
+
     def test_floats_with_a_scale_keep_their_columns(self):
         self.mysql.sql("""CREATE TABLE rates (id int PRIMARY KEY, f float(8,2), d double(8,2)); CREATE TABLE rates_copy LIKE rates;
                           INSERT INTO rates VALUES (1, 19.99, 1.14), (2, -0.01, -0.07), (3, 123456.78, 19.99)""")

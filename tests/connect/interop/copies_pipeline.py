@@ -2,7 +2,7 @@
 
 Rows are updated and deleted, with long values that the updates leave out. The table is truncated, and later replaced, so that the source reads it
 again. Each worker, a broker, each target and the source are killed in turn, and the source then sends changes again. No task may fail or have a gap.
-`connector verify` must find both tables equal. It does not read indexes, so the documents are compared here.
+`connector verify` must find each copy equal.
 """
 
 import argparse
@@ -69,14 +69,12 @@ class CopiesPipeline(Pipeline):
         self.lab.wait("the source's offset", lambda: (offset := self.source_offset()) and offset["lsn"] >= end, LONG, 1)
 
     def check(self) -> None:
-        rows = {row["name"]: row for row in self.source.rows("SELECT * FROM packages")}
-        self.lab.wait("an equal index", lambda: self.search.documents(TOPIC) == rows, LONG, 10)
-        self.say(f"index: equals the source's {len(rows)} rows")
-        for name in ("table", "lake"):
+        for name in self.targets:
             command = [self.binary, "connector", "verify", name, "--url", self.lab.worker.url]
             done = subprocess.run(command, capture_output=True, text=True, timeout=LONG, check=False)
             assert done.returncode == 0, done
             self.say(f"{name}: {done.stdout.strip()}")
+        assert self.search.documents(TOPIC) == {row["name"]: row for row in self.source.rows("SELECT * FROM packages")}, "the documents differ"
         assert not (gaps := [gap for name in self.targets for gap in gaps_of(self.lab, name)]), gaps
 
 

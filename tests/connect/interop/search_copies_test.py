@@ -2,6 +2,7 @@
 
 import json
 import os
+import subprocess
 import threading
 import unittest
 
@@ -13,6 +14,7 @@ from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.storage.targets import Search
+from tests.harness.waiting import PATIENCE
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 LONG = "(SELECT string_agg(md5(k::text), '') FROM generate_series(1, 200) k)"
@@ -54,6 +56,28 @@ class Copies(unittest.TestCase):
             self.postgres.run(sql)
             self.expect("SELECT * FROM a", topic, "merged")
         self.assertEqual(gaps_of(self.lab, "replaced") + gaps_of(self.lab, "merged"), [])
+
+    def verify(self, sink, *options):
+        command = [BINARY, "connector", "verify", sink, "--url", self.lab.worker.url, "-o", "json", *options]
+        (table,) = json.loads(subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False).stdout)
+        return table["result"], *table["findings"]
+
+    def test_verify_finds_and_repairs_the_documents_that_differ(self):
+        self.postgres.run("""CREATE TABLE v (id int PRIMARY KEY, ok bool, price numeric(9, 2), r real, note text, raw bytea, day date, at timestamp,
+                                             stamp timestamptz, counts int[], tags text[], doc jsonb, u uuid);
+                             INSERT INTO v SELECT n, n % 2 = 0, n / 7.0, 0.1, 'é"' || n, '\\x00ff', '2024-02-29', '2024-01-01 12:00:00.5', now(), '{1,2}',
+                                                  '{"x y",NULL}', '{"a": [1, null]}', gen_random_uuid() FROM generate_series(1, 1200) n;
+                             INSERT INTO v (id) VALUES (0)""")
+        topic = self.capture("v")
+        self.copy("verified", topic, {})
+        self.assertEqual(self.verify("verified"), ("equal",))
+        document = self.search.documents(topic)["7"]
+        self.search.put(f"/{topic}/_doc/7?version_type=external&version=1100", document | {"day": 0, "counts": [1]})
+        self.search.delete(f"/{topic}/_doc/8")
+        self.search.put(f"/{topic}/_doc/2000", document | {"id": 2000})
+        findings = ("id=7: differs in day, counts", "id=8: missing in the copy", "id=2000: only in the copy")
+        self.assertEqual(self.verify("verified"), ("different", *findings))
+        self.assertEqual(self.verify("verified", "--repair", "--delete-other-rows", "1"), ("equal", *(f"{text} (repaired)" for text in findings)))
 
     def forward(self, request):
         with self.search.open(request.method, request.target, request.body or None) as response:

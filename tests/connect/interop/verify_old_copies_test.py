@@ -42,7 +42,7 @@ class OldCopies(unittest.TestCase):
     def verify(self, *options):
         done = subprocess.run([BINARY, "connector", "verify", "copy", "-o", "json", "--url", self.lab.worker.url, *options], capture_output=True, text=True,
                               timeout=PATIENCE, check=False)
-        self.assertEqual(done.stderr, "")
+        self.assertEqual([line for line in done.stderr.splitlines() if not line.startswith("Still ")], [])
         return [(table["result"], *(finding for finding in table["findings"] if "reports a gap" not in finding)) for table in json.loads(done.stdout)]
 
     def wait_for_rows(self, table, rows):

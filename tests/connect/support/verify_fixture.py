@@ -46,7 +46,7 @@ class VerifyTest(unittest.TestCase):
             process.kill()
             process.communicate()
             self.fail(f"{self.lab.worker.get(f'/connectors/{sink}/verification').text}\n{self.lab.worker.output[-3000:]}")
-        self.assertEqual(errors, "")
+        self.assertEqual([line for line in errors.splitlines() if not line.startswith("Still ")], [])
         self.assertNotIn(PASSWORD, output)
         tables = {table["name"]: (table["result"], *table["findings"]) for table in json.loads(output)}
         self.assertEqual(process.returncode, int(any(result[0] != "equal" for result in tables.values())))

@@ -37,7 +37,7 @@ interface Report {
 const TONES: Record<Result, Tone> = { equal: "good", unknown: "warn", different: "bad" };
 
 export const isVerifiable = (settings?: Settings) =>
-  /(Jdbc|Iceberg)Sink(Connector)?$/.test(settings?.["connector.class"]?.trim() ?? "");
+  /(Jdbc|Iceberg|search)Sink(Connector)?$/.test(settings?.["connector.class"]?.trim() ?? "");
 
 const ResultBadge = ({ result }: { result: Result }) => (
   <Badge tone={TONES[result]}>{result.slice(0, 1).toUpperCase() + result.slice(1)}</Badge>

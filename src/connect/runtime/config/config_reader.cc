@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "client/internal/settings.h"
 #include "common/auth/bearer/bearer_login.h"

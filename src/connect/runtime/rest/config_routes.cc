@@ -1,7 +1,6 @@
 // Lists, creates, changes and deletes connectors.
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "common/foundation/base/secret_text.h"

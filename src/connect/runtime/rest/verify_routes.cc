@@ -141,7 +141,8 @@ Reply start_verification(Api& api, const Request& request) {
   const ConnectorClass* type = verifiable_class(*sink.state);
   if (type == nullptr || !type->is_sink())
     return api_error(
-        400, fmt::format("Connector {} is not a JDBC or Iceberg sink; name the sink that writes the copy", sink.name));
+        400,
+        fmt::format("Connector {} is not a JDBC, Iceberg or Elasticsearch sink; name the sink of the copy", sink.name));
   HW_ASSIGN(const Json body, request.body.empty() ? Json::object() : parse_body(request));
   verify::Request options;
   Choices choices;

@@ -3,14 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "client/internal/lineage.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "common/protocol/api/read_tag.h"
-#include "connect/api/table_sink.h"
 #include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {

@@ -1,8 +1,5 @@
 #include "connect/runtime/tasks/written_tables.h"
 
-#include <cstdint>
-#include <vector>
-
 #include "common/foundation/base/try.h"
 
 namespace highwater::connect {

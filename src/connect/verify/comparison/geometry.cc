@@ -44,11 +44,9 @@ class WkbReader {
   std::uint64_t take(std::size_t bytes) {
     is_valid_ = is_valid_ && rest_.size() >= bytes;
     if (!is_valid_) return 0;
-    std::uint64_t number = 0;
-    for (std::size_t i = 0; i < bytes; ++i)
-      number = (number << 8) | static_cast<unsigned char>(rest_[is_little_endian_ ? bytes - 1 - i : i]);
+    const std::uint64_t number = read_big_endian(rest_.substr(0, bytes));
     rest_.remove_prefix(bytes);
-    return number;
+    return is_little_endian_ ? std::byteswap(number) >> (64 - (8 * bytes)) : number;
   }
 
   std::uint64_t copy_count() {
@@ -125,8 +123,7 @@ bool append_geometry(std::string& out, std::string_view text) {
 
 bool append_stored_geometry(std::string& out, std::string_view bytes) {
   if (bytes.size() < 4) return false;
-  std::uint32_t srid = 0;
-  for (std::size_t i = 4; i-- > 0;) srid = (srid << 8) | static_cast<unsigned char>(bytes[i]);
+  const std::uint32_t srid = std::byteswap(static_cast<std::uint32_t>(read_big_endian(bytes.substr(0, 4))));
   return WkbReader(bytes.substr(4), static_cast<std::int32_t>(srid)).append_to(out);
 }
 

@@ -510,7 +510,9 @@ Cell Rule::apply(Cell cell, std::string& buffer) const {
 }
 
 Rules rules_for(const ColumnType& source, const ColumnType& copy, const Conversion& conversion) {
-  const bool is_in_json = source.is_array && !copy.is_array && (copy.kind == Kind::json || is_text(copy.kind));
+  // In a search index, a field of any type takes an array.
+  const bool is_in_json = source.is_array && !copy.is_array &&
+                          (copy.kind == Kind::json || is_text(copy.kind) || copy.server == Server::search);
   Rules rules = scalar_rules(source, is_in_json ? ColumnType{Kind::text} : copy, conversion);
   if (source.is_array) {
     rules.source.list = Rule::List::array;

@@ -37,7 +37,7 @@ enum class Kind : std::uint8_t {
   other,
 };
 
-enum class Server : std::uint8_t { other, postgres, mysql };
+enum class Server : std::uint8_t { other, postgres, mysql, search };
 
 struct ColumnType {
   Kind kind = Kind::other;

@@ -96,12 +96,9 @@ bool IndexFields::matter_for(const Schema& schema) {
 TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& index, const Schema& schema) {
   const std::string path = "/" + http::escape(index);
   HW_ASSIGN(const http::Response response, servers.call("GET", path + "/_mapping"));
-  const Json indexes = body_of(response);
+  const Json mapping = mapping_in(response);
   IndexFields fields;
   if (!response.ok()) fields.refusal = web::describe(server, response);
-  if (!response.ok() || indexes.members().empty()) return fields;
-  // Of an alias, the newest index has the highest number.
-  const Json& mapping = std::ranges::max_element(indexes.members(), {}, &Json::Member::key)->value["mappings"];
   const DateSearch search{servers, path, fields.dates_in_days};
   HW_ASSIGN(fields.dates, search.dates_in(schema, mapping, ""));
   for (std::size_t field = 0; cdc::is_captured_schema(schema.name()) && field < schema.fields().size(); ++field) {

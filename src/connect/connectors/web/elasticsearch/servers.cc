@@ -2,7 +2,22 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "common/http/url.h"
+
 namespace highwater::connect::elasticsearch {
+
+TaskResult<Servers> Servers::create(const Config& config, TaskContext& context) {
+  http::ClientOptions options{.proxy = web::proxy_url(config, "proxy.", "proxy.username"),
+                              .connect_timeout = Duration::from_ms(config.integer("connection.timeout.ms")),
+                              .timeout = Duration::from_ms(config.integer("read.timeout.ms"))};
+  if (!config.text("connection.username").empty())
+    options.authorization =
+        http::basic_authorization(config.text("connection.username"), config.text("connection.password"));
+  HW_ASSIGN(auto target, web::Target::create(config, "elastic.https.", std::move(options), context));
+  return Servers(std::move(target), config.list("connection.url"));
+}
 
 TaskResult<http::Response> Servers::call(const char* method, const std::string& path, std::string_view body,
                                          const char* content_type) {
@@ -21,7 +36,42 @@ TaskResult<http::Response> Servers::bulk(std::string_view lines) {
   return call("POST", "/_bulk?filter_path=items.*.status,items.*.error", lines, "application/x-ndjson");
 }
 
+TaskResult<> Servers::scroll(const std::string& index, std::string_view query, std::string_view on_failure,
+                             const std::function<TaskResult<>(std::span<const Json>)>& on_page) {
+  const std::string path = "/" + http::escape(index);
+  HW_TRY(checked_body(call("POST", path + "/_refresh"), on_failure));
+  HW_ASSIGN(Json page, checked_body(call("POST", path + "/_search?scroll=5m", query), on_failure));
+  TaskResult<> done = [&] -> TaskResult<> {
+    if (page["_shards"]["successful"] != page["_shards"]["total"])
+      return repeatable(fmt::format("Some shards of the index {} are not available", index));
+    while (page["hits"]["hits"].size() > 0) {
+      HW_TRY(on_page(page["hits"]["hits"].items()));
+      const Json next = Json::object({{"scroll", "5m"}, {"scroll_id", page["_scroll_id"]}});
+      HW_ASSIGN(page, checked_body(call("POST", "/_search/scroll", next.dump()), on_failure));
+    }
+    return on_page({});
+  }();
+  // Otherwise it expires.
+  if (page.contains("_scroll_id"))
+    static_cast<void>(call("DELETE", "/_search/scroll/" + http::escape(page["_scroll_id"].text())));
+  return done;
+}
+
 Json body_of(const http::Response& response) { return Json::parse(response.body).value_or(Json()); }
+
+TaskResult<Json> checked_body(const TaskResult<http::Response>& response, std::string_view on_failure) {
+  if (!response) return std::unexpected(response.error());
+  Json body = body_of(*response);
+  if (response->ok() && body.is_object() && body["_shards"]["failed"].as_int().value_or(0) == 0) return body;
+  std::string text = fmt::format("{}: {}", on_failure, web::describe(server, *response));
+  return response->ok() || response->status == 404 ? repeatable(std::move(text)) : fatal(std::move(text));
+}
+
+Json mapping_in(const http::Response& response) {
+  const Json indexes = body_of(response);
+  if (!response.ok() || indexes.members().empty()) return {};
+  return std::ranges::max_element(indexes.members(), {}, &Json::Member::key)->value["mappings"];
+}
 
 std::string item_error(const Json& item) {
   const Json& error = item["error"];

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,14 +18,19 @@ inline constexpr std::string_view server = "Elasticsearch";
 
 class Servers {
  public:
-  Servers(web::Target target, std::vector<std::string> urls) : target_(std::move(target)), urls_(std::move(urls)) {}
+  static TaskResult<Servers> create(const Config& config, TaskContext& context);
 
   // Tries them in turn until one gives a response that is not transient.
   TaskResult<http::Response> call(const char* method, const std::string& path, std::string_view body = {},
                                   const char* content_type = "application/json");
   TaskResult<http::Response> bulk(std::string_view lines);
+  // Refreshes the index, and gives pages of hits up to an empty one. They are of the index as it was before the first.
+  TaskResult<> scroll(const std::string& index, std::string_view query, std::string_view on_failure,
+                      const std::function<TaskResult<>(std::span<const Json>)>& on_page);
 
  private:
+  Servers(web::Target target, std::vector<std::string> urls) : target_(std::move(target)), urls_(std::move(urls)) {}
+
   web::Target target_;
   std::vector<std::string> urls_;
   std::size_t current_url_ = 0;
@@ -31,6 +38,10 @@ class Servers {
 
 // Null unless it is JSON.
 Json body_of(const http::Response& response);
+// Unless the request or a shard has failed. The error then begins with `on_failure`.
+TaskResult<Json> checked_body(const TaskResult<http::Response>& response, std::string_view on_failure);
+// In the response to a GET of /INDEX/_mapping. Of an alias, that of the newest index, which has the highest number.
+Json mapping_in(const http::Response& response);
 std::string item_error(const Json& item);
 
 }  // namespace highwater::connect::elasticsearch

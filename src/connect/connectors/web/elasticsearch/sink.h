@@ -4,10 +4,12 @@
 #include <memory>
 
 #include "connect/api/connector.h"
+#include "connect/connectors/web/elasticsearch/documents.h"
 
 namespace highwater::connect::elasticsearch {
 
 bool upserts(const Config& config);
+DocumentOptions document_options(const Config& config);
 OffsetUse offset_use(const Config& config);
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context);
 

@@ -1,0 +1,98 @@
+#include "common/http/url.h"
+#include "connect/connectors/web/elasticsearch/servers.h"
+#include "connect/connectors/web/elasticsearch/sink.h"
+#include "connect/verify/connector.h"
+#include "connect/verify/target.h"
+
+namespace highwater::connect::verify {
+namespace {
+
+using comparison::Kind;
+
+// Documents keep their values as they were written, so all numbers are alike.
+Kind kind_of(std::string_view type) {
+  const auto is_among = [&](std::string_view types) { return std::ranges::count(http::split_list(types), type) > 0; };
+  if (is_among("boolean,byte,short,integer,long,unsigned_long,float,double,scaled_float")) return Kind::integer;
+  if (is_among("text,keyword,wildcard,binary")) return Kind::text;
+  return type.starts_with("date") ? Kind::instant : Kind::other;
+}
+
+struct Index final : comparison::Table {
+  explicit Index(elasticsearch::Servers& cluster) : servers(cluster) {}
+
+  TaskResult<> scan(std::span<const std::size_t> wanted, const comparison::OnRow& on_row) override {
+    std::vector<comparison::Cell> cells(wanted.size());
+    std::vector<std::string> texts(wanted.size());
+    const auto on_page = [&](std::span<const Json> hits) -> TaskResult<> {
+      for (const Json& hit : hits) {
+        if (!hit.contains("_source")) return fatal("The index " + name + " does not keep its documents in _source");
+        for (std::size_t i = 0; i < cells.size(); ++i) {
+          const Json& value = hit["_source"][columns[wanted[i]].name];
+          texts[i] = value.is_string() ? value.text() : value.dump();
+          if (const auto ms = value.as_int(); ms && columns[wanted[i]].type.kind == Kind::instant)
+            comparison::append_timestamp(texts[i].erase(), *ms, 1'000'000);
+          cells[i] = value.is_null() ? comparison::Cell() : texts[i];
+        }
+        HW_TRY(on_row(cells));
+      }
+      return {};
+    };
+    return servers.scroll(name, R"({"size":500,"sort":"_doc"})", "The index " + name + " cannot be read", on_page);
+  }
+
+  elasticsearch::Servers& servers;
+};
+
+class SearchTarget final : public Target {
+ public:
+  SearchTarget(const Config& config, elasticsearch::Servers servers)
+      : options_(elasticsearch::document_options(config)), servers_(std::move(servers)) {
+    if (options_.ignores_keys || !options_.topics_ignoring_keys.empty()) appends = "the sink ignores keys";
+    if (config.text("behavior.on.null.values") != "delete") deletes_missing = "behavior.on.null.values is not delete";
+    creates_tables = adds_columns = keeps_gaps = true;
+  }
+
+  Result<std::vector<Landing>> landings(const Record& record) override {
+    const auto& [schema, row] = record.value;
+    if (row.is_null() && !deletes_missing.empty()) return {};
+    HW_ASSIGN(std::string index, elasticsearch::index_of(record, options_));
+    Landing landing{std::move(index), row.is_null()};
+    for (std::size_t i = 0; cdc::has_members(row, schema) && i < row.size(); ++i)
+      landing.columns.push_back(
+          {std::string(cdc::member_of(row, schema, i).name), cdc::member_of(row, schema, i).value});
+    return std::vector{std::move(landing)};
+  }
+
+  TaskResult<std::shared_ptr<comparison::Table>> open(const std::string& name) override {
+    const auto response = servers_.call("GET", "/" + http::escape(name) + "/_mapping");
+    if (!response || response->status != 404)
+      HW_TRY(elasticsearch::checked_body(response, "The mapping of the index " + name + " cannot be read"));
+    auto index = std::make_shared<Index>(servers_);
+    index->name = name;
+    const Json mapping = elasticsearch::mapping_in(*response);
+    for (const auto& [field, property] : mapping["properties"].members()) {
+      const std::string& type = property["type"].text();
+      index->columns.push_back(
+          {field,
+           {.kind = kind_of(type), .name = type.empty() ? "object" : type, .server = comparison::Server::search}});
+    }
+    return index;
+  }
+
+  void complete(comparison::Conversion& conversion) const override {
+    if (conversion.encoding == comparison::Encoding::none) conversion.encoding = comparison::Encoding::base64;
+  }
+
+ private:
+  elasticsearch::DocumentOptions options_;
+  elasticsearch::Servers servers_;
+};
+
+}  // namespace
+
+TaskResult<std::unique_ptr<Target>> elasticsearch_target(Connector& connector) {
+  HW_ASSIGN(auto servers, elasticsearch::Servers::create(connector.config().own, connector));
+  return std::make_unique<SearchTarget>(connector.config().own, std::move(servers));
+}
+
+}  // namespace highwater::connect::verify
