@@ -92,6 +92,9 @@ std::string Secrets::redact(std::string_view text) const {
     const auto found = std::ranges::find_if(replacements_, [&](const auto& known) {
       const std::string& secret = known.first;
       if (!text.substr(at).starts_with(secret)) return false;
+      // One or two letters also occur as words, so they count only as a value, as in password=x or user:x@host.
+      const bool is_value = text == secret || (at > 0 && std::string_view("=:\"'").contains(text[at - 1]));
+      if (secret.size() <= 2 && is_word_character(text, at) && !is_value) return false;
       return secret.size() >= distinctive_bytes || (!(is_word_character(text, at - 1) && is_word_character(text, at)) &&
                                                     !is_word_character(text, at + secret.size()));
     });

@@ -40,6 +40,17 @@ TEST_CASE("a path or a header is hidden in an error that repeats it, also in par
   CHECK(secrets.redact("http://h:9200/orders has orders as json") == "http://h:9200/[hidden] has orders as json");
 }
 
+TEST_CASE("a secret of one or two letters is hidden only where it stands as a value") {
+  Secrets secrets;
+  secrets.add_from("database.password", "a");
+  secrets.add_from("connection.password", "1");
+  CHECK(secrets.redact("a login at 127.0.0.1 needs a right on shop.a") ==
+        "a login at 127.0.0.1 needs a right on shop.a");
+  CHECK(secrets.redact("password=a, password='1', user:a@h") ==
+        "password=[hidden], password='[hidden]', user:[hidden]@h");
+  CHECK(secrets.redact("a") == "[hidden]");
+}
+
 TEST_CASE("the longest secret is replaced first, also inside a word") {
   Secrets secrets;
   secrets.add("long", "${a}");
