@@ -107,9 +107,12 @@ class JsonReader {
     Value result = Value::container(Type::structure, fields.size());
     const auto items = result.mutable_items();
     std::string seen(fields.size(), missing);
+    std::size_t next = 0;  // members mostly come in the order of the fields, and then need no lookup
     const auto done = each_member(json, [&](std::string_view name, ondemand::value& member) -> Result<void> {
-      const auto match = target.names.find(name);
+      const bool is_next = next < fields.size() && fields[next].name == name;
+      const auto match = is_next ? FieldIndex::Match{next, true} : target.names.find(name);
       if (!match || (!match->is_exact && seen[match->index] == exactly)) return {};
+      next = match->index + 1;
       auto item = read(member, target.children[match->index], depth);
       if (!item) return in_field(fields[match->index].name, std::move(item.error()));
       items[match->index] = std::move(*item);
