@@ -148,14 +148,18 @@ std::string_view trimmed_value(const Properties& properties, std::string_view ke
 
 std::string_view trim(std::string_view text) { return trimmed(text); }
 
-std::string replace_all(std::string_view text, std::string_view pattern, std::string_view replacement) {
-  std::string out;
-  for (std::size_t at = 0; !pattern.empty() && (at = text.find(pattern)) != std::string_view::npos;) {
-    out.append(text.substr(0, at)).append(replacement);
-    text.remove_prefix(at + pattern.size());
+std::vector<std::string_view> split_at(std::string_view text, std::string_view separator) {
+  std::vector<std::string_view> parts;
+  for (std::size_t at = 0; !separator.empty() && (at = text.find(separator)) != std::string_view::npos;) {
+    parts.push_back(text.substr(0, at));
+    text.remove_prefix(at + separator.size());
   }
-  out += text;
-  return out;
+  parts.push_back(text);
+  return parts;
+}
+
+std::string replace_all(std::string_view text, std::string_view pattern, std::string_view replacement) {
+  return join_items(split_at(text, pattern), replacement);
 }
 
 bool names_class(std::string_view given, std::string_view class_name, std::string_view suffix) {

@@ -111,6 +111,7 @@ Properties take_prefix(Properties& properties, std::string_view prefix);
 std::string_view trimmed_value(const Properties& properties, std::string_view key);
 std::string_view trim(std::string_view text);
 std::string replace_all(std::string_view text, std::string_view pattern, std::string_view replacement);
+std::vector<std::string_view> split_at(std::string_view text, std::string_view separator);  // keeps empty parts
 // Whether `given` is the Java class name, its simple name, or that without `suffix`.
 bool names_class(std::string_view given, std::string_view class_name, std::string_view suffix = {});
 

@@ -11,6 +11,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/api/config.h"
 #include "connect/api/scanning.h"
+#include "connect/connectors/iceberg/table/defaults.h"
 
 namespace highwater::connect::iceberg_scan {
 namespace {
@@ -104,33 +105,6 @@ std::optional<std::int64_t> parse_time(ColumnType type, std::string_view text) {
 }
 
 // The JSON single-value serialization (appendix D).
-std::optional<Value> from_json(const Column& column, const Json& json);
-
-std::optional<Value> container_from_json(const Column& column, const Json& json) {
-  std::vector<Value> items;
-  bool is_valid = true;
-  const auto add = [&](const Column& child, const Json& item) {
-    const std::optional<Value> value = from_json(child, item);
-    is_valid = is_valid && value;
-    items.push_back(value.value_or(Value()));
-  };
-  if (column.type == ColumnType::structure) {
-    for (const Column& child : column.children) {
-      const Json* stated = json.find(std::to_string(child.id));
-      add(child, stated != nullptr ? *stated : child.initial_default);
-    }
-  }
-  for (std::size_t index = 0; column.type == ColumnType::list && index < json.size(); ++index)
-    add(column.children[0], json.at(index));
-  for (std::size_t index = 0; column.type == ColumnType::map && index < json["keys"].size(); ++index) {
-    add(column.children[0], json["keys"].at(index));
-    add(column.children[1], json["values"].at(index));
-  }
-  if (!is_valid) return std::nullopt;
-  if (column.type == ColumnType::structure) return Value::structure(std::move(items));
-  return column.type == ColumnType::list ? Value::array(std::move(items)) : Value::map(std::move(items));
-}
-
 std::optional<Value> from_json(const Column& column, const Json& json) {
   if (json.is_null()) return Value();
   switch (column.type) {
@@ -159,7 +133,11 @@ std::optional<Value> from_json(const Column& column, const Json& json) {
     case ColumnType::structure:
     case ColumnType::list:
     case ColumnType::map:
-      return container_from_json(column, json);
+      return iceberg::parse_nested(column.type == ColumnType::structure ? Type::structure
+                                   : column.type == ColumnType::list    ? Type::array
+                                                                        : Type::map,
+                                   column.children, json, from_json,
+                                   [](const Column& child) { return child.initial_default; });
     case ColumnType::unsupported:
       break;
   }

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <cctype>
-#include <functional>
 #include <utility>
 
 #include "common/foundation/base/try.h"

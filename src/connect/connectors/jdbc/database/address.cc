@@ -6,7 +6,6 @@
 #include <map>
 
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 
 namespace highwater::connect::jdbc {
@@ -46,14 +45,6 @@ Result<void> read_server_type(const std::string& value, postgres::Settings& sett
   return {};
 }
 
-// In seconds. The driver's 0 means no limit, but every wait has one here.
-Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds& limit) {
-  const auto seconds = whole_number<std::int32_t>(value);
-  if (!seconds || *seconds < 0) return failure(fmt::format("{} must be a number of seconds", name));
-  if (*seconds > 0) limit = Milliseconds(std::int64_t{*seconds} * 1000);
-  return *seconds > 0;
-}
-
 // Returns whether the parameter is one of these.
 Result<bool> read_security(std::string_view name, const std::string& value, postgres::Settings& settings) {
   if (name == "ssl") {
@@ -76,8 +67,8 @@ Result<bool> read_parameter(std::string_view name, const std::string& value, Add
   HW_ASSIGN(const bool is_security, read_security(name, value, address.settings));
   if (is_security || is_in(fulfilled_parameters, name)) return true;
   if (name == "connectTimeout" || name == "loginTimeout")
-    return read_timeout(name, value, address.limits.connect_timeout);
-  if (name == "socketTimeout") return read_timeout(name, value, address.limits.silence_limit);
+    return read_timeout(name, value, Milliseconds(1000), address.limits.connect_timeout);
+  if (name == "socketTimeout") return read_timeout(name, value, Milliseconds(1000), address.limits.silence_limit);
   if (is_in(shared_parameters, name)) {
     address.settings[std::string(name)] = name == "sslmode" ? http::to_lower(value) : value;
   } else if (name == "ApplicationName") {

@@ -3,10 +3,8 @@
 #include <fmt/core.h>
 
 #include <map>
-#include <optional>
 
 #include "common/foundation/base/try.h"
-#include "common/foundation/base/whole_number.h"
 #include "common/foundation/regex/regex.h"
 #include "common/http/message.h"
 #include "connect/connectors/mysql/client/quoting.h"
@@ -59,8 +57,8 @@ class UrlReader {
       return true;
     }
     if (is_in(store_parameters, name)) return read_store(name, value);
-    if (name == "connecttimeout") return read_timeout(given, value, address_.settings.connect_timeout);
-    if (name == "sockettimeout") return read_timeout(given, value, address_.settings.silence_limit);
+    if (name == "connecttimeout") return read_timeout(given, value, Milliseconds(1), address_.settings.connect_timeout);
+    if (name == "sockettimeout") return read_timeout(given, value, Milliseconds(1), address_.settings.silence_limit);
     if (name == "zerodatetimebehavior") return read_zero_dates(replace_all(word, "_", ""));
     if (name == "sessionvariables") return read_variables(value);
     // Confluent's and Debezium's connectors pass their own zone with each value.
@@ -119,14 +117,6 @@ class UrlReader {
       address_.stores[key] = value;
     }
     return true;
-  }
-
-  // The drivers' 0 means no limit, but every wait has one here.
-  static Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds& limit) {
-    const auto milliseconds = whole_number<std::int32_t>(value);
-    if (!milliseconds || *milliseconds < 0) return failure(fmt::format("{} must be a number of milliseconds", name));
-    if (*milliseconds > 0) limit = Milliseconds(*milliseconds);
-    return *milliseconds > 0;
   }
 
   Result<bool> read_zero_dates(std::string_view word) {

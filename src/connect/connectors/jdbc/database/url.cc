@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "common/http/url.h"
 #include "connect/connectors/postgres/client/connection.h"
@@ -75,6 +76,14 @@ Result<void> read_parameters(Config& config, std::string_view query, Escapes esc
   }
   if (!idle.empty()) config.warn(url_key, "has parameters without effect: " + idle);
   return {};
+}
+
+Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds unit, Milliseconds& limit) {
+  const auto count = whole_number<std::int32_t>(value);
+  if (!count || *count < 0)
+    return failure(fmt::format("{} must be a number of {}", name, unit.count() == 1 ? "milliseconds" : "seconds"));
+  if (*count > 0) limit = *count * unit;
+  return *count > 0;
 }
 
 }  // namespace highwater::connect::jdbc

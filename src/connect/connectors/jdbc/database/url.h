@@ -10,6 +10,7 @@
 
 #include "common/foundation/base/result.h"
 #include "connect/api/config.h"
+#include "connect/api/results.h"
 
 namespace highwater::connect::jdbc {
 
@@ -37,5 +38,7 @@ using ParameterReader = std::function<Result<bool>(std::string_view name, const 
 // Reads the keys connection.NAME, which Confluent's connectors pass to the driver, and then the URL's query. Warns of
 // those without effect.
 Result<void> read_parameters(Config& config, std::string_view query, Escapes escapes, const ParameterReader& read);
+// In seconds or milliseconds. The drivers' 0 means no limit, but every wait has one here.
+Result<bool> read_timeout(std::string_view name, const std::string& value, Milliseconds unit, Milliseconds& limit);
 
 }  // namespace highwater::connect::jdbc

@@ -3,8 +3,6 @@
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
 
-#include <set>
-
 #include "connect/api/change_headers.h"
 
 namespace highwater::connect::jdbc_sink {

@@ -132,13 +132,7 @@ TaskResult<RowSamples> sample_rows(mysql::Connection& connection, const Numbered
   for (const auto& entry : earlier.rows) ids += fmt::format(", {}", entry.first);
   HW_ASSIGN(const mysql::Rows rows,
             connection.query(fmt::format("SELECT {} FROM {} WHERE {} IN ({}) LIMIT 100", list, table, id, ids)));
-  RowSamples samples;
-  for (int row = 0; row < rows.size(); ++row) {
-    RowSamples::Row& sample = samples.rows[rows.integer(row, 0)];
-    for (int index = 1; const std::uint32_t column : columns)
-      sample[column] = static_cast<std::uint32_t>(rows.integer(row, index++));
-  }
-  return samples;
+  return RowSamples::from_rows(rows, columns);
 }
 
 TaskResult<std::int64_t> server_start(mysql::Connection& connection) {

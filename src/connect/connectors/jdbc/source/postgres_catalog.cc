@@ -87,13 +87,7 @@ TaskResult<RowSamples> sample_rows(postgres::Connection& connection, const std::
   HW_ASSIGN(
       const postgres::Rows rows,
       connection.query(fmt::format("SELECT {} FROM {} WHERE {} = ANY (ARRAY[{}]) LIMIT 100", list, relation, id, ids)));
-  RowSamples samples;
-  for (int row = 0; row < rows.size(); ++row) {
-    RowSamples::Row& sample = samples.rows[rows.integer(row, 0)];
-    for (int index = 1; const std::uint32_t name : names)
-      sample[name] = static_cast<std::uint32_t>(rows.integer(row, index++));
-  }
-  return samples;
+  return RowSamples::from_rows(rows, names);
 }
 
 }  // namespace highwater::connect::jdbc_source

@@ -23,6 +23,16 @@ struct RowSamples {
   // Empty for any text that to_text() does not give.
   static RowSamples from_text(std::string_view text);
   std::string to_text() const;
+  // Each row of a query's result has an id, and then a hash for each of the columns.
+  static RowSamples from_rows(const auto& result, const auto& columns) {
+    RowSamples samples;
+    for (int row = 0; row < result.size(); ++row) {
+      Row& sample = samples.rows[result.integer(row, 0)];
+      for (int index = 1; const std::uint32_t column : columns)
+        sample[column] = static_cast<std::uint32_t>(result.integer(row, index++));
+    }
+    return samples;
+  }
 
   // Whether `now`, which has the rows with these ids if they exist, differs in one of them.
   bool differs_from(const RowSamples& now) const;

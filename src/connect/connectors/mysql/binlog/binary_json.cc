@@ -136,7 +136,7 @@ bool JsonDocument::print(std::string& out, const JsonNode& node, int depth) {
   const auto print_child = [&](std::string_view key, const JsonNode& child) {
     if (!std::exchange(is_first, false)) out += ',';
     if (node.is_object()) {
-      append_json_text(out, key);
+      append_json_string(out, key);
       out += ':';
     }
     return print(out, child, depth + 1);

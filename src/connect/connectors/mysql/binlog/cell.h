@@ -68,7 +68,6 @@ struct Year {
 
 struct Bits {
   std::uint64_t value = 0;
-  std::uint8_t width = 0;
   bool operator==(const Bits&) const = default;
 };
 

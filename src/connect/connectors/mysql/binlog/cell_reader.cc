@@ -163,7 +163,7 @@ Cell read_cell(Cursor& in, const ColumnFormat& column) {
     case old_time:
       return read_old_time(in, column.scale);
     case bit:
-      return Bits{in.big(bitmap_bytes(column.length)), static_cast<std::uint8_t>(column.length)};
+      return Bits{in.big(bitmap_bytes(column.length))};
     case enumeration:
       return EnumIndex{static_cast<std::uint16_t>(in.little(column.length))};
     case set:

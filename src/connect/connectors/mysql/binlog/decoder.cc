@@ -210,7 +210,8 @@ Result<void> Decoder::State::read_other_body(Cursor& in) {
     case compressed_query_type:
       return read_compressed_query(in);
     case xid_type:
-      return yield(Commit{in.little(8)});
+      in.take(8);
+      return yield(Commit{});
     case gtid_type:
     case anonymous_gtid_type:
       return yield(read_mysql_gtid(in));
@@ -276,7 +277,7 @@ Result<void> Decoder::State::read_format_description(Cursor& in) {
   has_timestamp_flag_ = writer_ == Writer::mariadb && logs_timestamp_flag(release);
   maps_.clear();
   map_bytes_ = 0;
-  event_.body = FormatDescription{release, writer_, has_checksums_, follows_start};
+  event_.body = FormatDescription{follows_start};
   return {};
 }
 
@@ -309,9 +310,8 @@ Result<void> Decoder::State::read_rows(Cursor& in, Rows rows) {
   const std::uint8_t type = event_.header.type;
   const auto known = maps_.find(in.little(table_id_bytes));
   const std::uint16_t flags = in.u16();
-  rows.ends_statement = (flags & 1U) != 0;
   rows.ignores_foreign_keys = (flags & 2U) != 0;
-  if (rows.ends_statement) is_in_statement_ = false;
+  if ((flags & 1U) != 0) is_in_statement_ = false;  // STMT_END_F
   if (type >= (rows.is_compressed ? second_compressed_rows_type : second_rows_type))
     in.take(std::uint64_t{in.u16()} - 2);  // the extra data's length counts itself
   const std::uint64_t width = in.packed();

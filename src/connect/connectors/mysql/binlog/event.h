@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <variant>
 
@@ -30,9 +29,6 @@ struct Header {
 };
 
 struct FormatDescription {
-  std::string_view server_version;
-  Writer writer = Writer::mysql;
-  bool has_checksums = false;
   bool follows_start = false;  // of the server, which has ended all sessions; only for a reader that enters the file
 };
 
@@ -48,51 +44,29 @@ struct Heartbeat {
   std::uint64_t position = 0;
 };
 
-// The bits of Query::sql_mode that change how a statement is read. They are the same in both flavors.
-namespace sql_mode {
-inline constexpr std::uint64_t oracle = 1U << 9U;
-inline constexpr std::uint64_t maxdb = 1U << 12U;
-}  // namespace sql_mode
-
 // BEGIN, COMMIT, ROLLBACK, SAVEPOINT, XA and DDL; with binlog_format=STATEMENT or MIXED also DML and LOAD DATA.
 struct Query {
   std::string_view database;  // the session's default; may be empty
   std::string_view sql;       // in the character set of client_collation
   std::uint32_t thread_id = 0;
-  std::uint32_t seconds_taken = 0;
   std::uint16_t error_code = 0;  // not 0 if the statement failed after it had changed something
   std::optional<std::uint64_t> sql_mode;
   // Ids of collations; 0 if the event has none.
   std::uint16_t client_collation = 0;
   std::uint16_t server_collation = 0;
-  std::uint16_t database_collation = 0;
-  std::string_view time_zone;                 // only if the statement used it
-  std::optional<std::uint32_t> microseconds;  // of Header::timestamp
   std::optional<bool> explicit_defaults_for_timestamp;
 };
 
 // With binlog_alter_two_phase, MariaDB logs an ALTER at its start, and again at its commit or rollback.
 enum class AlterPhase : std::uint8_t { none, start, commit, rollback };
 
-struct XaId {
-  std::int32_t format = 0;
-  std::string global;
-  std::string branch;
-  bool operator==(const XaId&) const = default;
-};
-
 // A GTID event, which begins each transaction and each DDL statement. In MySQL, the Query BEGIN or XA START follows for
 // a transaction. In MariaDB this event replaces it.
 struct GroupStart {
-  std::optional<Gtid> gtid;              // none with gtid_mode=OFF
-  std::int64_t commit_microseconds = 0;  // MySQL 8: since 1970, on this server. Otherwise 0
-  std::int64_t original_commit_microseconds = 0;
+  std::optional<Gtid> gtid;                       // none with gtid_mode=OFF
+  std::int64_t original_commit_microseconds = 0;  // MySQL 8: since 1970. Otherwise 0
   // MariaDB only:
   bool opens_transaction = false;  // else one statement follows, without a commit
-  bool is_ddl = false;
-  bool prepares_xa = false;   // the group ends with XaPrepare
-  bool completes_xa = false;  // the Query XA COMMIT or XA ROLLBACK follows
-  std::optional<XaId> xa;
   AlterPhase alter_phase = AlterPhase::none;
 };
 
@@ -103,13 +77,10 @@ struct PreviousGtids {
 };
 
 // XID: the commit of a transaction.
-struct Commit {
-  std::uint64_t xid = 0;
-};
+struct Commit {};
 
 // Ends the group with the rows of an XA transaction. Unless is_one_phase, a later group commits it or rolls it back.
 struct XaPrepare {
-  XaId id;
   bool is_one_phase = false;
 };
 
@@ -123,7 +94,6 @@ enum class RowChange : std::uint8_t { insert, update, remove };
 struct Rows {
   const TableMap* table = nullptr;
   RowChange change = RowChange::insert;
-  bool ends_statement = false;
   bool ignores_foreign_keys = false;  // foreign_key_checks=0
   bool is_compressed = false;
   bool has_partial_json = false;

@@ -54,26 +54,18 @@ bool read_status(Cursor& in, const QueryFormat& format, Query& query) {
       in.take(2);  // the connection's
       query.server_collation = in.u16();
       return true;
-    case Status::time_zone:
-      query.time_zone = in.short_text();
-      return true;
-    case Status::database_collation:
-      query.database_collation = in.u16();
-      return true;
-    case Status::utf8mb4_collation:
-      in.take(2);
-      return true;
     case Status::explicit_defaults_for_timestamp:
       query.explicit_defaults_for_timestamp = in.u8() != 0;
       return true;
     case Status::microseconds:
     case Status::mariadb_microseconds:
-      query.microseconds = static_cast<std::uint32_t>(in.little(3));
+      in.take(3);
       return true;
     case Status::invoker:
       in.short_text();
       [[fallthrough]];
     case Status::catalog:
+    case Status::time_zone:
       in.short_text();
       return true;
     case Status::updated_databases:
@@ -84,6 +76,8 @@ bool read_status(Cursor& in, const QueryFormat& format, Query& query) {
       in.take(1);
       return true;
     case Status::time_names:
+    case Status::database_collation:
+    case Status::utf8mb4_collation:
       in.take(2);
       return true;
     case Status::auto_increment:
@@ -99,19 +93,16 @@ bool read_status(Cursor& in, const QueryFormat& format, Query& query) {
   return false;
 }
 
-XaId read_xa_id(Cursor& in, std::size_t length_bytes) {
-  XaId id{.format = static_cast<std::int32_t>(in.u32())};
+void skip_xa_id(Cursor& in, std::size_t length_bytes) {
+  in.u32();  // its format
   const std::uint64_t global_bytes = in.little(length_bytes);
-  const std::uint64_t branch_bytes = in.little(length_bytes);
-  id.global = in.take(global_bytes);
-  id.branch = in.take(branch_bytes);
-  return id;
+  in.take(global_bytes + in.little(length_bytes));
 }
 
 }  // namespace
 
 Query read_query(Cursor& in, const QueryFormat& format) {
-  Query query{.thread_id = in.u32(), .seconds_taken = in.u32()};
+  Query query{.thread_id = static_cast<std::uint32_t>(in.little(8))};  // the upper half is the duration
   const std::uint8_t database_bytes = in.u8();
   query.error_code = in.u16();
   const std::uint16_t status_bytes = in.u16();
@@ -140,7 +131,6 @@ GroupStart read_mysql_gtid(Cursor& in) {
   if (in.rest().size() < logical_clock_bytes + time_bytes) return start;  // before 8.0
   in.take(logical_clock_bytes);
   const auto time = static_cast<std::int64_t>(in.little(time_bytes));
-  start.commit_microseconds = time & ~has_original;
   start.original_commit_microseconds =
       (time & has_original) != 0 ? static_cast<std::int64_t>(in.little(time_bytes)) : time;
   return start;
@@ -162,7 +152,6 @@ GroupStart read_tagged_gtid(Cursor& in) {
     const std::uint64_t value = in.varint();
     if (field == number) gtid.number = value % 2 == 0 ? value / 2 : 0;  // the lowest bit is the sign
     if (field == tag) gtid.source.tag = in.take(value);
-    if (field == commit_time) start.commit_microseconds = static_cast<std::int64_t>(value);
     if (field >= commit_time) start.original_commit_microseconds = static_cast<std::int64_t>(value);
   }
   const std::string& name = gtid.source.tag;
@@ -172,17 +161,14 @@ GroupStart read_tagged_gtid(Cursor& in) {
 }
 
 GroupStart read_mariadb_gtid(Cursor& in, std::uint32_t server_id) {
-  enum : std::uint8_t { standalone = 1, has_commit_id = 2, ddl = 32, prepared_xa = 64, completed_xa = 128 };
+  enum : std::uint8_t { standalone = 1, has_commit_id = 2, prepared_xa = 64, completed_xa = 128 };
   enum : std::uint8_t { start_alter = 2, commit_alter = 4, rollback_alter = 8 };
   const std::uint64_t sequence = in.little(8);
   GroupStart start{.gtid = MariadbGtid{in.u32(), server_id, sequence}};
   const std::uint8_t flags = in.u8();
   start.opens_transaction = (flags & standalone) == 0;
-  start.is_ddl = (flags & ddl) != 0;
-  start.prepares_xa = (flags & prepared_xa) != 0;
-  start.completes_xa = (flags & completed_xa) != 0;
   if ((flags & has_commit_id) != 0) in.take(8);
-  if (start.prepares_xa || start.completes_xa) start.xa = read_xa_id(in, 1);
+  if ((flags & (prepared_xa | completed_xa)) != 0) skip_xa_id(in, 1);
   const std::uint8_t further_flags = in.empty() ? 0 : in.u8();
   if ((further_flags & start_alter) != 0) start.alter_phase = AlterPhase::start;
   if ((further_flags & commit_alter) != 0) start.alter_phase = AlterPhase::commit;
@@ -201,7 +187,8 @@ PreviousGtids read_gtid_list(Cursor& in) {
 
 XaPrepare read_xa_prepare(Cursor& in) {
   const bool is_one_phase = in.u8() != 0;
-  return {read_xa_id(in, 4), is_one_phase};
+  skip_xa_id(in, 4);
+  return {is_one_phase};
 }
 
 Heartbeat read_second_heartbeat(Cursor& in) {

@@ -11,6 +11,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/api/lists.h"
 #include "connect/api/scanning.h"
 #include "connect/connectors/mysql/binlog/cursor.h"
 
@@ -52,6 +53,8 @@ std::unexpected<Failure> not_a_gtid(std::string_view part) {
   return failure(fmt::format("\"{}\" is not a GTID or a range of GTIDs", printable(part.substr(0, 100))));
 }
 
+std::string uuid_text(const GtidSource& source) { return uuid_text_of(as_text(source.uuid)); }
+
 }  // namespace
 
 bool is_gtid_tag(std::string_view text) {
@@ -59,8 +62,6 @@ bool is_gtid_tag(std::string_view text) {
   return !text.empty() && text.size() <= max_bytes && text[0] > '9' &&
          text.find_first_not_of("abcdefghijklmnopqrstuvwxyz_0123456789") == std::string_view::npos;
 }
-
-std::string uuid_text(const GtidSource& source) { return uuid_text_of(as_text(source.uuid)); }
 
 std::string to_text(const Gtid& gtid) {
   if (const auto* id = std::get_if<MariadbGtid>(&gtid))
@@ -125,8 +126,7 @@ Result<GtidSet> GtidSet::decode(std::string_view bytes) {
 }
 
 std::string GtidSet::text() const {
-  std::string text;
-  for (const auto& [domain, gtid] : domains_) text += (text.empty() ? "" : ",") + to_text(gtid);
+  std::string text = join_items(domains_, ",", [](const auto& domain) { return to_text(domain.second); });
   const GtidSource* previous = nullptr;
   for (const auto& [source, intervals] : intervals_) {
     if (previous == nullptr || previous->uuid != source.uuid) text += (text.empty() ? "" : ",") + uuid_text(source);

@@ -39,7 +39,6 @@ using Gtid = std::variant<MysqlGtid, MariadbGtid>;
 
 // "3e11fa47-71ca-11e1-9e33-c80aa9429562:23", with ":tag" before the number if there is one, or "0-1-23".
 std::string to_text(const Gtid& gtid);
-std::string uuid_text(const GtidSource& source);
 bool is_gtid_tag(std::string_view text);
 
 // MySQL's set of intervals, or MariaDB's position: the last GTID of each domain, which stands for all before it.
@@ -72,7 +71,6 @@ class GtidSet {
   // MariaDB: the domains in which this is ahead of `other`.
   GtidSet without(const GtidSet& other) const;
 
-  const std::map<GtidSource, std::vector<Interval>>& intervals() const { return intervals_; }
   const std::map<std::uint32_t, MariadbGtid>& domains() const { return domains_; }
 
   bool operator==(const GtidSet&) const = default;

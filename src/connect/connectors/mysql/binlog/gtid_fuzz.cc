@@ -14,7 +14,7 @@ static void run(ByteView input) {
     if (!set) continue;
     HW_CHECK(GtidSet::parse(set->text()).value() == *set);
     HW_CHECK(set->contains_all(*set));
-    HW_CHECK(set->intervals().empty() || GtidSet::decode(set->dump_argument()).value() == *set);
+    HW_CHECK(set->empty() || !set->domains().empty() || GtidSet::decode(set->dump_argument()).value() == *set);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "connect/connectors/mysql/binlog/json_scalar.h"
 
 #include <fmt/core.h>
+#include <highwater/serde/decimal.h>
 
 #include <bit>
 #include <charconv>
@@ -8,6 +9,7 @@
 #include <iterator>
 
 #include "common/foundation/crypto/base64.h"
+#include "common/foundation/json/json.h"
 #include "connect/connectors/mysql/binlog/cell_reader.h"
 #include "connect/connectors/mysql/binlog/decimal.h"
 
@@ -27,8 +29,7 @@ std::string_view read_json_bytes(Cursor& in) {
 
 template <class Number>
 void append_json_integer(std::string& out, Cursor& in) {
-  char buffer[24];
-  out.append(buffer, std::to_chars(buffer, std::end(buffer), static_cast<Number>(in.little(sizeof(Number)))).ptr);
+  out += std::to_string(static_cast<Number>(in.little(sizeof(Number))));
 }
 
 // Java's text where that has no exponent, and otherwise all digits of the binary number.
@@ -36,14 +37,10 @@ void append_json_double(std::string& out, Cursor& in) {
   constexpr int max_fraction_digits = 1074;
   const auto number = std::bit_cast<double>(in.little(8));
   if (!std::isfinite(number)) return in.fail();
+  if (const double magnitude = std::abs(number); magnitude == 0 || (magnitude >= 1e-3 && magnitude < 1e7))
+    return serde::append_double(out, number);
   char buffer[1500];
   constexpr auto fixed = std::chars_format::fixed;
-  if (const double magnitude = std::abs(number); magnitude == 0 || (magnitude >= 1e-3 && magnitude < 1e7)) {
-    const std::string_view text(buffer, std::to_chars(buffer, std::end(buffer), number, fixed).ptr);
-    out += text;
-    if (!text.contains('.')) out += ".0";
-    return;
-  }
   std::string_view text(buffer, std::to_chars(buffer, std::end(buffer), number, fixed, max_fraction_digits).ptr);
   text = text.substr(0, text.find_last_not_of('0') + 1);
   out += text.substr(0, text.size() - (text.ends_with('.') ? 1 : 0));
@@ -93,28 +90,12 @@ void append_json_opaque(std::string& out, Cursor& in) {
              type == datetime || type == timestamp) {
     append_json_time(out, type, value);
   } else {
-    append_json_text(out, crypto::encode_base64(value.rest()));
+    append_json_string(out, crypto::encode_base64(value.rest()));
   }
   if (value.failed()) in.fail();
 }
 
 }  // namespace
-
-void append_json_text(std::string& out, std::string_view text) {
-  constexpr std::string_view escaped = "\"\\\b\t\n\f\r";
-  out += '"';
-  std::size_t copied = 0;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const auto byte = static_cast<unsigned char>(text[at]);
-    if (byte >= ' ' && byte != '"' && byte != '\\') continue;
-    out += text.substr(copied, at - copied);
-    copied = at + 1;
-    const std::size_t kind = escaped.find(text[at]);
-    out += kind == std::string_view::npos ? fmt::format("\\u{:04X}", byte) : std::string{'\\', "\"\\btnfr"[kind]};
-  }
-  out += text.substr(copied);
-  out += '"';
-}
 
 void append_json_scalar(std::string& out, JsonType type, Cursor& in) {
   switch (type) {
@@ -139,7 +120,7 @@ void append_json_scalar(std::string& out, JsonType type, Cursor& in) {
     case JsonType::float64:
       return append_json_double(out, in);
     case JsonType::string:
-      return append_json_text(out, read_json_bytes(in));
+      return append_json_string(out, read_json_bytes(in));
     case JsonType::opaque:
       return append_json_opaque(out, in);
     case JsonType::small_object:

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "connect/connectors/mysql/binlog/cursor.h"
 
@@ -28,6 +27,5 @@ enum class JsonType : std::uint8_t {
 
 // Fails the cursor for a damaged value or another type.
 void append_json_scalar(std::string& out, JsonType type, Cursor& in);
-void append_json_text(std::string& out, std::string_view text);
 
 }  // namespace highwater::connect::mysql_binlog

@@ -101,11 +101,10 @@ Columns text_columns(TableMap& table, Writer writer) {
 }
 
 // From the highest bit of the first byte.
-template <class Set>
-void read_flags(Cursor& in, const Columns& columns, Set set) {
+void read_signedness(Cursor& in, const Columns& columns) {
   const std::string_view bits = in.take(bitmap_bytes(columns.size()));
   for (std::size_t index = 0; index < columns.size() && !in.failed(); ++index)
-    set(*columns[index], bit_at(bits, index ^ 7U));
+    columns[index]->is_unsigned = bit_at(bits, index ^ 7U);
 }
 
 void read_collations(Cursor& in, const Columns& columns) {
@@ -132,16 +131,7 @@ void read_members(Cursor& in, const Columns& columns) {
   }
 }
 
-void read_primary_key(Cursor& in, TableMap& table, bool has_prefixes) {
-  while (!in.empty()) {
-    const std::uint64_t index = in.packed();
-    if (has_prefixes) in.packed();
-    if (index >= table.columns.size() || table.primary_key.size() == table.columns.size()) return in.fail();
-    table.primary_key.push_back(static_cast<std::uint32_t>(index));
-  }
-}
-
-// Source: Table_map_event::Optional_metadata_field_type. Later kinds are skipped, as by an older replica.
+// Source: Table_map_event::Optional_metadata_field_type. Other kinds are skipped, as by an older replica.
 void read_optional(std::uint8_t kind, Cursor& in, TableMap& table, Writer writer) {
   enum : std::uint8_t {
     signedness = 1,
@@ -150,16 +140,12 @@ void read_optional(std::uint8_t kind, Cursor& in, TableMap& table, Writer writer
     names,
     set_members,
     enum_members,
-    geometry_types,
-    primary_key,
-    primary_key_with_prefixes,
-    default_member_collation,
-    member_collations,
-    visibility
+    default_member_collation = 10,
+    member_collations
   };
   const auto with_members = [&] { return columns_of(table, {ColumnType::enumeration, ColumnType::set}); };
   if (kind == signedness) {
-    read_flags(in, numeric_columns(table, writer), [](ColumnFormat& column, bool flag) { column.is_unsigned = flag; });
+    read_signedness(in, numeric_columns(table, writer));
   } else if (kind == default_collation || kind == default_member_collation) {
     read_default_collation(in, kind == default_collation ? text_columns(table, writer) : with_members());
   } else if (kind == collations || kind == member_collations) {
@@ -169,15 +155,6 @@ void read_optional(std::uint8_t kind, Cursor& in, TableMap& table, Writer writer
     table.has_names = true;
   } else if (kind == set_members || kind == enum_members) {
     read_members(in, columns_of(table, {kind == set_members ? ColumnType::set : ColumnType::enumeration}));
-  } else if (kind == geometry_types) {
-    for (ColumnFormat* column : columns_of(table, {ColumnType::geometry}))
-      column->geometry_type = static_cast<std::uint32_t>(in.packed());
-  } else if (kind == primary_key || kind == primary_key_with_prefixes) {
-    read_primary_key(in, table, kind == primary_key_with_prefixes);
-  } else if (kind == visibility && writer == Writer::mysql) {
-    Columns all;
-    for (ColumnFormat& column : table.columns) all.push_back(&column);
-    read_flags(in, all, [](ColumnFormat& column, bool flag) { column.is_visible = flag; });
   }
 }
 
@@ -194,13 +171,12 @@ Result<TableMap> parse_table_map(std::string_view body, Writer writer) {
   }
   const std::string_view types = in.packed_text();
   Cursor formats(in.packed_text());
-  const std::string_view nullable = in.take(bitmap_bytes(types.size()));
+  in.take(bitmap_bytes(types.size()));  // the nullable columns
   if (in.failed() || types.empty() || types.size() > TableMap::max_columns) return damaged();
   table.columns.resize(types.size());
   for (std::size_t index = 0; index < types.size(); ++index) {
     ColumnFormat& column = table.columns[index];
     column.type = static_cast<ColumnType>(types[index]);
-    column.is_nullable = bit_at(nullable, index);
     if (read_format(formats, column)) continue;
     table.problem = fmt::format("column {} has an unknown format (type {})", index + 1, std::uint8_t(types[index]));
     table.columns.clear();

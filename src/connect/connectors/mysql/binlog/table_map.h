@@ -45,7 +45,6 @@ enum class ColumnType : std::uint8_t {
 
 struct ColumnFormat {
   ColumnType type = ColumnType::null;
-  bool is_nullable = false;
   // string, varchar: the most bytes. bit: the bits. decimal: the precision. enumeration, set: the bytes of a value.
   // blob, json, geometry, vector: the bytes of a value's length, so 1 for TINYBLOB and 4 for LONGBLOB.
   std::uint32_t length = 0;
@@ -56,11 +55,9 @@ struct ColumnFormat {
   // With binlog_row_metadata=MINIMAL, which is MySQL 8's default, or FULL:
   std::optional<bool> is_unsigned;
   std::uint32_t collation = 0;  // 0 if unknown
-  std::optional<std::uint32_t> geometry_type;
   // With FULL:
   std::string name;
   std::vector<std::string> members;  // of an ENUM or SET, in the column's character set
-  bool is_visible = true;
 };
 
 struct TableMap {
@@ -72,8 +69,7 @@ struct TableMap {
   std::string database;
   std::string table;
   std::vector<ColumnFormat> columns;
-  bool has_names = false;                  // binlog_row_metadata=FULL
-  std::vector<std::uint32_t> primary_key;  // indexes of columns; only with has_names
+  bool has_names = false;  // binlog_row_metadata=FULL
   // Not empty if a column has a type that is unknown here. Then `columns` is empty, and reading rows fails with this.
   std::string problem;
 };

@@ -28,14 +28,6 @@ Server server_named(std::string text) {
   return server;
 }
 
-std::string extended_type(const MYSQL_FIELD& field) {
-  for (const auto kind : {MARIADB_FIELD_ATTR_DATA_TYPE_NAME, MARIADB_FIELD_ATTR_FORMAT_NAME}) {
-    MARIADB_CONST_STRING name{};
-    if (mariadb_field_attr(&name, &field, kind) == 0 && name.length > 0) return {name.str, name.length};
-  }
-  return {};
-}
-
 std::vector<Field> fields_of(MYSQL_RES* result) {
   std::vector<Field> fields;
   for (const MYSQL_FIELD& field : std::span(mysql_fetch_fields(result), mysql_num_fields(result)))
@@ -50,10 +42,7 @@ std::vector<Field> fields_of(MYSQL_RES* result) {
                       .is_unsigned = (field.flags & UNSIGNED_FLAG) != 0,
                       .is_nullable = (field.flags & NOT_NULL_FLAG) == 0,
                       .is_primary_key = (field.flags & PRI_KEY_FLAG) != 0,
-                      .is_enum = (field.flags & ENUM_FLAG) != 0,
-                      .is_set = (field.flags & SET_FLAG) != 0,
-                      .is_auto_increment = (field.flags & AUTO_INCREMENT_FLAG) != 0,
-                      .extended_type = extended_type(field)});
+                      .is_auto_increment = (field.flags & AUTO_INCREMENT_FLAG) != 0});
   return fields;
 }
 

@@ -68,10 +68,7 @@ struct Field {
   bool is_unsigned = false;
   bool is_nullable = true;
   bool is_primary_key = false;
-  bool is_enum = false;
-  bool is_set = false;
   bool is_auto_increment = false;
-  std::string extended_type;  // MariaDB only: "json", "uuid", "inet6", "point" and the like
 };
 
 // In the text protocol: numbers and times as text, BIT and binary strings as bytes. Nothing for NULL.

@@ -151,6 +151,12 @@ struct Table {
   // The position in `columns`. Column names ignore case.
   std::optional<std::size_t> find(std::string_view column) const;
   bool operator==(const Table&) const = default;
+  std::vector<std::size_t> key_cells() const {
+    std::vector<std::size_t> cells;
+    for (const std::string& name : key)
+      if (const auto cell = find(name)) cells.push_back(*cell);
+    return cells;
+  }
 };
 
 }  // namespace highwater::connect::mysql_schema

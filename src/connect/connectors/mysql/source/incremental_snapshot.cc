@@ -27,23 +27,16 @@ constexpr int attempts_per_lock = 32;
 
 Cells event_key_cells(const Table& table) { return map_items(table.events().key_columns(), &capture::Column::cell); }
 
-Cells unique_cells(const mysql_schema::Table& definition) {
-  Cells cells;
-  for (const std::string& name : definition.key)
-    if (const auto cell = definition.find(name)) cells.push_back(*cell);
-  return cells;
-}
-
 bool has_unique_key(const Table& table) {
   const Cells key = event_key_cells(table);
-  const Cells unique = unique_cells(table.definition());
+  const Cells unique = table.definition().key_cells();
   return !unique.empty() &&
          std::ranges::all_of(unique, [&](std::size_t cell) { return std::ranges::count(key, cell) > 0; });
 }
 
 TaskResult<Cells> order_cells(const Table& table, const std::string& surrogate_key) {
   const mysql_schema::Table& definition = table.definition();
-  Cells cells = definition.key.empty() ? event_key_cells(table) : unique_cells(definition);
+  Cells cells = definition.key.empty() ? event_key_cells(table) : definition.key_cells();
   if (!surrogate_key.empty()) {
     const auto cell = definition.find(replace_all(replace_all(surrogate_key, "`", ""), "\"", ""));
     if (!cell) return fatal(TaskError::Cause::no_row_order, "its surrogate-key is not a column");

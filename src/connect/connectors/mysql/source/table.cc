@@ -33,10 +33,7 @@ bool has_short_year(const mysql_binlog::Cell& cell) {
 std::vector<std::size_t> key_cells(const mysql_schema::Table& definition, const Options& options, const Logger& log) {
   const auto names = map_items(definition.columns, &mysql_schema::Column::name);
   std::vector<std::size_t> cells = options.key_cells(definition.id.to_string(), names, &log);
-  if (!cells.empty()) return cells;
-  for (const std::string& name : definition.key)
-    if (const auto cell = definition.find(name)) cells.push_back(*cell);
-  return cells;
+  return cells.empty() ? definition.key_cells() : cells;
 }
 
 std::unexpected<Failure> in_column(std::string_view name, const Failure& error) {

@@ -10,7 +10,6 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/api/scanning.h"
-#include "connect/connectors/mysql/binlog/gtid.h"
 #include "connect/connectors/mysql/types/column_type.h"
 #include "connect/connectors/mysql/types/timestamp_text.h"
 #include "serde/datetime/calendar.h"

@@ -112,7 +112,7 @@ TEST_CASE("bytes, bits and addresses get back their trailing zeros") {
   CHECK(both("binary(3)", "a\0\0"sv, binlog::String{"a"}) == Value::bytes("a\0\0"sv));
   CHECK(both("binary(2)", "a\0"sv, binlog::String{"a"}, {.modes = {.binary = capture::BinaryMode::hex}}) ==
         Value::string("6100"));
-  CHECK(both("bit(17)", "\0\2\1"sv, binlog::Bits{0x201, 17}) == Value::bytes("\1\2\0"sv));
+  CHECK(both("bit(17)", "\0\2\1"sv, binlog::Bits{0x201}) == Value::bytes("\1\2\0"sv));
   both("uuid", "12340000-0000-0000-0000-000000000000", binlog::String{"\x12\x34"});
   both("inet4", "192.0.2.0", binlog::String{"\xC0\0\2"sv});
   both("inet6", "2001:db8::", binlog::String{"\x20\x01\x0D\xB8"});

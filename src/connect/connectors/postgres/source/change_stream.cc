@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/source/log_end.h"
 

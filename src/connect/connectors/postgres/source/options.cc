@@ -1,6 +1,5 @@
 #include "connect/connectors/postgres/source/options.h"
 
-#include <algorithm>
 #include <cctype>
 
 #include "common/foundation/base/try.h"

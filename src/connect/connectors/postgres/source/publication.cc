@@ -6,7 +6,6 @@
 #include <map>
 
 #include "common/foundation/base/try.h"
-#include "connect/connectors/postgres/catalog/tables.h"
 
 namespace highwater::connect::postgres_source {
 namespace {

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"

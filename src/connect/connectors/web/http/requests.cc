@@ -18,17 +18,6 @@ std::string key_text(const Record& record) {
   return key;
 }
 
-// Keeps empty parts.
-std::vector<std::string_view> split_at(std::string_view text, std::string_view separator) {
-  std::vector<std::string_view> parts;
-  for (std::size_t at = 0; !separator.empty() && (at = text.find(separator)) != std::string_view::npos;) {
-    parts.push_back(text.substr(0, at));
-    text.remove_prefix(at + separator.size());
-  }
-  parts.push_back(text);
-  return parts;
-}
-
 Result<std::string> replace_in(std::string_view text, const Replacement& replacement, const Record& record) {
   const auto literal = [](std::string_view part) { return replace_all(replace_all(part, "\\", "\\\\"), "$", "\\$"); };
   const std::string with_topic = replace_all(replacement.text, "${topic}", literal(record.topic));
