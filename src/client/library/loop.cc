@@ -22,8 +22,9 @@ Result<std::unique_ptr<Loop>> Loop::attach(client::ClusterOptions cluster, const
     HW_ASSIGN(loop->own_thread_, start_event_loop(nullptr));
     loop->thread_ = loop->own_thread_.get();
   } else {
-    if (cluster.channel.client_id.empty()) cluster.channel.client_id = program_invocation_short_name;
     loop->runtime_ = RuntimeBody::of(*runtime);
+    if (cluster.channel.client_id.empty() && loop->runtime_->names_clients)
+      cluster.channel.client_id = program_invocation_short_name;
     loop->shared_ = &loop->runtime_->least_used_loop();
     ++loop->shared_->clients;
     loop->thread_ = loop->shared_->thread.get();

@@ -46,6 +46,9 @@ class RuntimeBody {
   bool is_on_a_loop() const;
   std::size_t clients() const;
 
+  // Clients without a client.id get the program's name. Only services ask for that, because quotas apply by client id.
+  std::atomic<bool> names_clients = false;
+
  private:
   explicit RuntimeBody(std::size_t loops) : loops_(loops) {}
   ~RuntimeBody();

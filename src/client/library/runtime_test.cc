@@ -10,6 +10,9 @@
 #include <thread>
 #include <vector>
 
+#include "client/library/loop.h"
+#include "client/library/runtime_body.h"
+
 namespace highwater::kafka {
 namespace {
 
@@ -59,6 +62,14 @@ TEST_CASE("wrong options of a runtime are refused") {
   CHECK(Runtime::open({.event_loops = 65}).error().kind == Error::Kind::config);
   CHECK(Runtime::open({.max_threads = 0}).error().kind == Error::Kind::config);
   CHECK(Runtime::open({.active_threads = 3, .max_threads = 2}).error().kind == Error::Kind::config);
+}
+
+TEST_CASE("only a service's runtime gives its clients a default client id") {
+  const Runtime runtime = *Runtime::open({.event_loops = 1});
+  const auto client_id = [&] { return (*Loop::attach({}, &runtime))->cluster().options().channel.client_id; };
+  CHECK(client_id().empty());
+  RuntimeBody::of(runtime)->names_clients = true;
+  CHECK_FALSE(client_id().empty());
 }
 
 TEST_CASE("every wake is followed by a step, and steps of one task never overlap") {

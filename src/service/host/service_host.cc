@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/internal/runtime_body.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -258,6 +259,7 @@ class RunningService final : public ServiceHost, private Context {
 Result<std::unique_ptr<ServiceHost>, StartError> ServiceHost::start(const ServiceSpec& spec, Launch launch) {
   auto runtime = launch.runtime ? *launch.runtime : kafka::Runtime::open();
   if (!runtime) return std::unexpected(StartError{false, {runtime.error().text}});
+  kafka::RuntimeBody::of(*runtime)->names_clients = true;
   auto host = std::make_unique<RunningService>(spec, std::move(launch), std::move(*runtime));
   if (const auto running = host->run(); !running) return std::unexpected(running.error());
   return host;
