@@ -14,8 +14,10 @@ JSON_WORDS = "what is no JSON is told in the words of Apache's parser"
 FOLDER = "ours names the directory that is no file"
 LATENCY_HELP = "Apache's tool takes --help alone for a missing argument"
 CSV_LINE = "ours names the line that is no CSV, Apache's takes it for the name of a topic"
+SECRET = "Apache's tool repeats a password in its error"
 
 OWN_KEY = re.compile(r"  (log\.durability|(highwater|confluent)\.[a-z.]+)=")
+PASSWORD = re.compile(r"password=secret\]'$")
 OWN_FEATURES = re.compile(r'\{"name": "highwater\.(fsync|groups)", "minSupportedVersion": 0, "maxSupportedVersion": 1\}, ')
 
 
@@ -37,7 +39,9 @@ def without_own_words(line, theirs, ours):
         return JSON_WORDS, theirs[0], ours[0]
     status, out, err = theirs
     hints = [text for text in ours[2] if not text.endswith("(highwater)")]
-    return CLIENT_LOG, (status, out, [text for text in err if not CLIENT_WORDS.search(text)]), (*ours[:2], hints)
+    reason = SECRET if any(map(PASSWORD.search, err)) else CLIENT_LOG
+    err = [PASSWORD.sub("password=[hidden]'", text) for text in err if not CLIENT_WORDS.search(text)]
+    return reason, (status, out, err), (*ours[:2], hints)
 
 
 def without_expected(line, theirs, ours):
