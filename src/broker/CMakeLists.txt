@@ -227,8 +227,8 @@ highwater_module(broker/recovery/backup COLD
   ADMIN_FILES .*_command commands node_directories restoring_user root_files
   TEST_DEPS common/io/sim)
 highwater_module(broker/node/init ADMIN
-  DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers common/io
-    common/io/linux common/machines/configs common/machines/metadata common/machines/sasl)
+  DEPS broker/engine/log/journal broker/engine/quorum/metadata_log broker/node broker/node/config common/auth/providers
+    common/auth/settings common/io common/io/linux common/machines/configs common/machines/metadata common/machines/sasl)
 highwater_module(broker/node/monitoring
   DEPS broker/engine/coordination broker/engine/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
     broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition

@@ -8,6 +8,7 @@
 #include "broker/node/config/slips.h"
 #include "broker/node/config/takeover_warnings.h"
 #include "common/auth/providers/config_providers.h"
+#include "common/auth/settings/sasl_settings.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/machines/configs/authorizer_settings.h"
 #include "common/machines/configs/broker_rules.h"
@@ -54,6 +55,8 @@ KeyVerdict judge_unknown(const std::string& name, const std::string& value, cons
 }
 
 KeyVerdict judge(const std::string& name, const std::string& value, const configs::ConfigMap& values) {
+  if (auto checked = auth::SaslSettings::check_class(name, configs::trim(value)); !checked)
+    return {name, value, KeyFate::refused, checked.error().text};
   const configs::ConfigKey* key = configs::find_config(configs::Scope::broker, name);
   if (key == nullptr) return judge_unknown(name, value, values);
   const std::string shown = key->sensitive() ? std::string(hidden_text) : hide_secrets(name, value);

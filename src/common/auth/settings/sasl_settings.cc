@@ -162,12 +162,20 @@ Result<void> SaslSettings::check_values() const {
   for (const auto& [key, known] : class_keys) {
     const std::string name = text(key);
     if (name.empty() || (is_for_msk_ && (name == msk_handler || name == msk_bearer_handler))) continue;
-    if (key == "sasl.server.callback.handler.class" && name == sasl::ldap_handler_class) {
-      if (mechanism_ == sasl::Mechanism::plain) continue;
+    HW_TRY(check_class(key, name));
+    if (name == sasl::ldap_handler_class && mechanism_ != sasl::Mechanism::plain)
       return failure(
           fmt::format("{}: LDAP checks only PLAIN logins; use the prefix listener.name.{}.plain", key, listener_));
-    }
-    if (name.starts_with(security_package) && std::ranges::count(split_list(known), simple_class_name(key)) > 0)
+  }
+  return {};
+}
+
+Result<void> SaslSettings::check_class(std::string_view key, std::string_view name) {
+  for (const auto& [ending, known] : class_keys) {
+    if (name.empty() || !key.ends_with(ending)) continue;
+    if (ending == "sasl.server.callback.handler.class" && name == sasl::ldap_handler_class) continue;
+    if (name.starts_with(security_package) &&
+        std::ranges::count(split_list(known), name.substr(name.rfind('.') + 1)) > 0)
       continue;
     return failure(fmt::format("{}: Highwater cannot run the Java class {}; the built-in classes are Kafka's {}", key,
                                sasl::excerpt(name), known));

@@ -31,6 +31,9 @@ class SaslSettings {
   // For such a client, which may name the classes of that library. mechanism() tells only whether it is OAUTHBEARER.
   static Result<SaslSettings> read_for_msk(const Properties& values);
 
+  // Fails if the key, with any prefix, selects a Java class for SASL whose behaviour is not built in.
+  static Result<void> check_class(std::string_view key, std::string_view name);
+
   sasl::Mechanism mechanism() const { return mechanism_; }
   const sasl::LoginModule& login_module() const { return login_module_; }
 

@@ -8,8 +8,9 @@ namespace highwater {
 namespace {
 
 TEST_CASE("a key names a secret by its ending, in any case and with any separator") {
-  for (const char* key : {"connection.password", "X-Api-Key", "AWS_SECRET_ACCESS_KEY", "headers", "ssl.key.pem",
-                          "listener.name.a.plain.sasl.jaas.config", "iceberg.catalog.header.X-Tenant"})
+  for (const char* key :
+       {"connection.password", "X-Api-Key", "AWS_SECRET_ACCESS_KEY", "headers", "ssl.key.pem",
+        "listener.name.a.plain.sasl.jaas.config", "iceberg.catalog.header.X-Tenant", "delegation.token.master.key"})
     CHECK(hide_secrets(key, "value") == "[hidden]");
   for (const char* key : {"", "topics", "transforms.drop.headers", "ksql.persistence.default.format.key"})
     CHECK(hide_secrets(key, "value") == "value");

@@ -42,6 +42,14 @@ class Init(NodeTest):
         self.assertEqual(done.returncode, 78, done.stdout)
         self.assertIn("full access", done.stdout + done.stderr)
 
+    def test_a_java_class_for_sasl_is_refused_as_the_server_would(self):
+        for key in ("sasl.login.class", "listener.name.outer.plain.sasl.server.callback.handler.class"):
+            done = run("init", "--from", self.config(**{key: "com.example.Login"}))
+            self.assertEqual(done.returncode, 78, done.stdout)
+            self.assertTrue(self.line(done, f"{key}=").startswith("refused "))
+        built_in = "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"
+        self.assertEqual(run("init", "--from", self.config(**{key: built_in})).returncode, 0)
+
     def test_the_keys_of_aivens_plug_in_are_judged_one_by_one(self):
         plug_in = "io.aiven.kafka.tieredstorage."
         keys = {"remote_log_storage_system_enable": "true", "remote_log_storage_manager_class_name": plug_in + "RemoteStorageManager",
