@@ -144,7 +144,7 @@ std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const 
   return std::nullopt;
 }
 
-// Only a note, since a worker is also not ready during a rebalance. The survey reports other services that are down.
+// The survey reports other services that are down.
 std::optional<std::string> ask_readiness(const usage::ServiceAddress& address) {
   if (!address.is_configured) return std::nullopt;
   const auto response = address.send({.url = "/readyz", .timeout = Duration::from_seconds(2)});
@@ -172,9 +172,22 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
     if (auto stopped = ask_mirror(services, work.name)) work.trouble = std::move(stopped);
   }
   std::vector<std::string> notes = add_work_problems(dependents, map.gaps(), cluster);
-  if (std::ranges::any_of(map.gaps(), &usage::Gap::is_failure)) return notes;
-  for (const usage::ServiceAddress& address : all)
-    if (auto note = ask_readiness(address)) notes.push_back(std::move(*note));
+  const bool has_failed_survey = std::ranges::any_of(map.gaps(), &usage::Gap::is_failure);
+  for (const usage::ServiceAddress& address : all) {
+    if (has_failed_survey && address.service != usage::Service::registry) continue;
+    auto text = ask_readiness(address);
+    if (!text) continue;
+    // A worker is also not ready during a rebalance, which passes. A denial does not.
+    if (!text->contains("_AUTHORIZATION_FAILED")) {
+      notes.push_back(std::move(*text));
+      continue;
+    }
+    cluster.problems.push_back({.code = "service_denied",
+                                .summary = std::move(*text),
+                                .count = 1,
+                                .remedy = "Grant the service's user that right"});
+    if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
+  }
   return notes;
 }
 

@@ -77,6 +77,8 @@ void PartitionQueue::split(const BatchPtr& batch) {
 void PartitionQueue::failed(const BatchPtr& batch, std::string reason) {
   if (batch->base_sequence.has_value()) request_epoch_bump();
   remove(batch);
+  if (batch->last_code == api::ErrorCode::topic_authorization_failed)
+    reason = "Topic authorization failed for '" + topic() + "'";
   report_undelivered(*batch, DeliveryStatus::failed, std::move(reason));
 }
 

@@ -225,7 +225,9 @@ TEST_CASE("a missing ACL fails the records at once, and the producer recovers wh
     response.topics[0].error_code = api::wire_code(ErrorCode::topic_authorization_failed);
     return response;
   });
-  CHECK(test.send(numbered(1)).front().code == ErrorCode::topic_authorization_failed);
+  const DeliveryReport denied = test.send(numbered(1)).front();
+  CHECK(denied.code == ErrorCode::topic_authorization_failed);
+  CHECK(denied.reason == "Topic authorization failed for 't'");
   CHECK(test.wait(test.producer->wait_for_topic("t")).error().is(ErrorCode::topic_authorization_failed));
   CHECK(test.now() - start < Duration::from_seconds(2));
 }

@@ -23,9 +23,13 @@ bool may_have(const ClusterProbe& probe, const Permission& permission) {
 }  // namespace
 
 std::optional<std::string> find_missing_own_right(const Context& context, std::span<const Permission> permissions) {
-  kafka::Config config = context.client_config();
+  return find_missing_right(context.client_config(), context.runtime(), permissions);
+}
+
+std::optional<std::string> find_missing_right(kafka::Config config, const kafka::Runtime& runtime,
+                                              std::span<const Permission> permissions) {
   config.emplace("client.id", api::rights_client_id);
-  const auto probe = ClusterProbe::open(config, context.runtime());
+  const auto probe = ClusterProbe::open(config, runtime);
   if (!probe || !(*probe)->ping()) return std::nullopt;
   for (const Permission& needed : permissions) {
     if (may_have(**probe, needed)) continue;

@@ -12,5 +12,8 @@ namespace highwater::services {
 // "User:sql needs READ on topic orders", for the first that it lacks. Nothing if it has all, or if the cluster does not
 // respond. Blocks.
 std::optional<std::string> find_missing_own_right(const Context& context, std::span<const Permission> permissions);
+// The same for the login in `config`.
+std::optional<std::string> find_missing_right(kafka::Config config, const kafka::Runtime& runtime,
+                                              std::span<const Permission> permissions);
 
 }  // namespace highwater::services

@@ -45,8 +45,25 @@ class Page(SharedInstallation):
         self.assertEqual([line for service in services for line in service.lines if " WARN " in line or " ERROR " in line], [])
         self.assertNotIn(password, logs)
 
-        services[list(SERVICE_PORTS).index("registry")].kill()
-        self.assertIn(f"{self.url_of('registry')} is not ready", self.shell(status + " || true"))
+        def acl(change, right):
+            self.shell(f"highwater acls --bootstrap-server localhost:{self.ports[9101]} --command-config admin.login --force {change} --allow-principal User:connect {right}")
+
+        def until_degraded(what):
+            until(PATIENCE, what, lambda: what in self.shell(status + " || true"))
+            self.shell(status, 2)
+
+        acl("--remove", "--operation Create --operation Read --operation Write --topic stock. --resource-pattern-type prefixed")
+        self.shell(r"""printf '%s\n' name=stock.sink connector.class=io.confluent.connect.http.HttpSinkConnector 'topics.regex=stock\\..*' \
+                       http.api.url=http://127.0.0.1:1/ > sink.properties; highwater connector create sink.properties --profile stock""")
+        until_degraded("User:connect needs READ on topic stock.<any>")
+        until_degraded("stock.pages")
+        self.shell("for name in sink source; do highwater connector delete stock.$name --profile stock; done")
+        acl("--remove", "--operation Read --group connect-cluster")
+        until_degraded("User:connect needs READ on group connect-cluster")
+
+        for name in ("sql-server", "registry"):
+            services[list(SERVICE_PORTS).index(name)].kill()
+        self.assertIn(f"{self.url_of('registry')} is not ready", self.shell(status, 2))
 
 
 if __name__ == "__main__":

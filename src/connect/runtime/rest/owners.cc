@@ -12,6 +12,8 @@
 #include "connect/runtime/rest/rights.h"
 #include "service/host/cluster_user.h"
 #include "service/host/group_account.h"
+#include "service/host/own_rights.h"
+#include "service/host/work_problem.h"
 
 namespace highwater::connect {
 namespace {
@@ -277,6 +279,19 @@ Json Owners::work_warning(const std::string& name, const ConnectorState& state) 
   if (!is_checked(state)) return {};
   return rights_.work_warning(OwnerGrants::from_json(state.owner.grants, state.owner.principal), needs_of(state),
                               "connector", name);
+}
+
+// The cluster leaves topics that a consumer may not see out of its pattern's matches, without an error.
+Json Owners::pattern_problem(const ConnectorConfig& parsed, const std::set<std::string>& topics) {
+  const std::string_view pattern = trim(parsed.common.text("topics.regex"));
+  const auto regex = Regex::compile(pattern);
+  const auto matches = [&](const std::string& topic) { return regex->matches(topic).value_or(true); };
+  if (pattern.empty() || !regex || std::ranges::any_of(topics, matches)) return {};
+  const Grants uses = uses_of(parsed);
+  const auto missing = services::find_missing_right(parsed.consumer, context_.runtime(), as_permissions(uses));
+  if (!missing) return {};
+  return services::work_problem("stalled", "Its topics.regex matches no topic that it may read. " + *missing,
+                                "Grant that right. For a name that ends with <any>, grant it on the prefix");
 }
 
 ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optional<Topics>& topics) {

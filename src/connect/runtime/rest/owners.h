@@ -40,6 +40,8 @@ class Owners {
   // See OwnerRights.
   Json service_warning() { return rights_.service_warning(); }
   Json work_warning(const std::string& name, const ConnectorState& state);
+  // A work_problem() if a sink's pattern matches none of the worker's `topics`, and its consumer lacks a right.
+  Json pattern_problem(const ConnectorConfig& parsed, const std::set<std::string>& topics);
   // On the leader: makes `principal` the owner, who needs the rights to create the connector. See find_owner() of
   // OwnerRights for who may name whom. Returns the previous owner.
   ApiResult<std::string> hand_over(const services::UserPtr& caller, const std::string& name,

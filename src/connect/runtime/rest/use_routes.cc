@@ -96,6 +96,8 @@ ApiResult<Dependent> describe_use(const Api& api, const services::User& user, co
       .group = parsed.type != nullptr && parsed.type->is_sink() ? parsed.group() : "",
       .topics = topic_roles(state.config, parsed,
                             {cluster.names, environment.statuses.topics(name), environment.worker.tracks_topics})};
+  if (!dependent.trouble && parsed.is_restricted && parsed.errors.empty() && dependent.state == "running")
+    dependent.trouble = usage::parse_trouble(api.owners().pattern_problem(parsed, cluster.names));
   dependent.warning = usage::parse_trouble(api.owners().work_warning(name, state));
   if (!dependent.warning) dependent.warning = expiry_warning(api, user, parsed.own, dependent);
   if (is_mirror && parsed.type->name.starts_with("io.highwater.")) HW_TRY(add_mirrored_topics(api, dependent));
