@@ -44,8 +44,9 @@ std::vector<ArgumentRule> with_target_rules(std::vector<ArgumentRule> rules) {
   rules.push_back({"--sql", "", Takes::text, Need::none,
                    "A SQL server's URL (default: HIGHWATER_SQL_URL). Further comma-separated URLs name other services "
                    "that use topics."});
-  rules.push_back({"--scope", "", Takes::text, Need::none,
-                   "Only these comma-separated names, prefixes and principals, as in 'pay.*,Group:payments'."});
+  rules.push_back(
+      {"--scope", "", Takes::text, Need::none,
+       "Limit the command to these comma-separated names, prefixes and principals, as in 'pay.*,Group:payments'."});
   for (const ArgumentRule& rule : with_endpoint_rules({}))
     if (rule.name != "--url") rules.push_back(rule);
   return rules;
@@ -166,7 +167,7 @@ Result<void> confirm_losses(const tools::Arguments& arguments, const declared::P
                                                       : fmt::format("The new settings of {} can lose records.",
                                                                     fmt::join(planner.endangered, ", "));
   if (!planner.removals.empty())
-    return confirm(arguments, risk + (risk.empty() ? "" : " ") + "This deletes what is marked with '-'.");
+    return confirm(arguments, risk + (risk.empty() ? "" : " ") + "This deletes the objects marked with '-'.");
   if (risk.empty()) return {};
   if (const auto agreed = tools::ask_or_warn(arguments, risk); !agreed) return failure(agreed.error().text);
   return {};
@@ -205,7 +206,7 @@ Result<void> apply_file(const tools::Arguments& arguments) {
 // A service that the user did not name need not run.
 bool is_available(const std::optional<declared::Service>& service, std::string_view what, std::string_view option) {
   if (service && service->is_expected()) return true;
-  fmt::print(stderr, "Note: {} are left out; {} URL adds them\n", what, option);
+  fmt::print(stderr, "Note: {} are left out; use {} URL to include them\n", what, option);
   return false;
 }
 
@@ -247,7 +248,8 @@ int apply_command(std::span<const std::string> words) {
        {"--yes", "-y", Takes::nothing, Need::none,
         "Delete, revoke, and lower retention or durability without asking for confirmation."},
        {"--secrets", "", Takes::text, Need::none, "A directory with a file for each ${secret:NAME}."},
-       {"--reset-secrets", "", Takes::nothing, Need::none, "Also set the passwords that cannot be compared."},
+       {"--reset-secrets", "", Takes::nothing, Need::none,
+        "Also set passwords and secret settings whose current value cannot be checked."},
        {"--throttle", "", Takes::long_integer, Need::none,
         "Bytes per second and broker for copying new replicas (default: 50 MiB)."},
        output_format_rule});

@@ -64,10 +64,9 @@ Result<void> plan_user(Planner& planner, const std::string& name, const User& us
     if (!must_set && !planner.options.resets_secrets) {
       HW_ASSIGN(const std::optional<bool> is_same, is_password(planner.targets.client, name, mechanism, *password));
       if (!is_same)
-        planner.findings.note(
-            user.place,
-            fmt::format("the listener has no {}, so the password of {} cannot be compared; --reset-secrets sets it",
-                        mechanism, name));
+        planner.findings.note(user.place, fmt::format("the listener does not offer {}, so the password of {} cannot be "
+                                                      "compared; use --reset-secrets to set it anyway",
+                                                      mechanism, name));
       if (is_same.value_or(true)) continue;
     }
     planner.changes.push_back(

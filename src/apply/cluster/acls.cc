@@ -156,9 +156,10 @@ Result<void> plan_acls(Planner& planner) {
       if (acl.name.empty() || acl.host.empty())
         planner.findings.error(place, "an ACL cannot have an empty name or host; '*' stands for all");
       if (!is_shared_resource(acl) && !planner.wanted.scope.covers_resource(acl))
-        planner.findings.note(place, fmt::format("{} {} is outside the scope, so the files that manage it remove this "
-                                                 "ACL at their next --prune acls, unless they declare it too",
-                                                 word_of(acl.resource), acl.name));
+        planner.findings.note(place,
+                              fmt::format("{} {} is outside the scope, so applying the files that manage that resource "
+                                          "with --prune acls will remove this ACL, unless those files declare it too",
+                                          word_of(acl.resource), acl.name));
       check_range(planner.findings, place, acl.host, has_ranges);
       planner.changes.push_back({Change::Kind::create, "ACL " + text_of(acl), {}, place, {}, acl});
     }

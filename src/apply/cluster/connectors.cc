@@ -175,8 +175,9 @@ void warn_of_old_records(Planner& planner, const std::string& name, const Json& 
   for (const std::string& topic : admin.list_topics().value_or(std::vector<std::string>())) {
     if (!names_topic(selection, topic) || !has_records(admin, topic)) continue;
     if (admin.group_offsets("connect-" + name).value_or(kafka::Offsets()).empty())
-      details.push_back(
-          fmt::format("warning: it reads topic {} from the start, also what another connector has delivered", topic));
+      details.push_back(fmt::format(
+          "warning: it reads topic {} from the start, including records that another connector has already delivered",
+          topic));
     return;
   }
 }
@@ -342,7 +343,8 @@ Result<void> plan_connectors(Planner& planner) {
     if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) &&
         connector.state != "stopped") {
       const std::string doubt =
-          "it may run on the Connect cluster that did not answer. If not, add 'cluster: " + (*placed)->name + "'";
+          "this connector may already run on the Connect cluster that did not answer. If not, add 'cluster: " +
+          (*placed)->name + "'";
       // Scripts that list further workers for the map of use rely on the first URL alone.
       if (&endpoints.of(**placed) == &endpoints.first()) {
         planner.findings.note(connector.place, doubt);

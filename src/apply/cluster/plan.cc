@@ -18,11 +18,11 @@ void check_sections(Planner& planner) {
     if (section == "settings" || wanted.sections.contains(section)) continue;
     const auto* const found = std::ranges::find(strimzi_sections, section);
     planner.findings.error(
-        "", fmt::format(
-                "--prune {0} needs the section '{0}' in the file, even if it is empty{1}", section,
-                found == std::end(strimzi_sections)
-                    ? ""
-                    : ". Strimzi's files need a --scope instead, and at least one resource or an empty KafkaUserList"));
+        "",
+        fmt::format("--prune {0} needs the section '{0}' in the file, even if it is empty{1}", section,
+                    found == std::end(strimzi_sections) ? ""
+                                                        : ". Strimzi's files need a --scope instead, and must contain "
+                                                          "at least one resource or an empty KafkaUserList"));
   }
 }
 
@@ -99,7 +99,7 @@ Result<void> plan(Planner& planner) {
   std::ranges::move(earlier, std::back_inserter(planner.removals));
   if (const auto& missing = planner.missing_secrets; !missing.empty() && planner.findings.errors.empty())
     planner.findings.note(missing.begin()->first,
-                          fmt::format("the cluster keeps this secret{}, because it is not supplied: {}",
+                          fmt::format("the cluster keeps this secret{} unchanged, because no value is supplied: {}",
                                       missing.size() > 1 ? fmt::format(" and {} others", missing.size() - 1) : "",
                                       missing.begin()->second));
   // ACLs go last, and of them those on the cluster, because the caller may need one for the other removals.

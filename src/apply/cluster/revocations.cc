@@ -69,9 +69,9 @@ void protect_caller(Planner& planner, const Caller& caller) {
                               !is_still_allowed(planner, caller.principals, *change.acl);
     const bool is_needed = is_own_right || (!change.principal.empty() && change.principal == caller.principal);
     if (is_needed && planner.wanted.scope.is_given()) {
-      planner.findings.note(
-          "",
-          change.object + " stays, because you need it to apply files. Declare it, or let an administrator apply them");
+      planner.findings.note("", change.object +
+                                    " stays, because you need it to apply files. Declare it in the files, or have an "
+                                    "administrator apply the files");
       if (change.acl) kept.push_back(*change.acl);
       continue;
     }
@@ -159,8 +159,8 @@ Result<void> review_revocations(Planner& planner) {
     std::set<std::string> lines;
     for (const Work& work : all)
       if (may_need(planner, work, removal))
-        lines.insert(fmt::format("{}{} is held (paused) if it depends on this", work.label,
-                                 work.owner.empty() ? "" : " of " + work.owner));
+        lines.insert(fmt::format("{}{} will be paused (state 'held') if it needs the access that is removed",
+                                 work.label, work.owner.empty() ? "" : " of " + work.owner));
     removal.details.insert(removal.details.end(), lines.begin(), lines.end());
   }
   for (const usage::Gap& gap : map->gaps())

@@ -120,8 +120,9 @@ class SchemaPlanner {
       if (!history.declared.empty() && !history.stored.empty() && history.declared.back()->number &&
           history.declared.back()->number != history.stored.back())
         planner_.findings.note(
-            subject.place, fmt::format("the latest version of subject {} stays {}, which is not the file's last one",
-                                       name, history.stored.back()));
+            subject.place,
+            fmt::format("the latest version of subject {} stays {}, which is not the last version listed in the file",
+                        name, history.stored.back()));
     }
     for (const auto& [version, known] : stored_) planner_.effects.referenced_subjects.insert(version.first);
     return {};
@@ -255,8 +256,8 @@ class SchemaPlanner {
       known->number = (*found)["version"].as_int();
       if (!history.declared.empty() && history.declared.back()->schema != nullptr && !history.declared.back()->number)
         planner_.findings.error(version.place,
-                                "the registry has this version but not the one before it, which would become the "
-                                "latest: remove the earlier version from the file");
+                                "the registry has this version but not the one before it in the file, which would be "
+                                "registered as the latest version: remove the earlier version from the file");
       return known;
     }
     HW_ASSIGN(const std::string conflict, find_conflict(subject, *known, history, version.place));

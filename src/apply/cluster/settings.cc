@@ -93,7 +93,9 @@ void plan_settings(Planner& planner, const SettingsOwner& owner, const Values& w
     if (!text) continue;
     const bool is_hidden = old != current.end() && !old->second.value;
     if (is_hidden && !planner.options.resets_secrets) {
-      planner.findings.note(value.place, key + " cannot be compared; --reset-secrets sets it");
+      planner.findings.note(
+          value.place,
+          key + " cannot be compared, because its current value is hidden; use --reset-secrets to set it anyway");
     } else if (old == current.end() || is_hidden || !is_same_value(*old->second.value, *text)) {
       changes[key] = text;
       const bool shows_old = old != current.end() && !is_hidden && !has_secret_reference(value.text);

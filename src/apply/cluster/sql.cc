@@ -18,9 +18,11 @@ constexpr const char* sql_owner_property = "highwater.owner";
 Result<Json> ask_sql(const Service& sql, std::string_view method, const std::string& target, const Json& body = {}) {
   HW_ASSIGN(std::optional<Json> found, sql.find(method, target, body));
   if (found) return std::move(*found);
-  return failure(Failure::Cause::not_found,
-                 fmt::format("{} lists no definitions: it is no SQL server, runs a queries file, or must be upgraded.",
-                             sql.endpoint.url));
+  return failure(
+      Failure::Cause::not_found,
+      fmt::format(
+          "{} lists no definitions: the server is not a SQL server, runs with --queries-file, or must be upgraded.",
+          sql.endpoint.url));
 }
 
 std::string definition_label(const Json& definition) {
@@ -119,9 +121,10 @@ class SqlPlanner {
                                                              (action == "none" || action == "replace") &&
                                                              definition["queryId"].text().empty())
       planner_.findings.note(
-          place, fmt::format(
-                     "{} stays with {}: only the owner of a query can be changed, and this object has no running query",
-                     object, old));
+          place,
+          fmt::format(
+              "{} keeps its owner {}: only the owner of a query can be changed, and this object has no running query",
+              object, old));
     if (action != "none") return plan_statement(definition, object, place, owner);
     for (const Json& warning : definition["warnings"].items()) planner_.findings.note(place, warning.text());
     const auto query = queries_.find(definition["queryId"].text());
@@ -138,7 +141,7 @@ class SqlPlanner {
     } else if (!status["problem"].is_null()) {
       planner_.report(object, status["problem"]);
     } else if (status["state"].text() == "PAUSED") {
-      planner_.findings.note(place, fmt::format("{} is paused; RESUME {}; continues it", object, query->first));
+      planner_.findings.note(place, fmt::format("{} is paused; to continue it, run RESUME {};", object, query->first));
     }
   }
 

@@ -66,8 +66,10 @@ Result<void> check_declared_lifetime(Planner& planner, const std::string& name, 
     if (reason.empty()) return {};
     HW_ASSIGN(auto effective, checked(planner.targets.admin.describe_settings(kafka::Owner::topic, name)));
     if (deletes_more(key, *text, effective))
-      planner.findings.error(value.place, fmt::format("this {} may delete records of topic {}, but {}: remove the key",
-                                                      key, name, reason));
+      planner.findings.error(
+          value.place,
+          fmt::format("this value of {} may delete records of topic {}, but {}: remove the key from the file", key,
+                      name, reason));
   }
   return {};
 }
@@ -80,7 +82,8 @@ Result<std::string> reason_to_stay(Planner& planner, const std::string& name, ka
   const bool may_be_state = name.starts_with('_') || name.ends_with("-repartition") ||
                             name.ends_with("ksql_processing_log") || settings[cleanup_key].value != "delete";
   if (!use.empty() || !may_be_state) return use;
-  return fmt::format("it may hold an application's state; highwater topic delete {} --if-unused deletes it", name);
+  return fmt::format(
+      "it may hold an application's state; to delete it anyway, run: highwater topic delete {} --if-unused", name);
 }
 
 }  // namespace

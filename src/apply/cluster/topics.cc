@@ -83,7 +83,9 @@ void check_collisions(Planner& planner) {
     std::ranges::replace(unified, '.', '_');
     if (const auto [other, is_new] = names.emplace(unified, name); !is_new)
       planner.findings.error(
-          topic.place, fmt::format("the names {} and {} collide, because . and _ count as equal", other->second, name));
+          topic.place,
+          fmt::format("the names {} and {} collide, because Kafka treats '.' and '_' in topic names as equal",
+                      other->second, name));
   }
 }
 
@@ -244,8 +246,8 @@ Result<void> export_topics(Exporter& exporter) {
   exporter.leave_out("the settings of these topics", "you may not describe them", denied);
   if (!may_describe_scope(admin, state.scope))
     exporter.findings.note("",
-                           "you may not describe all topics, so this file may lack some. Use --prune with it only "
-                           "within a scope whose topics you may describe");
+                           "you may not describe all topics, so this file may lack some. When you apply this file with "
+                           "--prune, use --scope to limit it to topics that you may describe");
   return {};
 }
 

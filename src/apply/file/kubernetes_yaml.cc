@@ -43,7 +43,8 @@ void merge_as_kubernetes(NodeReader& reader, Node& node) {
     for (Node& member : node.children) {
       const auto [position, is_new] = positions.try_emplace(member.key, members.size());
       if (!is_new)
-        reader.note(member, fmt::format("the key '{}' appears twice; as in Kubernetes, the last counts", member.key));
+        reader.note(member,
+                    fmt::format("the key '{}' appears twice; as in Kubernetes, the last value is used", member.key));
       member.is_repeated = false;
       (is_new ? members.emplace_back() : members[position->second]) = std::move(member);
     }

@@ -96,7 +96,7 @@ void read_quota(NodeReader& reader, const Node& node, State& state) {
     return reader.error(node, "a quota needs a user, a client-id or an ip, and a limit");
   if (entity.contains("ip") ? node.children.size() != 2 || !node.has("connection_creation_rate")
                             : node.has("connection_creation_rate"))
-    reader.error(node, "'ip' and 'connection_creation_rate' go together, and with no other key");
+    reader.error(node, "'ip' and 'connection_creation_rate' must be used together, and with no other key");
   declare(reader, node, state.quotas, std::move(entity), std::move(quota));
 }
 
@@ -135,14 +135,15 @@ std::string read_owner(NodeReader& reader, const Node& node) {
   const std::string owner = reader.text(node);
   if (node.kind == Node::Kind::scalar &&
       ((!owner.starts_with("Group:") && !owner.starts_with("User:")) || owner.ends_with(':') || owner.contains(": ")))
-    reader.error(node, fmt::format("an owner is written as Group:NAME or User:NAME, not '{}'", owner));
+    reader.error(node, fmt::format("an owner must be written as Group:NAME or User:NAME, not '{}'", owner));
   return owner;
 }
 
 Script read_sql(NodeReader& reader, const Node& node, const std::string& folder, State& state) {
   if (node.kind != Node::Kind::map) return {node.place, reader.text(node)};
   reader.expect_keys(node, {"statements", "file", "owner"});
-  if (node.has("statements") == node.has("file")) reader.error(node, "this needs either 'statements' or 'file'");
+  if (node.has("statements") == node.has("file"))
+    reader.error(node, "an entry of 'sql' needs either 'statements' or 'file'");
   Script script{
       .place = node.place, .text = reader.text(node["statements"]), .owner = read_owner(reader, node["owner"])};
   if (node.has("file")) {
@@ -162,7 +163,8 @@ void read_scope_and_owner(NodeReader& reader, const Node& document, State& state
   const Value owner{read_owner(reader, document["owner"]), document["owner"].place};
   if (!state.owner.text.empty() && state.owner.text != owner.text)
     reader.error(document["owner"],
-                 fmt::format("{} names another owner for all files: apply them separately", state.owner.place));
+                 fmt::format("{} names another owner for all files: apply files with different owners separately",
+                             state.owner.place));
   state.owner = owner;
 }
 

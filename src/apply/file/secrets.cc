@@ -55,7 +55,8 @@ bool has_secret_reference(std::string_view text) { return find_reference(text).h
 
 Result<std::optional<std::string>> Secrets::look_up(const std::string& name) {
   if (name.empty() || name.starts_with('/') || name.contains("..") || !std::ranges::all_of(name, is_name_character))
-    return failure("the name of a secret consists of letters, digits and ._-/, and is a relative path without ..");
+    return failure(
+        "the name of a secret must consist of letters, digits and '._-/', and be a relative path without '..'");
   if (const auto found = declared_.find(name); found != declared_.end()) return found->second;
   if (std::error_code error; folder_ && std::filesystem::exists(*folder_ + "/" + name, error)) {
     HW_ASSIGN(std::string text, read_text_file(*folder_ + "/" + name));
@@ -66,7 +67,9 @@ Result<std::optional<std::string>> Secrets::look_up(const std::string& name) {
   const char* const value = std::getenv(variable.c_str());
   if (value == nullptr) return std::nullopt;
   if (const std::string& other = names_by_variable_.try_emplace(variable, name).first->second; other != name)
-    return failure(fmt::format("the secrets {} and {} would both come from {}: use --secrets", other, name, variable));
+    return failure(fmt::format(
+        "the secrets {} and {} would both come from the environment variable {}: use --secrets to supply them as files",
+        other, name, variable));
   return value;
 }
 

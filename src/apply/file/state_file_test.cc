@@ -66,7 +66,7 @@ TEST_CASE("errors name the line") {
   CHECK(first_error("topics:\n  a:\n    partitions: 1,000\n")
             .starts_with("f, line 3: 'partitions' must be a whole number"));
   CHECK(first_error("acls:\n- principal: User:a\n  allow: Read\n  topic: \u201C*\u201D\n")
-            .starts_with("f, line 4: this has a typographic"));
+            .starts_with("f, line 4: this text contains a typographic"));
   CHECK(first_error("acls:\n- principal: User:a\n  allow: Reed\n  topic: t\n")
             .starts_with("f, line 3: 'Reed' is not one of"));
   CHECK(first_error("topics: &a {b: *a}").contains("nesting"));
@@ -143,7 +143,8 @@ metadata:
 TEST_CASE("two Secrets of one name must agree, and a byte rate is a whole number") {
   const std::string secret = "kind: Secret\nmetadata: {name: a}\n";
   CHECK(first_error(secret + "data: {p: eA==}\n---\n" + secret + "data: {p: eQ==}\nstringData: {p: x}") == "");
-  CHECK(first_error(secret + "data: {p: eA==}\n---\n" + secret + "data: {p: eQ==}").contains("has another 'p'"));
+  CHECK(first_error(secret + "data: {p: eA==}\n---\n" + secret + "data: {p: eQ==}")
+            .contains("has a different value for 'p'"));
   CHECK(first_error("kind: KafkaUser\nmetadata: {name: a}\nspec: {quotas: {producerByteRate: 1.5}}")
             .contains("whole number"));
 }

@@ -92,7 +92,7 @@ class FileSetReader {
     for (const std::string& file : state_.included_files) seen_.insert(identity_of(file));
     for (const std::string& file : found_sql)
       if (seen_.insert(identity_of(file)).second)
-        findings_.note(file, "this is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
+        findings_.note(file, "this SQL file is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : context_.skipped_kinds) kinds.push_back(fmt::format("{} ({})", kind, count));
     if (!kinds.empty()) findings_.note("", fmt::format("these kinds are skipped: {}", fmt::join(kinds, ", ")));
@@ -110,7 +110,8 @@ class FileSetReader {
     if (file == "-" && documents->empty()) return findings_.error("", "standard input declares nothing");
     for (const Node& document : *documents) {
       if (may_be_other && !is_declaration(document)) {
-        reader_.note(document, "this is skipped, because it has neither a 'kind' nor a section such as 'topics'");
+        reader_.note(document,
+                     "this document is skipped, because it has neither a 'kind' nor a section such as 'topics'");
       } else if (is_resource(document)) {
         read_kubernetes_document(reader_, document, context_, state_);
       } else {
@@ -135,7 +136,9 @@ std::string acl_refusal(const Scope& scope, const kafka::Acl& acl) {
   const std::string text = fmt::format("{} is outside the scope ({}): move it to the files whose scope has that {}",
                                        object, fmt::join(scope.entries(), ", "), word_of(acl.resource));
   return allows
-             ? fmt::format("{}. If no files prune its ACLs, you can instead add {} to the scope", text, acl.principal)
+             ? fmt::format(
+                   "{}. If no other files manage that resource with --prune acls, you can instead add {} to the scope",
+                   text, acl.principal)
              : text;
 }
 

@@ -97,7 +97,8 @@ void read_kafka_user(NodeReader& reader, const Node& resource, const std::string
                                                                      {"scram-sha-512", "tls", "tls-external"});
   const std::string user = login.starts_with("tls") ? "CN=" + name : name;
   if (login == "tls")
-    reader.note(authentication, fmt::format("no certificate is issued: {} needs one from your own authority", user));
+    reader.note(authentication,
+                fmt::format("no certificate is issued: {} needs one from your own certificate authority", user));
   if (login.starts_with("tls") && authentication.has("password"))
     reader.error(authentication["password"], "a password needs the type scram-sha-512");
   if (login == "scram-sha-512")
@@ -158,7 +159,8 @@ void read_secret(NodeReader& reader, const Node& resource, const std::string& na
   for (const Node& entry : reader.members(resource["stringData"])) values[entry.key] = reader.text(entry);
   for (const auto& [key, value] : values)
     if (state.secrets.try_emplace(name + "/" + key, value).first->second != value)
-      reader.error(resource, fmt::format("an earlier Secret with the name {} has another '{}'", name, key));
+      reader.error(resource,
+                   fmt::format("an earlier Secret with the name {} has a different value for '{}'", name, key));
 }
 
 // A misspelled kind is an error: skipping the resource would let --prune delete what it declares.
@@ -167,17 +169,18 @@ void skip_kind(NodeReader& reader, const Node& document, const std::string& kind
   const bool is_strimzi = document["apiVersion"].text.starts_with(strimzi_group);
   if ((is_strimzi && std::ranges::count(other_strimzi_kinds, kind) == 0) ||
       std::ranges::any_of(read_kinds, is_misspelled) || is_misspelled("List"))
-    return reader.error(document["kind"],
-                        fmt::format("unknown kind '{}'; {} and List are read", kind, fmt::join(read_kinds, ", ")));
+    return reader.error(document["kind"], fmt::format("unknown kind '{}'; the supported kinds are {} and List", kind,
+                                                      fmt::join(read_kinds, ", ")));
   ++context.skipped_kinds[kind];
 }
 
 void check_cluster_label(NodeReader& reader, const Node& metadata, std::string& cluster) {
   const Node& label = metadata["labels"]["strimzi.io/cluster"];
   if (!label.text.empty() && !cluster.empty() && label.text != cluster)
-    reader.error(label,
-                 fmt::format("this is for the cluster '{}', and an earlier resource for '{}': apply them separately",
-                             label.text, cluster));
+    reader.error(
+        label,
+        fmt::format("this resource is for the cluster '{}', but an earlier resource is for '{}': apply them separately",
+                    label.text, cluster));
   if (cluster.empty()) cluster = label.text;
 }
 
@@ -192,8 +195,8 @@ void read_resource(NodeReader& reader, Node resource, const std::string& kind, R
   if (!reader.check_flaws(resource)) return;
   if (const Node& version = resource["apiVersion"];
       kind != "Secret" && !version.is_null() && !version.text.starts_with(strimzi_group))
-    return reader.error(version,
-                        fmt::format("only Strimzi's {} is read, whose apiVersion begins with {}", kind, strimzi_group));
+    return reader.error(
+        version, fmt::format("only Strimzi's {} is supported: 'apiVersion' must begin with {}", kind, strimzi_group));
   const Node& metadata = reader.required(resource, "metadata");
   if (metadata.is_null()) return;
   const std::string name = reader.text(reader.required(metadata, "name"));
@@ -213,7 +216,8 @@ std::vector<Node> split_resources(NodeReader& reader, const Node& document) {
     if (resources.empty() || (starts && resources.back().has(member.key))) {
       if (!resources.empty())
         reader.note(member,
-                    "--- is missing before this resource; unlike Kubernetes, apply also reads the one before it");
+                    "the separator '---' is missing before this resource; both this resource and the previous one are "
+                    "applied, although Kubernetes would ignore the previous one");
       resources.push_back({.kind = Node::Kind::map, .place = member.place});
     }
     resources.back().children.push_back(member);

@@ -36,7 +36,7 @@ std::string character_flaw(const YAML::Node& scalar) {
   if (scalar.Tag() != "?") return {};
   const bool has_quote = std::ranges::any_of(quotes, [&](auto quote) { return text.starts_with(quote); });
   if (!has_quote && std::ranges::none_of(blanks, [&](auto blank) { return text.contains(blank); })) return {};
-  return fmt::format("this has {}; retype it, or put the text in plain quotes",
+  return fmt::format("this text contains {}; retype it, or put the text in plain quotes",
                      has_quote ? "a typographic quote" : "a no-break or zero-width space");
 }
 

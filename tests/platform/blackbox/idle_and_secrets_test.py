@@ -61,7 +61,7 @@ class Services(DocTest):
         self.assertIn("the key in t-0 at offset 0 has no schema", self.command("""
             echo '"string"' > schema; highwater schema register t-key schema
             echo k:v | highwater produce t -k : $b; highwater consume t --schema -k : -e $b"""))
-        self.assertIn("views.sql: this is skipped", self.command("""
+        self.assertIn("views.sql: this SQL file is skipped", self.command("""
             mkdir files; echo 'topics: {u: {}}' > files/topics.yaml; echo 'SHOW STREAMS;' > files/views.sql; highwater apply files $b"""))
 
 
