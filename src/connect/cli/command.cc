@@ -68,7 +68,7 @@ Result<const ConnectCluster*> cluster_of(const Installation& site, const std::st
   if (found == nullptr) return candidates.front();
   if (std::ranges::count_if(candidates, [&](const ConnectCluster* each) { return each->statuses.contains(name); }) > 1)
     fmt::print(stderr,
-               "Note: several clusters have a connector {}. This is the one on {}; --cluster chooses another.\n",
+               "Note: several clusters have a connector {}. This is the one on {}; use --cluster to choose another.\n",
                printable(name), printable(found->name));
   return found;
 }
@@ -251,14 +251,16 @@ Result<const ConnectCluster*> place(const Installation& site, const Json& body, 
   HW_ASSIGN(const ConnectCluster* const cluster,
             with_choice_advice(site.clusters.place(body["name"].text(), body["config"], site.chosen)));
   if (cluster->is_apache && body.contains("owner"))
-    return failure(fmt::format("Apache's workers have no owners: leave the owner out{}.", site.location(*cluster)));
+    return failure(fmt::format("Apache's workers do not support connector owners: leave the owner out{}.",
+                               site.location(*cluster)));
   print_warning(arguments, ignored_keys_warning(*cluster, body["config"]));
   return cluster;
 }
 
 std::unexpected<Failure> refusal_by(const Installation& site, const ConnectCluster& cluster, const std::string& text) {
   if (!site.clusters.are_several()) return failure(text);
-  return failure(fmt::format("{}\nThat is the response of cluster {}; --cluster chooses another.", text, cluster.name));
+  return failure(fmt::format("{}\nThat is the response of cluster {}; use --cluster to choose another cluster.", text,
+                             cluster.name));
 }
 
 Result<void> validate(const Arguments& arguments) {
@@ -379,7 +381,8 @@ Result<void> check_may_start(const Installation& site, const ConnectCluster& clu
     const std::string phase = each.statuses.contains(name) ? each.statuses.at(name)["migration"].text() : "";
     if (phase.empty() || phase == (&each == &cluster ? "moved" : "preparing")) continue;
     if (phase != "moved")
-      return failure(fmt::format("The migration of {} is unfinished. Repeat it, or undo it with --back.", name));
+      return failure(fmt::format(
+          "The migration of {} is unfinished. Repeat `connector migrate` to finish it, or undo it with --back.", name));
     return failure(
         fmt::format("Connector {} has moved to cluster {}, and must not run twice. To return it with its "
                     "offsets, use `connector migrate` with --back.",
@@ -446,10 +449,10 @@ int connector_command(std::span<const std::string> words) {
        {"--set", "", Takes::text, Need::at_most_one_of, "Set offsets from this file, in the format of --json."},
        {"--yes", "-y", Takes::nothing, Need::none, "Do not ask for confirmation."},
        output_format_rule});
-  const auto list_rules =
-      rules_with({{"--orphaned", "", Takes::nothing, Need::none, "Only connectors whose owner has left."},
-                  json,
-                  output_format_rule});
+  const auto list_rules = rules_with(
+      {{"--orphaned", "", Takes::nothing, Need::none, "List only connectors whose owner was removed or disabled."},
+       json,
+       output_format_rule});
   const auto owner_rules =
       rules_with({name,
                   {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME (default: you)."},
@@ -482,7 +485,7 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector create sink.json",
        create_rules},
       {"validate",
-       "Show the errors and warnings of a file.\n"
+       "Show the errors and warnings of a connector file.\n"
        "highwater connector validate sink.json",
        validate_rules},
       {"show",
@@ -519,7 +522,7 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector delete sink",
        name_rules},
       {"verify",
-       "Compare the copy that a JDBC or Iceberg sink writes with its source tables.\n"
+       "Compare the tables that a JDBC or Iceberg sink writes with their source tables.\n"
        "highwater connector verify sink",
        verification_rules},
       {"migrate",

@@ -128,7 +128,7 @@ TaskResult<Sample> CaptureSource::sample(const SourceTable& table) {
   HW_ASSIGN(sample.probe, probe_of(table, sample, opened->definition()));
   sample.probe.doubt = dropped.doubt;
   if (options().snapshot_queries.contains(table.full_name()))
-    sample.probe.doubt = "snapshot.select.statement.overrides has a query for it";
+    sample.probe.doubt = "snapshot.select.statement.overrides covers this table";
   return sample;
 }
 
@@ -154,7 +154,7 @@ TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {
   if (!options().streams()) return "";
   if (!position->empty()) return fmt::format("{} has committed {}", source, *position);
   HW_ASSIGN(const bool is_seen, is_visible(offset));
-  if (!is_seen) return source + " has sent a transaction that queries do not see yet";
+  if (!is_seen) return source + " has sent a transaction that is not yet visible in the database";
   const auto queue = capture::SnapshotQueue::from_offset(offset);
   if (std::ranges::count(queue.requests, table.full_name(), &capture::SnapshotRequest::table) == 0) return "";
   if (queue.is_paused) return fatal(fmt::format("the incremental snapshot of {} is paused", table.full_name()));

@@ -164,7 +164,7 @@ class Planner {
     }
     const comparison::ComparedColumn& column = plan_.columns.back();
     if (is_key && !column.doubt.empty())
-      keep_first(plan_.doubt, fmt::format("its key has the column {}, and {}", column.name, column.doubt));
+      keep_first(plan_.doubt, fmt::format("its key column {} cannot be compared: {}", column.name, column.doubt));
   }
 
   // For the last of the plan's columns.

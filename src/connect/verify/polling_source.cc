@@ -42,7 +42,7 @@ class PollingSource final : public Source {
 
   TaskResult<Sample> sample(const SourceTable& table) override {
     Sample sample{.sends_changes = options_.uses_time || options_.is_bulk(),
-                  .deletes_missing = "the JDBC source does not see them"};
+                  .deletes_missing = "the JDBC source cannot detect deletes"};
     HW_ASSIGN(const std::shared_ptr<SqlTable> opened, SqlTable::open(*database_, table.full_name(), {quoted(table)}));
     tables_[table.full_name()].definition = opened->definition();
     sample.table = opened;
@@ -72,7 +72,7 @@ class PollingSource final : public Source {
   }
 
   TaskResult<> mark(const SourceTable& table) override {
-    if (options_.is_bulk()) return fatal("a source with mode=bulk has no position that tells lag from a difference");
+    if (options_.is_bulk()) return fatal("a source with mode=bulk stores no position, so lag cannot be ruled out");
     HW_ASSIGN(tables_[table.full_name()].mark, last_row(table));
     return {};
   }

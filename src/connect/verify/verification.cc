@@ -250,7 +250,7 @@ bool Verification::is_repaired(const std::string& topic) const {
 }
 
 TaskResult<> Verification::close_gaps(const TableRoute& route, const Feed& feed, const std::set<std::string>& reasons) {
-  const std::string reason = fmt::format("The source {} had a gap, and only another copy was repaired: {}",
+  const std::string reason = fmt::format("The source {} missed changes, and only another copy was repaired: {}",
                                          feed.connector->connector_name(), *reasons.begin());
   for (const auto& [name, state] : environment_.configs.snapshot().connectors) {
     const auto is_own = [&sink = name](const Feed& known) { return known.sink->connector_name() == sink; };

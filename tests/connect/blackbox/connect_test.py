@@ -188,8 +188,8 @@ class WorkerTest(unittest.TestCase):
         for config, key in ((self.source, "topic"), (self.source, "offsets.storage.topic"), (self.sink, "topics"),
                             (self.sink, "errors.deadletterqueue.topic.name")):
             for name in ("bad topic", "..", "thé", "x" * 250):
-                self.assert_refused(config | {key: name}, f"{key}: A topic name has")
-        self.assert_refused(self.sink | {"topics": "good, a/b"}, "topics: A topic name has")
+                self.assert_refused(config | {key: name}, f"{key}: A topic name must")
+        self.assert_refused(self.sink | {"topics": "good, a/b"}, "topics: A topic name must")
         self.start("source", self.source | {"topic": "Az09._-".ljust(249, "x")})
 
     def test_a_sink_shows_its_lag_while_its_target_is_down_and_loses_nothing(self):

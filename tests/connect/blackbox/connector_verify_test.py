@@ -169,7 +169,7 @@ class Verify(VerifyTest):
             try:
                 self.lab.wait("the row in the copy", lambda: len(self.postgres.rows("TABLE waiting_copy")) == 2)
                 process = self.command("waiting-copy")
-                self.lab.wait("the wait", lambda: process.poll() is not None or "do not see yet" in self.lab.worker.get("/connectors/waiting-copy/verification").text)
+                self.lab.wait("the wait", lambda: process.poll() is not None or "not yet visible" in self.lab.worker.get("/connectors/waiting-copy/verification").text)
             finally:
                 self.postgres.run("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
         self.assertEqual(self.verify("waiting-copy", process=process), {"public.waiting -> waiting_copy": ("equal",)})
@@ -208,7 +208,7 @@ class Verify(VerifyTest):
         self.mysql.sql("DELETE FROM polled WHERE id = 21000; INSERT INTO polled (region) VALUES ('z')")
         self.postgres.run("UPDATE polled SET at = NULL WHERE id = 2")
         self.assertEqual(self.result("poll-copy", "--repair"),
-                         ("different", "deletions do not reach the copy, because the JDBC source does not see them",
+                         ("different", "deletions do not reach the copy, because the JDBC source cannot detect deletes",
                           "cannot be repaired, because the JDBC source has no incremental snapshots; reset its offsets to send all rows again",
                           "region=a, id=21000: only in the copy", "region=c, id=2: differs in at"))
         self.assertEqual(self.lab.worker.get("/connectors/poll-copy/verification").json()["tables"][0]["checked"], 21000)

@@ -393,12 +393,12 @@ class Origins(unittest.TestCase):
 
     def test_a_topic_that_returns_to_a_copy_that_was_rebuilt_without_it_leaves_a_gap(self) -> None:
         self.return_to_a_topic_after_a_rebuild("returned")
-        self.expect_repair("returned", "replaced after the sink had left topic returned.shop.returned_1", [(1,), (2,)])
+        self.expect_repair("returned", "replaced after the sink had stopped reading topic returned.shop.returned_1", [(1,), (2,)])
         self.stop_sinks()
         self.resume_sinks()
         self.mysql.sql("INSERT INTO returned_1 VALUES (3)")
         self.expect("SELECT * FROM returned", [(1,), (2,), (3,)])
-        self.assertEqual(self.lab.worker.output.count("had left topic returned.shop.returned_1"), len(self.sinks))
+        self.assertEqual(self.lab.worker.output.count("had stopped reading topic returned.shop.returned_1"), len(self.sinks))
 
     def test_a_topic_that_returns_from_its_start_leaves_no_gap(self) -> None:
         self.return_to_a_topic_after_a_rebuild("reread_whole", 0)

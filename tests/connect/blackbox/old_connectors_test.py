@@ -60,7 +60,7 @@ class Release110(FirstRelease):
     def test_a_sink_knows_that_its_table_was_rebuilt_without_a_topic(self) -> None:
         lab, postgres = self.start_worker("left_topic"), self.enterContext(Postgres())
         self.resume(lab, "copied", left_topic.sink(postgres, "a"))
-        lab.wait_for_trouble("copied", "after the sink had left topic pg.public.a")
+        lab.wait_for_trouble("copied", "after the sink had stopped reading topic pg.public.a")
 
 
 class Migrations(NodeTest):

@@ -206,7 +206,7 @@ class Rereads(CaptureTest):
             "topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1, "topic.creation.default.cleanup.policy": "compact"}
         path = f"/connector-plugins/{config['connector.class']}/config/validate"
         self.assertNotIn("needs truncate events", self.lab.worker.put(path, config).text)
-        for words in ("transform flat drops", "topic.creation gives", "packed.public.packed is compacted"):
+        for words in ("transform flat drops", "topic.creation settings create", "packed.public.packed is compacted"):
             self.lab.wait(words, lambda words=words: words in self.lab.worker.put(path, config | COPY).text)
 
     def test_null_in_a_column_of_a_domain_stays_null(self):

@@ -144,7 +144,7 @@ class Renewal(unittest.TestCase):
         for user, login, word in (("highwater", {"bearer.auth.issuer.endpoint.url": elsewhere}, "needs bearer.auth.credentials.source"),
                                   ("highwater", INHERIT | {"bearer.auth.issuer.endpoint.url": elsewhere}, "login does not apply"),
                                   ("highwater", INHERIT | {"schema.registry.url": elsewhere}, "login does not apply"),
-                                  ("highwater", {"sasl.oauthbearer.token.endpoint.url": elsewhere}, "keys under bearer.auth"),
+                                  ("highwater", {"sasl.oauthbearer.token.endpoint.url": elsewhere}, "use the bearer.auth"),
                                   ("bob", INHERIT, "login does not apply")):
             response = self.platform.worker.as_user(self.platform.token(user)).put("/connectors/bob/config", sink(login))
             self.assertEqual((response.status, word in response.text), (400, True), response)

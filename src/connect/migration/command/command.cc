@@ -65,7 +65,7 @@ void print_connector(const ConnectorPlan& plan, Direction direction) {
 void print_plan(const Plan& plan, Direction direction) {
   for (const ConnectorPlan& one : plan.connectors) print_connector(one, direction);
   if (!plan.worker_settings.empty())
-    fmt::print("\nAdd to the file of the new workers, keeping the items that its lists have, and restart them:\n");
+    fmt::print("\nAdd these settings to the new workers' file (keep existing list items), and restart the workers:\n");
   for (const auto& [key, value] : plan.worker_settings)
     fmt::print("  {}={}\n", printable(key), printable(hide_secrets(key, value)));
   for (const std::string& text : plan.notes) fmt::print("\n{}\n", text);

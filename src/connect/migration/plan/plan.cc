@@ -71,7 +71,7 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   // All workers may have been replaced since.
   const std::string keys = evidence.on_new ? differing_keys(evidence) : "";
   if (keys.empty() && (has_groups || evidence.on_old->state() == "STOPPED")) return "";
-  return fmt::format("{}, with the worker {}. Only if that was a worker of this cluster, {}.", taken,
+  return fmt::format("{}, which had the worker {}. If that worker did belong to the --from cluster, {}.", taken,
                      *origin.workers.begin(),
                      keys.empty() ? "stop the old connector" : "make the two configurations equal in " + keys);
 }
@@ -121,7 +121,7 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
     move_from(plan, forward_steps, stop_old);
   } else if (!evidence.on_new) {
     plan.reasons.emplace_back(
-        "It has moved, and was then deleted on the new cluster. To restore it, begin with --back.");
+        "It has moved, and was then deleted on the new cluster. To restore it, first run with --back.");
   } else if (phase == Phase::starting) {
     move_from(plan, forward_steps, start_new);
   } else {
@@ -217,8 +217,8 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
   Plan plan{.obstacles = find_obstacles(old_cluster, new_cluster)};
   if (!old_cluster.is_highwater())
     plan.notes.emplace_back(
-        "An operator such as Strimzi's resumes or stops the old connectors again. If one manages them, follow \"Under "
-        "Strimzi\" in docs/connect/connect-migration.md.");
+        "A Kubernetes operator such as Strimzi undoes state changes of the old connectors. If one manages them, follow "
+        "\"Under Strimzi\" in docs/connect/connect-migration.md.");
   if (direction == Direction::forward) {
     add_settings_of_file(old_cluster, new_cluster, plan.worker_settings);
     if (!old_cluster.settings)
@@ -243,7 +243,7 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
     } else if (evidence.is_unstarted()) {
       for (const std::string& key : essential_settings(*evidence.on_old, of_file))
         one.reasons.push_back(
-            fmt::format("The new workers need {}={}, as the old ones have it.", key, of_file.at(key)));
+            fmt::format("The new workers need {}={}, to match the old workers.", key, of_file.at(key)));
       plan_whole_move(evidence, old_cluster, plan.worker_settings, one);
     } else {
       plan_rest_of_move(evidence, one);

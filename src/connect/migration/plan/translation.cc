@@ -69,8 +69,10 @@ class Translator {
     Properties settings = cluster_.settings.value_or(Properties());
     if (!settings.contains(key)) {
       if (key != "header.converter")
-        out_.obstacles.push_back(fmt::format(
-            "It takes {} from its worker, whose API does not show it. Give a file with it to --worker-config.", key));
+        out_.obstacles.push_back(
+            fmt::format("It takes {} from its worker, whose API does not show that setting. Pass the worker's file to "
+                        "--worker-config.",
+                        key));
       return;
     }
     // These had no effect.
@@ -86,15 +88,15 @@ class Translator {
           "With slot.drop.on.stop=true, Debezium drops the slot when it stops or is reconfigured. Remove that key "
           "while nothing writes to the tables.");
     if (is("plugin.name", "pgoutput")) return;
-    set("plugin.name", "pgoutput", "the only one that Highwater reads");
+    set("plugin.name", "pgoutput", "the only plugin that Highwater supports");
     if (is("publication.autocreate.mode", "disabled")) return;
     if (!is("publication.autocreate.mode", "filtered"))
       set("publication.autocreate.mode", "filtered",
-          "a publication of all tables blocks updates of those without a key");
+          "a publication of all tables blocks updates of tables without a key");
     // The filters would remove tables from a publication that others use.
     if (!has("publication.name") || !is("publication.autocreate.mode", "filtered"))
       set("publication.name", std::string(has("slot.name") ? value("slot.name") : "debezium"),
-          "one for each connector");
+          "each connector needs its own publication");
   }
 
   void adapt_capture() {
@@ -115,11 +117,11 @@ class Translator {
     }
     if (*release < Release{2, 0} && !has("schema.name.adjustment.mode"))
       set("schema.name.adjustment.mode", "avro", "the default before Debezium 2.0");
-    if (*release < Release{2, 6}) out_.differences.emplace_back("Events and their source gain ts_us and ts_ns.");
+    if (*release < Release{2, 6}) out_.differences.emplace_back("Events and their 'source' gain ts_us and ts_ns.");
     if (*release < Release{3, 1})
       out_.differences.emplace_back(
-          "Events have the schema of Debezium 3.2, whose source has a version and lists more values of snapshot. A "
-          "registry gets a new version of it.");
+          "Events have the schema of Debezium 3.2, in which 'source' has a schema version and 'snapshot' has more "
+          "values. A schema registry gets a new schema version.");
     if (*release >= Release{3, 3} && !is("extended.headers.enabled", "false"))
       out_.differences.emplace_back("Events lack the headers __debezium.context.*.");
     if (*release >= Release{3, 5} && is_class("PostgresConnector"))
@@ -139,10 +141,11 @@ class Translator {
           "This release of Debezium ignores the signals that its topic gets during the move.");
     if (value("signal.enabled.channels").contains("kafka") && !has("signal.kafka.groupId"))
       out_.differences.emplace_back(
-          "If another connector reads its signal topic, first give it its own signal.kafka.groupId, or it may miss "
-          "signals.");
+          "If another connector reads its signal topic, first give this connector its own signal.kafka.groupId, or it "
+          "may miss signals.");
     if (!is_class("PostgresConnector")) {
-      out_.return_notes.emplace_back("If it is stopped within a large transaction, Debezium sends all of that again.");
+      out_.return_notes.emplace_back(
+          "If it is stopped within a large transaction, Debezium sends the transaction again.");
       out_.differences.emplace_back(
           is("provide.transaction.metadata", "true")
               ? "With provide.transaction.metadata, its last transaction arrives again, even with exactly-once support."
@@ -152,8 +155,8 @@ class Translator {
       out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
     } else {
       const char* const text =
-          "If the last row before the move is of a COPY, rows from the same page of its table arrive again, even with "
-          "exactly-once support.";
+          "If the last row before the move was written by COPY, rows from the same page of its table arrive again, "
+          "even with exactly-once support.";
       out_.differences.emplace_back(text);
       out_.return_notes.emplace_back(text);
     }
@@ -161,11 +164,11 @@ class Translator {
 
   void adapt_sink() {
     if (is_class("FileStreamSinkConnector"))
-      out_.differences.emplace_back("The entries of a map, as of JSON without a schema, may have another order.");
+      out_.differences.emplace_back("Map entries, such as those of JSON without a schema, may change order.");
     if (is_class("IcebergSinkConnector") && connector_.state() != "STOPPED")
       out_.obstacles.emplace_back(
-          "Files that its control topic has announced would never be committed. Stop the producers, wait for its "
-          "last commit, and stop it.");
+          "Data files pending in its control topic would never be committed. Stop the producers, wait for the "
+          "connector's last commit, and stop the connector.");
     if (!has("consumer.override.isolation.level") &&
         !(cluster_.settings && cluster_.settings->contains("consumer.isolation.level")))
       out_.differences.emplace_back("It no longer writes the records of aborted transactions.");
@@ -192,7 +195,7 @@ class Translator {
       set(mode, "drop", "the default before Debezium 3.2");
     } else if (!has_older_key) {
       out_.obstacles.push_back(
-          fmt::format("The release of {} is unknown. Set {}: drop was the default before 3.2, and tombstone is since.",
+          fmt::format("The release of {} is unknown. Set {}: the default is 'drop' before 3.2, and 'tombstone' since.",
                       type, mode));
     }
   }

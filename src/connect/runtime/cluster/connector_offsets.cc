@@ -70,12 +70,12 @@ ApiResult<Offsets> read_source(const TaskEnvironment& environment, const Connect
 }
 
 std::string commit_log_message(const ConnectorConfig& config) {
-  return config.secrets.redact(fmt::format(
-      "This connector resumes from the offsets in _commits below its topics.dir, which this request cannot change. To "
-      "write its topics again, give it another topics.dir, then reset the consumer group {} with "
-      "kafka-consumer-groups. "
-      "To pass a bad record and keep it, set errors.tolerance=all and errors.deadletterqueue.topic.name.",
-      config.group()));
+  return config.secrets.redact(
+      fmt::format("This connector resumes from the offsets in the directory _commits below its topics.dir, which this "
+                  "request cannot change. To write its topics again, give it another topics.dir, then reset the "
+                  "consumer group {} with kafka-consumer-groups. To skip a bad record and save it in a dead letter "
+                  "queue, set errors.tolerance=all and errors.deadletterqueue.topic.name.",
+                  config.group()));
 }
 
 ApiResult<> reset_sink(const TaskEnvironment& environment, const ConnectorConfig& config) {

@@ -35,14 +35,15 @@ std::string find_compacted_topic(const TaskEnvironment& environment, const Conne
 void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed) {
   if (!declares_copy(parsed.own)) return;
   if (const ConverterClass* converter = parsed.value_converter.type; converter != nullptr && converter->uses_registry)
-    parsed.warnings.emplace(
-        "value.converter",
-        "Unless its subjects have the compatibility NONE, the registry refuses some changes of a table, such as a new "
-        "NOT NULL column without a default. The source then fails until you set that and restart it.");
+    parsed.warnings.emplace("value.converter",
+                            "Unless its subjects have the compatibility NONE, the registry refuses some changes of a "
+                            "table, such as a new NOT NULL column without a default. The source then fails until you "
+                            "set the compatibility to NONE and restart the connector.");
   if (may_merge_tables(parsed))
     parsed.warnings.emplace("highwater.merged.tables",
-                            "The transforms may merge tables. If another product's sink keeps their copy, set "
-                            "highwater.merged.tables=true, or a truncate event for one table would empty it.");
+                            "The transforms may merge tables. If another product's sink writes them to one target "
+                            "table, set highwater.merged.tables=true; otherwise a truncate event for one source table "
+                            "would empty the whole target table.");
   std::string risks;
   for (const TransformConfig& step : parsed.transforms)
     if (const std::string_view name = step.transform.type->name;
@@ -53,15 +54,18 @@ void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed)
     return value_or_default(rule.topic.settings, "cleanup.policy").contains("compact");
   };
   if (std::ranges::any_of(parsed.topic_rules, compacts))
-    risks += " topic.creation gives compacted topics, which refuse them for their null key; use cleanup.policy=delete.";
+    risks +=
+        " The topic.creation settings create compacted topics, which reject these events because their key is null; "
+        "use cleanup.policy=delete.";
   // A team's user may have no right to see the topics.
   if (const std::string topic = parsed.is_restricted ? "" : find_compacted_topic(environment, parsed); !topic.empty())
-    risks += fmt::format(" The topic {} is compacted, and refuses them for their null key; use cleanup.policy=delete.",
-                         topic);
+    risks += fmt::format(
+        " The topic {} is compacted, and rejects these events because their key is null; use cleanup.policy=delete.",
+        topic);
   if (risks.empty()) return;
   std::string& message = (parsed.errors.contains(copy_key) ? parsed.errors : parsed.warnings)[copy_key];
-  message +=
-      fmt::format("{}A copy needs truncate events.{}", message.empty() ? "" : ". ", parsed.secrets.redact(risks));
+  message += fmt::format("{}A copy needs truncate events to stay equal to its source table.{}",
+                         message.empty() ? "" : ". ", parsed.secrets.redact(risks));
 }
 
 }  // namespace highwater::connect

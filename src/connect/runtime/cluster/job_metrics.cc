@@ -42,12 +42,15 @@ void write_job(metrics::TextWriter& out, const metrics::Labels& common, const Jo
   if (status.lag_bytes)
     out.gauge("highwater_connect_lag_bytes", "Bytes that a source task has yet to read.")
         .add(labels, *status.lag_bytes);
-  out.gauge("highwater_connect_gaps", "Gaps that the status of a task lists: changes of a table without events.")
+  out.gauge("highwater_connect_gaps",
+            "Gaps in a task's status: cases where table changes may be missing from the topic or target.")
       .add(labels, status.gaps.count());
   std::set<std::string_view> tables;
   for (const TableGap& gap : status.gaps.listed())
     if (tables.insert(gap.table).second)
-      out.gauge("highwater_connect_table_gap", "1 for a table with a gap.").add(labels.with("table", gap.table), 1);
+      out.gauge("highwater_connect_table_gap",
+                "1 for a table whose changes may be missing from the topic or target (a gap).")
+          .add(labels.with("table", gap.table), 1);
   if (counters == nullptr) return;
   for (const auto& [name, help, counter] : counter_metrics)
     out.counter(name, help).add(labels, (counters->*counter).load());

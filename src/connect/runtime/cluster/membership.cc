@@ -150,7 +150,7 @@ class GroupMembership final : public Membership {
       assignments[member] =
           Json::object({{"leader", config_.url}, {"workers", workers}, {"jobs", jobs_to_json(jobs)}}).dump();
     if (!assignor_.waiting().empty())
-      log_.warn("{} connectors and tasks wait for their worker to return, at most scheduled.rebalance.max.delay.ms",
+      log_.warn("{} connectors and tasks wait for their worker to return, for at most scheduled.rebalance.max.delay.ms",
                 assignor_.waiting().size());
     return assignments;
   }

@@ -35,8 +35,8 @@ void check_server(const TaskEnvironment& environment, const Properties& given, C
   CheckContext context(parsed, check_limit);
   if (const TaskResult<> checked = parsed.type->check_server(config, context); !checked) {
     const std::string cause = context.is_cancelled() ? "it did not answer in time" : checked.error().text;
-    parsed.warnings.emplace("connector.class",
-                            "The settings were not compared with the server: " + parsed.secrets.redact(cause));
+    parsed.warnings.emplace("connector.class", "The settings were not checked against the external system: " +
+                                                   parsed.secrets.redact(cause));
   }
   for (const auto& [key, text] : config.warnings()) parsed.warnings.emplace(key, parsed.secrets.redact(text));
   if (!config.errors().empty()) add_errors(environment, given, config.errors(), parsed);

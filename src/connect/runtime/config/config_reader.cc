@@ -192,7 +192,7 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   if (type->uses_registry) {
     for (const auto& entry : given)
       if (!is_inherited && entry.first.starts_with("sasl.") && entry.first != "sasl.jaas.config")
-        reject(prefix + entry.first, "use the keys under bearer.auth.");
+        reject(prefix + entry.first, "use the bearer.auth.* settings instead");
     // The worker's credentials go only to a registry and a provider that the worker's file names.
     const bool names_provider = auth::registry_bearer_settings(given).contains(auth::bearer_issuer_key);
     const kafka::Config login = is_inherited || (has_workers_url && !names_provider) ? worker_login() : kafka::Config();
@@ -236,8 +236,9 @@ void ConfigReader::inherit_oauth_login(Properties& converter, const std::string&
   const kafka::Config login = with_own_login(workers, converter);
   // A JAAS entry can name the worker's files, and without one, that of the worker's JAAS file would apply.
   if (out_.is_restricted || (workers.empty() && !login.contains("sasl.jaas.config")))
-    return reject(prefix + auth::bearer_source_key,
-                  "the worker's login does not apply here; use OAUTHBEARER with a client of the connector");
+    return reject(
+        prefix + auth::bearer_source_key,
+        "the worker's login does not apply here; use OAUTHBEARER with the connector's own OAuth client id and secret");
   for (const auto& [key, value] : login)
     if (key.starts_with("sasl.")) converter.emplace(key, value);
 }

@@ -33,10 +33,9 @@ void check_name(Config& common) {
 void check_topic(Config& config, std::string_view key, std::string_view topic) {
   if (topic.size() > max_topic_bytes || topic == "." || topic == ".." ||
       topic.find_first_not_of(topic_characters) != std::string_view::npos)
-    config.reject(
-        key, fmt::format(
-                 "A topic name has up to {} ASCII letters, digits, dots, underscores and hyphens, and is not . or ..",
-                 max_topic_bytes));
+    config.reject(key, fmt::format("A topic name must consist of up to {} ASCII letters, digits, dots, underscores and "
+                                   "hyphens, and must not be '.' or '..'",
+                                   max_topic_bytes));
 }
 
 void check_sink(ConnectorConfig& config) {
@@ -124,8 +123,9 @@ void withhold_worker_identity(ConnectorConfig& config) {
 // Its clients act with any credentials on any cluster, also the worker's own, where no right of the owner limits them.
 void check_mirror(ConfigReader& reader, ConnectorConfig& config) {
   if (config.is_restricted)
-    reader.reject(std::string(restricted_key),
-                  "a connector that names its own clusters cannot be restricted; only an operator may create it");
+    reader.reject(
+        std::string(restricted_key),
+        "a connector that sets its own Kafka cluster addresses cannot be restricted; only an operator may create it");
   for (const auto& [key, value] : config.own.values())
     if (const std::string_view path = file_of_client_key(key, value); !path.empty())
       if (const auto resolved = config.files.resolve(std::string(path)); !resolved)

@@ -19,7 +19,9 @@ constexpr ConfigKey shared_keys[] = {
     {"errors.tolerance", string, "none", "Whether a bad record fails the task (none) or is skipped (all).", "none,all"},
     {"errors.log.enable", boolean, "false", "Log every skipped record, not just one per 10 seconds."},
     {"errors.log.include.messages", boolean, "false", "Adds the key and value of a bad record to the log."},
-    refused_key("csfle.enabled", "Fields are not encrypted; remove them with the transform ReplaceField.", "false"),
+    refused_key("csfle.enabled",
+                "Field-level encryption is not available; remove sensitive fields with the ReplaceField transform.",
+                "false"),
     {"connector.plugin.version", unused},
     {"tasks.max.enforce", unused},
     {"config.action.reload", unused},
@@ -43,9 +45,10 @@ constexpr ConfigKey sink_keys[] = {
 };
 
 constexpr ConfigKey source_keys[] = {
-    {"topic.creation.groups", list, unset, "The names of the rules for new topics, in order."},
+    {"topic.creation.groups", list, unset,
+     "The names of the topic creation groups, in the order in which they are matched."},
     {"exactly.once.support", string, "requested",
-     "With required, the connector is refused if it could write duplicates.", "requested,required"},
+     "If 'required', the connector is rejected unless it can deliver records exactly once.", "requested,required"},
     {"transaction.boundary", string, "poll", "What ends a transaction.", "poll,interval,connector"},
     {"transaction.boundary.interval.ms",
      int64,

@@ -52,10 +52,12 @@ bool OverridePolicy::ignores(std::string_view key) const {
 Result<void> OverridePolicy::check(std::string_view key) const {
   if (auth::is_provider_key(key)) return failure("only the worker's file can declare config providers");
   if (const auto unknown = client::unknown_setting(key)) return failure(*unknown);
-  if (key == "transactional.id" || key == "enable.auto.commit") return failure("the worker sets it itself");
+  if (key == "transactional.id" || key == "enable.auto.commit") return failure("this setting is managed by the worker");
   const bool names_resource = key.ends_with(".location") || key.ends_with(".url") || key.ends_with(".file");
   if (allowed_.contains(key) || (allows_all_ && !names_resource)) return {};
-  return failure("the worker's settings connector.client.config.override.policy and .allowlist do not allow it");
+  return failure(
+      "the worker's settings connector.client.config.override.policy and connector.client.config.override.allowlist do "
+      "not allow it");
 }
 
 Result<void> OverridePolicy::check_restricted(std::string_view key) const {

@@ -47,10 +47,9 @@ class JsonConverter final : public Converter {
     if (auto value = decode_compact(*bytes)) return std::move(*value);
     HW_ASSIGN(const auto envelope, or_fatal(Json::parse(*bytes), "the bytes are not JSON: "));
     if (envelope.size() != 2 || !envelope.contains("schema") || !envelope.contains("payload"))
-      return fatal(
-          R"(with schemas.enable=true, the JSON must have exactly the members "schema" and "payload"; )"
-          "for plain JSON, set the converter's schemas.enable=false, which a connector can do only if it also names "
-          "the class in key.converter or value.converter");
+      return fatal(R"(with schemas.enable=true, the JSON must have exactly the members "schema" and "payload"; )"
+                   "for plain JSON, set the converter's schemas.enable=false; in a connector's configuration, that "
+                   "takes effect only if key.converter or value.converter is set there too");
     HW_ASSIGN(const auto reader, or_fatal(reader_for(envelope["schema"].dump()), "invalid schema in the envelope: "));
     return reader->read(envelope["payload"].dump());
   }

@@ -124,7 +124,7 @@ std::vector<ConfigKey> registry_keys() {
       {"schema.registry.url", string, unset,
        "Schema registry URLs; default: the worker's highwater.converter.schema.registry.url."},
       {"auto.register.schemas", boolean, "true", "Registers the schemas of the records."},
-      {"use.latest.version", boolean, "false", "Writes in the subject's latest schema."},
+      {"use.latest.version", boolean, "false", "Serializes records with the subject's latest schema."},
       {"basic.auth.user.info", password, unset, "USER:PASSWORD for the registry."},
       {"sasl.jaas.config", password, unset, "The login for SASL_INHERIT and SASL_OAUTHBEARER_INHERIT."},
       {"bearer.auth.credentials.source", string, unset, "STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT."},
@@ -136,16 +136,16 @@ std::vector<ConfigKey> registry_keys() {
       {"schema.registry.ssl.keystore.location", path, unset, "The client's certificate and key."}};
   for (const char* key : unused_keys) keys.push_back({key, unused});
   add_refused_keys(keys, {"rule."},
-                   "Rules, such as field encryption, do not run; mask or remove fields with a transform.");
-  add_refused_keys(keys, {"ssl."}, "Use the keys under schema.registry.ssl.");
-  add_refused_keys(keys, {"proxy."}, "Name a registry that the worker reaches directly.");
+                   "Schema rules, such as field encryption, are not executed; mask or remove fields with a transform.");
+  add_refused_keys(keys, {"ssl."}, "Use the schema.registry.ssl.* settings instead.");
+  add_refused_keys(keys, {"proxy."}, "Use a registry URL that the worker can reach without a proxy.");
   add_refused_keys(keys, {"context.name.strategy", "reference.subject.name.strategy"},
                    "Subjects are named by key.subject.name.strategy and value.subject.name.strategy.");
   for (const char* key : {"int.for.enums", "flatten.unions", "generate.struct.for.nulls", "allow.optional.map.keys",
                           "discard.type.doc.default"})
-    keys.push_back(refused_key(key, "Schemas are translated in the default way.", "false"));
+    keys.push_back(refused_key(key, "Only the default mapping of Connect schemas is implemented.", "false"));
   for (const char* key : {"object.additional.properties", "generate.index.for.unions"})
-    keys.push_back(refused_key(key, "Schemas are translated in the default way.", "true"));
+    keys.push_back(refused_key(key, "Only the default mapping of Connect schemas is implemented.", "true"));
   for (const char* prefix :
        {"schema.",  "schemas.",  "basic.",       "bearer.", "http.",    "max.",      "use.",  "normalize.",
         "connect.", "enhanced.", "generalized.", "scrub.",  "wrapper.", "optional.", "json.", "replace.",

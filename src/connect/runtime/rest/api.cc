@@ -132,9 +132,11 @@ ApiResult<Properties> parse_config(const Json& json, std::vector<std::string>* n
   for (const auto& [key, value] : json.members()) {
     if (value.is_array() || value.is_object())
       return api_error(
-          400, fmt::format(
-                   "The value of \"{}\" must be a string{}", key,
-                   key == "config" ? "; this endpoint takes the configuration without name and config around it" : ""));
+          400,
+          fmt::format("The value of \"{}\" must be a string{}", key,
+                      key == "config"
+                          ? "; this endpoint takes the configuration itself, not an object with \"name\" and \"config\""
+                          : ""));
     if (!value.is_null()) config.emplace(key, value.text());
     if (value.is_null() && null_keys != nullptr) null_keys->push_back(key);
   }

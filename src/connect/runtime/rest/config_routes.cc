@@ -86,7 +86,7 @@ ApiResult<std::string> requested_owner(const Request& request, const Json& in_bo
   if (in_body.is_null() && !in_query) return "";
   const std::string owner = in_query ? std::string(*in_query) : in_body.text();
   if (owner.empty() || (!in_body.is_null() && in_body != Json(owner)))
-    return api_error(400, "Name one owner, as Group:NAME or User:NAME");
+    return api_error(400, "Specify exactly one owner, as Group:NAME or User:NAME");
   return owner;
 }
 

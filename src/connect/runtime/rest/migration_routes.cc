@@ -62,7 +62,8 @@ TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorC
   if (handover.step != Handover::Step::check && handover.step != Handover::Step::idle) return {};
   if (config.type->stores_positions)
     handover.notes.emplace_back(
-        "If it has run here before, first delete its directory in _commits, whose offsets would apply.");
+        "If the connector has run on the new cluster before, first delete its directory in _commits; otherwise it "
+        "resumes from the old offsets stored there.");
   HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
   const auto group = admin.describe_group(config.group());
   if (!group && group.error().code != api::wire_code(api::ErrorCode::group_id_not_found))
@@ -120,8 +121,9 @@ TaskResult<> copy_signal_position(kafka::Admin& admin, const Config& config, con
     positions[0].offset = std::max(last.value_or(-1) + 1, committed.contains(first) ? committed.at(first) : 0);
   capture::set_signal_positions(offset, positions);
   if (handover.step == Handover::Step::check)
-    handover.notes.push_back(fmt::format("It continues the signals of {} where Debezium would, now at offset {}.",
-                                         topic, positions[0].offset));
+    handover.notes.push_back(
+        fmt::format("It continues reading signal topic {} from Debezium's position, now at offset {}.", topic,
+                    positions[0].offset));
   return {};
 }
 
@@ -135,7 +137,8 @@ TaskResult<> hand_over_signals(const TaskEnvironment& environment, const Connect
     HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
     const TaskResult<> copied = copy_signal_position(admin, config.own, topic, own->offset, handover);
     if (copied || copied.error().is_retriable()) return copied;
-    handover.notes.push_back(fmt::format("Earlier signals of {} run again. {}", topic, copied.error().text));
+    handover.notes.push_back(
+        fmt::format("Earlier signals in topic {} will be executed again. {}", topic, copied.error().text));
   }
   return {};
 }
@@ -213,8 +216,8 @@ ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change
   const std::string keys =
       migration::omitted_keys(progress.edited_keys, exists ? &present->second->config : nullptr, change.config);
   if (keys.empty()) return {};
-  return api_error(400, fmt::format("The configuration lacks {}, which the migration of {} has set so that it behaves "
-                                    "as before. Add them from {}.",
+  return api_error(400, fmt::format("The configuration lacks {}, which the migration of {} has set to preserve the "
+                                    "connector's behavior. Add them from {}.",
                                     keys, change.name,
                                     exists ? "its present configuration, or remove them with a PATCH request"
                                            : "the old worker's file, with their settings"));

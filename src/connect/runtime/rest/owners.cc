@@ -177,7 +177,7 @@ ApiResult<Owner> Owners::record(const services::User& user, std::span<const serv
 ApiResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& requested,
                                                 const ConnectorState* before) {
   if (caller->is_anonymous() && !requested.empty())
-    return api_error(400, "Connectors have owners only on a worker with login.");
+    return api_error(400, "Connectors have owners only on a worker with authentication enabled.");
   const bool has_group = before != nullptr && services::is_group(before->owner.principal);
   if (caller->is_anonymous() || (requested.empty() && !has_group)) return nullptr;
   auto found = rights_.find_owner(caller, requested.empty() ? before->owner.principal : requested,
@@ -209,8 +209,8 @@ ApiResult<bool> Owners::require_creation(const services::User& user, const Conne
   HW_ASSIGN(const bool is_operator, has_cluster_right(user, Use::change));
   if (is_operator) return true;
   if (!parsed.is_restricted)
-    return api_error(403, fmt::format("{} The connector has the worker's rights, so only an operator or a group of "
-                                      "operators can own it{}.",
+    return api_error(403, fmt::format("{} The connector runs with the worker's permissions, so only an operator or a "
+                                      "group of operators can own it{}.",
                                       services::denial_message(user, cluster_permission(Use::change)),
                                       has_own_clusters(parsed.common.values())
                                           ? ""

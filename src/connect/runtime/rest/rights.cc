@@ -55,7 +55,7 @@ ApiResult<> require_connector(const services::User& user, Use use, const std::st
                               const ConnectorState* state) {
   HW_TRY(require_name(user, use, name));
   if (state == nullptr || is_restricted(*state)) return {};
-  return api_error(403, fmt::format("Connector {} has the worker's rights, so {}", name,
+  return api_error(403, fmt::format("Connector {} runs with the worker's permissions, so {}", name,
                                     services::denial_message(user, cluster_permission(use))));
 }
 

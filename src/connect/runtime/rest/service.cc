@@ -29,7 +29,9 @@ void write_owner_metrics(metrics::TextWriter& out, const Connectors& connectors)
     const ConnectorClass* type = find_connector_class(trimmed_value(state->config, "connector.class"));
     out.gauge("highwater_connect_connector_info", "1 per connector; reported by the leader.")
         .add(labels.with("class", type == nullptr ? "" : type->name), 1);
-    out.gauge("highwater_connect_connector_held", "1 if paused as its owner left or lacks a permission (leader only).")
+    out.gauge(
+           "highwater_connect_connector_held",
+           "1 if the connector is paused because its owner was removed or lacks a permission; reported by the leader.")
         .add(labels, state->pause_cause.empty() ? 0 : 1);
   }
 }

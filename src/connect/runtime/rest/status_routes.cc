@@ -46,9 +46,9 @@ Json gap_problem(const std::string& word, const Json& status) {
       fmt::format("It lists {} in {}: {}", count == 1 ? "a gap" : fmt::format("{} gaps, the first", count),
                   (*first)["table"].text(), (*first)["reason"].text()),
       status["type"].text() == "sink"
-          ? fmt::format("Repair the copy with: highwater connector verify {} --repair", word)
-          : "Repair each copy with: highwater connector verify SINK --repair. Without a copy, send the signal "
-            "close-gaps");
+          ? fmt::format("Repair the target table with: highwater connector verify {} --repair", word)
+          : "Repair the tables of each sink with: highwater connector verify SINK --repair. If no sink copies the "
+            "table, send the signal 'close-gaps' to clear this status");
 }
 
 // Null if there is none. `status` has the connector and its tasks.
@@ -57,7 +57,7 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
     return services::held_problem(state.pause_cause, state.owner.grants, "connector", name);
   if (const std::string& phase = status["migration"].text();
       !phase.empty() && phase != "preparing" && phase != "moved" && state.target == TargetState::stopped)
-    return services::work_problem("stalled", "Its migration is unfinished, so it may run on neither cluster",
+    return services::work_problem("stalled", "Its migration is unfinished, so it may be stopped on both clusters",
                                   "If the command `connector migrate` has ended, repeat it");
   std::vector<const Json*> jobs{&status["connector"]};
   for (const Json& task : status["tasks"].items()) jobs.push_back(&task);
@@ -114,7 +114,9 @@ Reply set_target(Api& api, const Request& request) {
   if (const ConnectorPtr state = api.connector(request).value_or(nullptr); state && target == TargetState::started) {
     HW_ASSIGN(const std::string loss, api.owners().find_loss(*state));
     if (!loss.empty())
-      return api_error(403, loss + " The connector resumes when its owner has the rights, or when it is handed over.");
+      return api_error(
+          403,
+          loss + " The connector resumes when its owner has the rights, or when it is handed over to another owner.");
   }
   const auto changed = api.worker().writer().set_target(name, target);
   if (changed) return no_body(target == TargetState::stopped ? 204 : 202);

@@ -76,8 +76,9 @@ std::optional<usage::Trouble> expiry_warning(const Api& api, const services::Use
   const std::string others = expiring.size() > 1 ? fmt::format(" and {} more", expiring.size() - 1) : "";
   return usage::Trouble{
       "expiring",
-      fmt::format("Retention deletes its events from topic {}{}, so a later view or sink would lack rows", expiring[0],
-                  others),
+      fmt::format("Retention deletes the connector's events from topic {}{}, so a view or sink that is created later "
+                  "would lack rows",
+                  expiring[0], others),
       fmt::format("To keep them, run: highwater topic alter {} -c retention.ms=-1 -c retention.bytes=-1", expiring[0])};
 }
 
@@ -123,7 +124,7 @@ void add_worker_use(const Api& api, usage::Report& report) {
 
 // For a caller on a mirror's source cluster, who must know which topics the report would leave out.
 Reply list_describable(const services::User& user, const std::vector<std::string>& topics) {
-  if (topics.size() > max_asked_topics) return api_error(400, "Ask about at most 1,000 topics");
+  if (topics.size() > max_asked_topics) return api_error(400, "A request may name at most 1,000 topics");
   HW_ASSIGN(const std::set<std::string> describable, describable_topics(user, topics));
   return ok(Json::object({{"describable", json_array(describable)}}));
 }

@@ -161,7 +161,10 @@ ApiResult<Verifications::Pointer> find_verification(Api& api, const Request& req
   const std::string& name = request.parameter("connector");
   Verifications::Pointer verification = api.verifications().find(name);
   if (!verification)
-    return api_error(404, fmt::format("Connector {} has no verification; a leader change discards them", name));
+    return api_error(
+        404, fmt::format(
+                 "Connector {} has no verification; verification results are discarded when the leader worker changes",
+                 name));
   return verification;
 }
 

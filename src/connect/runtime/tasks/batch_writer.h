@@ -142,7 +142,8 @@ class BatchWriter {
 
   static kafka::Error with_remedy(kafka::Error error) {
     if (has_code(error, Code::message_too_large))
-      error.text += ". Larger records need producer.override.max.request.size and the topic's max.message.bytes";
+      error.text +=
+          ". To allow larger records, raise producer.override.max.request.size and the topic's max.message.bytes";
     return error;
   }
 
@@ -169,7 +170,8 @@ class BatchWriter {
       runner_.log().warn("SQL cannot infer the columns of {} before its first row: {}", topic,
                          encoded.error().describe());
     if (const auto created = topics_.create(topic); !created)
-      runner_.log().warn("Topic {} is created with its first row: {}", topic, created.error().text);
+      runner_.log().warn("Cannot create topic {} yet; it will be created when the table's first row is written: {}",
+                         topic, created.error().text);
   }
 
   Done process(Record& record) {
@@ -183,11 +185,13 @@ class BatchWriter {
       const auto verdict = pipeline_.transform(record);
       if (!verdict) return skip(record.topic, verdict.error().describe());
       if (*verdict == Verdict::drop && event_kind_ != TruncateEvents::Kind::none)
-        report_unsent(event_table_,
-                      fmt::format("A transform has dropped {} of {}, so copies keep rows that no longer exist",
-                                  event_kind_ == TruncateEvents::Kind::truncate ? "a truncate event"
-                                                                                : "the event that ends a re-read",
-                                  event_table_));
+        report_unsent(
+            event_table_,
+            fmt::format(
+                "A transform has dropped {} of {}, so target tables keep rows that no longer exist in the source",
+                event_kind_ == TruncateEvents::Kind::truncate ? "a truncate event"
+                                                              : "the event that marks the end of a new snapshot",
+                event_table_));
       if (*verdict == Verdict::drop) return true;
     }
     if (event_kind_ != TruncateEvents::Kind::none) {
@@ -198,8 +202,8 @@ class BatchWriter {
       HW_TRY(check_deliveries());
       event_kind_ = TruncateEvents::Kind::none;
       if (outcome == TruncateEvents::Outcome::compacted && capture_task() != nullptr) {
-        report_unsent(event_table_, fmt::format("The compacted topic {} rejects truncate events, so copies may keep "
-                                                "rows of {} that no longer exist; set its cleanup.policy=delete",
+        report_unsent(event_table_, fmt::format("The compacted topic {} rejects truncate events, so target tables may "
+                                                "keep rows of {} that no longer exist; set its cleanup.policy=delete",
                                                 record.topic, event_table_));
         return true;
       }
@@ -297,7 +301,8 @@ class BatchWriter {
       aborting_[partition_id(partition)] = {partition, record, monotonic_ms() + aborting_record_delay_ms};
     }
     commits_.on_records_lost();
-    return retriable("A record has aborted its transaction. " + aborting.begin()->second.reason);
+    return retriable("The transaction was aborted because a record could not be written. " +
+                     aborting.begin()->second.reason);
   }
 
   WorkerSourceContext& runner_;

@@ -108,7 +108,8 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
 
   TaskResult<> on_topic_gap(const std::string& topic, std::string_view cause, const std::string& reason) {
     HW_TRY(set_gap(topic, cause, reason));
-    if (gap_topics_.insert(topic).second) log().warn("The copy of {} has a gap. {}", topic, reason);
+    if (gap_topics_.insert(topic).second)
+      log().warn("The copy of {} has a gap (it may differ from the source). {}", topic, reason);
     static_cast<void>(show_gaps());  // otherwise the task's next review shows it
     return {};
   }

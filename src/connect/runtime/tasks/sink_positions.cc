@@ -174,9 +174,9 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
   }
   if (use.purpose == order_of_changes) {
     return fatal(fmt::format(
-        "Topic {} {}. To continue, stop the connector, {} /connectors/NAME/offsets, and resume it. If it had not "
-        "written "
-        "all earlier records, rows may be outdated; `highwater connector verify --repair` corrects those of a database",
+        "Topic {} {}. To continue, stop the connector, {} /connectors/NAME/offsets, and resume it. If the connector "
+        "had not written all earlier records, rows may be outdated; if they come from a database source, correct them "
+        "with `highwater connector verify --repair`",
         partition.topic,
         is_recreated ? "was recreated, so changes that the table lacks may be lost"
                      : "now has more partitions, so a key's new changes could overtake its earlier ones",
@@ -330,8 +330,8 @@ TaskResult<> SinkPositions::report_replaced_tables(const kafka::Partition& parti
   HW_ASSIGN(const auto tables, task_result("Reading the names of the tables", tables_.replaced(partition)));
   for (const std::string& table : tables) {
     const std::string reason = fmt::format(
-        "Rows may be missing: it was dropped or replaced after the sink had left topic {}. "
-        "Run `highwater connector verify --repair`{}",
+        "Rows may be missing: the table was dropped or replaced after the sink had stopped reading topic {}. Run "
+        "`highwater connector verify --repair`{}",
         partition.topic,
         keeps_copy(offset_use()) ? ""
                                  : ". If the sink only adds rows, stop it, give it a new table, and reset the offsets");
@@ -373,9 +373,10 @@ TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const ka
   HW_TRY(positioned(consumer.seek_to(partition, entry.position)));
   if (const auto done = consumer.commit({{partition, entry.position.offset}}); !done)
     return kafka_error("Committing the position in " + describe(partition), done.error());
-  warn_(fmt::format(
-      "The {} was restored up to offset {}; continuing at offset {}, after the deleted topic was written up to {}",
-      describe(partition), next.restored_end, entry.position.offset, left.position.offset));
+  warn_(
+      fmt::format("The {} was restored up to offset {}; continuing at offset {}. The sink had written the deleted "
+                  "topic up to offset {}",
+                  describe(partition), next.restored_end, entry.position.offset, left.position.offset));
   return {};
 }
 
@@ -468,9 +469,10 @@ TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std:
     return {};
   }
   if (config_.type->stores_positions)
-    return fatal(fmt::format(
-        "{}. To continue without those records, set {}=all. Remove it afterwards, because it also accepts later losses",
-        cause, tolerance_key));
+    return fatal(
+        fmt::format("{}. To continue without those records, set {}=all. Remove that setting afterwards, because it "
+                    "also accepts later losses",
+                    cause, tolerance_key));
   return fatal(
       fmt::format("{}. To continue without those records, stop the connector and set its offset{} with PATCH "
                   "/connectors/NAME/offsets. {}=all would also accept later losses",

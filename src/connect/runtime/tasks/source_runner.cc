@@ -118,7 +118,8 @@ class SourceRunner final : public WorkerSourceContext {
     if (const auto read = blocking([this] { return environment_.configs.log().read_to_end(); }); !read)
       return retriable(read.error().text);
     const ConnectorPtr state = environment_.configs.find(spec_.id.connector);
-    if (!state || state->tasks_offset != spec_.tasks_offset) return retriable("The connector has newer tasks");
+    if (!state || state->tasks_offset != spec_.tasks_offset)
+      return retriable("The connector's task configurations have changed");
     if (is_stopping()) return retriable("The task was stopped while it started");
     return {};
   }

@@ -35,8 +35,10 @@ class SourceTopics {
     if (!rules.empty()) return ensure_topic(config.admin, runtime_, std::move(wanted));
     // With the producer's rights, with which the brokers would otherwise create it.
     if (const auto created = ensure_topic(config.producer, runtime_, std::move(wanted)); !created)
-      runner_.log().warn("Topic {} may get the brokers' retention, and then lose rows of the copy: {}", topic,
-                         created.error().text);
+      runner_.log().warn(
+          "Cannot create topic {} with unlimited retention, so the brokers' default retention may delete captured "
+          "rows: {}",
+          topic, created.error().text);
     return {};
   }
   void forget(std::string_view topic) { ids_.erase(std::string(topic)); }
@@ -60,9 +62,10 @@ class SourceTopics {
       commits.on_records_lost();
       if (!facts && !is_missing) return kafka_error("Writing to topic " + topic, facts.error());
       if (facts) return retriable(fmt::format("Topic {} was recreated; writing again from the stored offsets", topic));
-      return retriable(fmt::format(
-          "Topic {} does not exist; create it, or set topic.creation.default.partitions and .replication.factor",
-          topic));
+      return retriable(
+          fmt::format("Topic {} does not exist; create it, or set topic.creation.default.partitions and "
+                      "topic.creation.default.replication.factor",
+                      topic));
     }
     return {};
   }

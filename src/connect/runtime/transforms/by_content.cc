@@ -48,7 +48,7 @@ class ExtractTopic final : public Transform {
     } else if (!field_.empty()) {
       path_.steps.emplace_back(field_);
     } else if (!part) {
-      config.reject("field", "it must name the header");
+      config.reject("field", "it must be set to the name of a header");
     }
   }
 
@@ -81,7 +81,7 @@ void add_content_transforms(std::vector<TransformClass>& classes) {
       {"missing.or.null.behavior", string, "fail", "Action for missing fields.", "fail,include,exclude"}};
   const std::vector<ConfigKey> topic{
       {"field", string, "", "Field or header with the topic name; default: the whole key or value."},
-      {"field.format", string, "PLAIN", "Whether field is a name or a JsonPath.", "PLAIN,JSON_PATH"},
+      {"field.format", string, "PLAIN", "Whether 'field' is a field name or a JsonPath expression.", "PLAIN,JSON_PATH"},
       {"skip.missing.or.null", boolean, "false", "Keep the topic if the field is missing or null."}};
   classes.insert(
       classes.end(),

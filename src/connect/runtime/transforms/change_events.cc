@@ -57,8 +57,8 @@ class ExtractNewRecordState final : public FieldTransform {
     const bool has_older_keys = mode.empty() && (!older.empty() || config.has("drop.tombstones"));
     if (mode.empty() && !has_older_keys)
       config.warn("delete.tombstone.handling.mode",
-                  "is not set, so a delete becomes a tombstone. Debezium before 3.2 dropped it; set drop for that, or "
-                  "else tombstone");
+                  "is not set, so a delete becomes a tombstone. Debezium before 3.2 dropped deletes. Set it to 'drop' "
+                  "for that behavior, or to 'tombstone' to remove this warning");
     drops_deletes_ = has_older_keys ? older.empty() || older == "drop" : mode == "drop";
     rewrites_ = older == "rewrite" || mode.starts_with("rewrite");
     keeps_tombstones_ = mode.empty() ? config.text("drop.tombstones") == "false" : mode == "rewrite-with-tombstone";

@@ -125,7 +125,7 @@ class Cast final : public ValueConversion {
       const std::string name(is_whole ? "" : trim(entry.substr(0, colon)));
       if (types_.insert_or_assign(name, type.value_or(Type::string)).second && !is_whole) names_.push_back(name);
     }
-    if (entries.empty()) config.reject("spec", "Name a type or a field");
+    if (entries.empty()) config.reject("spec", "Specify one type, or FIELD:TYPE pairs");
   }
 
   Result<Verdict> apply(Record& record) override {
@@ -213,7 +213,7 @@ class TimestampConverter final : public ValueConversion {
     unit_ns_ = units.at(config.text("unix.precision"));
     if (!config.text("field").empty()) names_ = {config.text("field")};
     if (trim(config.text("format")).empty()) {
-      if (type_ == Type::string) config.reject("format", "The target type string needs a format");
+      if (type_ == Type::string) config.reject("format", "It is required when 'target.type' is 'string'");
     } else if (auto pattern = datetime::DatePattern::compile(config.text("format"), datetime::Dialect::simple_date)) {
       pattern_ = std::move(*pattern);
     } else {
@@ -236,7 +236,7 @@ class TimestampConverter final : public ValueConversion {
     if (is_temporal(value.type())) return epoch_milliseconds(value);
     if (value.type() == Type::int64) return change_unit(value.as_int(), unit_ns_, ms_in_ns);
     if (value.type() != Type::string) return cannot_convert(value, Type::timestamp);
-    if (!pattern_) return failure("a string needs the setting format");
+    if (!pattern_) return failure("the setting 'format' is required to parse a string");
     const auto parsed = pattern_->parse(value.as_string());
     return parsed ? parsed : failure("the string does not match the format");
   }

@@ -57,7 +57,8 @@ Result<Schema> schema_of(const Shape& shape, const std::string& path, bool keeps
   if (shape.type == Type::array) {
     const Shape& items = shape.children.front();
     HW_ASSIGN(const Schema element, schema_of(items, path, keeps_nulls));
-    if (!element && (items.has_null || items.type != Type::null)) return failure("an array's values have no type");
+    if (!element && (items.has_null || items.type != Type::null))
+      return failure("the type of an array's elements cannot be inferred");
     return element ? Schema::array(element).optional() : Schema();
   }
   if (shape.type != Type::structure) return Schema(shape.type).optional();

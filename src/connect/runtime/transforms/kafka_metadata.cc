@@ -28,7 +28,8 @@ class KafkaMetadataTransform final : public FieldTransform {
 
   Result<Verdict> apply(Record& record) override {
     if (record.value.value.is_null()) return Verdict::keep;
-    if (!record.origin) return failure("it is for sinks, since the record of a source has no offset yet");
+    if (!record.origin)
+      return failure("this transform works only in sink connectors, because a source record has no offset yet");
     HW_ASSIGN(Fields fields, read(record.value));
     std::vector<Value> values{Value::string(record.topic), Value::int32(record.origin->partition),
                               Value::int64(record.origin->offset),

@@ -31,7 +31,8 @@ std::vector<Placement> read_placements(Config& config) {
     if (place == "header" || place == "envelope" || place == "partition") {
       placements.push_back({std::string(parts[0]), place, std::string(parts[parts.size() == 3 ? 2 : 0])});
     } else {
-      config.reject(placement_key, "expected COLUMN:PLACE or COLUMN:PLACE:NAME with header, envelope or partition");
+      config.reject(placement_key,
+                    "expected COLUMN:PLACE or COLUMN:PLACE:NAME, where PLACE is header, envelope or partition");
     }
   }
   return placements;
@@ -139,7 +140,8 @@ class EventRouter final : public FieldTransform {
         payload.value.as_string(), config_.text("table.field.event.payload"),
         config_.text("table.json.payload.null.behavior") == "ignore" ? JsonNulls::omit : JsonNulls::as_bytes);
     if (value) return std::move(*value);
-    if (log_ != nullptr) log_->warn("An outbox payload stays text: {}", value.error().text);
+    if (log_ != nullptr)
+      log_->warn("An outbox payload cannot be expanded as JSON and stays text: {}", value.error().text);
     return payload;
   }
 
@@ -180,11 +182,14 @@ void add_outbox_router(std::vector<TransformClass>& classes) {
       {"table.field.event.payload", string, "payload", "The column for the value."},
       {"table.field.event.timestamp", string, unset, "Timestamp column; default: the event's time."},
       {"table.field.event.schema.version", string, unset, "The column for the version of the envelope's schema."},
-      {placement_key, list, unset, "More columns, as COLUMN:PLACE[:NAME] with header, envelope or partition."},
+      {placement_key, list, unset,
+       "Additional columns, as COLUMN:PLACE[:NAME], where PLACE is header, envelope or partition."},
       {"table.fields.additional.error.on.missing", boolean, "true", "Fail if an additional column is missing."},
       {"table.expand.json.payload", boolean, "false", "Turn a payload of JSON text into a struct."},
       {"table.json.payload.null.behavior", string, "ignore", "How JSON nulls are expanded.", "ignore,optional_bytes"},
-      {"table.op.invalid.behavior", string, "warn", "On update: fatal fails; others log and skip.", "warn,error,fatal"},
+      {"table.op.invalid.behavior", string, "warn",
+       "What to do when an outbox row is updated: 'fatal' fails the task; 'warn' and 'error' log and skip the update.",
+       "warn,error,fatal"},
       {"route.by.field", string, "aggregatetype", "The column that chooses the topic."},
       {"route.topic.regex", string, "(?<routedByValue>.*)", "Regex applied to the route.by.field value."},
       {"route.topic.replacement", string, "outbox.event.${routedByValue}", "The target topic name."},
@@ -193,7 +198,7 @@ void add_outbox_router(std::vector<TransformClass>& classes) {
       older_key("debezium.op.invalid.behavior", "table.op.invalid.behavior"),
       older_key("debezium.expand.json.payload", "table.expand.json.payload"),
       refused_key("field.name.adjustment.mode", "Use the converter's scrub.invalid.names=true.", "none"),
-      {"table.field.event.type", unused, unset, "table.fields.additional.placement can add that column."},
+      {"table.field.event.type", unused, unset, "Use table.fields.additional.placement to add the event type column."},
       {"tracing.", unused, unset, "Tracing is not supported."}};
   classes.push_back({"io.debezium.transforms.outbox.EventRouter", std::move(keys), create_transform<EventRouter>});
 }

@@ -140,7 +140,7 @@ class InsertField final : public FieldTransform {
     add(config, "offset.field", Source::offset, Type::int64);
     add(config, "timestamp.field", Source::timestamp, Type::timestamp);
     add(config, "static.field", Source::text, Type::string);
-    if (insertions_.empty()) config.reject("static.field", "Set this or another key that ends in .field");
+    if (insertions_.empty()) config.reject("static.field", "At least one of the *.field settings is required");
     if (config.has("static.field") && !config.has("static.value"))
       config.reject("static.value", "static.field needs it");
   }
@@ -281,13 +281,15 @@ void add_structure_transforms(std::vector<TransformClass>& classes) {
                      null_default_key};
   const Keys hoist{{"field", KeyType::string, required, "The name of the only field of the result."}};
   const Keys flatten{{"delimiter", KeyType::string, ".", "Delimiter for the names of nested fields."}};
-  const Keys insert{{"topic.field", KeyType::string, unset, "A field for the topic; suffix ! makes a field required."},
-                    {"partition.field", KeyType::string, unset, "A field for the partition."},
-                    {"offset.field", KeyType::string, unset, "A field for the offset, in a sink."},
-                    {"timestamp.field", KeyType::string, unset, "A field for the record's timestamp."},
-                    {"static.field", KeyType::string, unset, "A field for static.value."},
-                    {"static.value", KeyType::string, unset, "The text of static.field."},
-                    null_default_key};
+  const Keys insert{
+      {"topic.field", KeyType::string, unset,
+       "The field to insert for the topic name; end the name with '!' to make the field required."},
+      {"partition.field", KeyType::string, unset, "The field to insert for the partition."},
+      {"offset.field", KeyType::string, unset, "The field to insert for the offset; sink connectors only."},
+      {"timestamp.field", KeyType::string, unset, "The field to insert for the record's timestamp."},
+      {"static.field", KeyType::string, unset, "A field for static.value."},
+      {"static.value", KeyType::string, unset, "The value to insert in the field named by 'static.field'."},
+      null_default_key};
   const Keys replace{{"exclude", KeyType::list, "", "The fields to remove."},
                      {"include", KeyType::list, "", "If set, the only fields to keep."},
                      {"renames", KeyType::list, "", "Pairs of OLD:NEW."},

@@ -437,7 +437,7 @@ class Comparison {
     std::erase_if(differences, [&](const auto& entry) {
       if (entry.second.source.count > 0) return false;
       note_once("rows that are only in the copy cannot be verified, because " + plan_.other_writers, Verdict::unknown);
-      add_finding(entry.first, entry.second, " (it may be another source's)");
+      add_finding(entry.first, entry.second, " (it may come from another source)");
       return true;
     });
   }

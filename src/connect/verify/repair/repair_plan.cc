@@ -143,7 +143,7 @@ class RepairPlanner {
   void plan_deletes(std::size_t table) {
     const TableFacts& facts = tables_[table];
     if (!may_delete(table)) return keep(table, extra_rows(facts), facts.delete_obstacle);
-    keep(table, facts.unaddressable_rows, "no source can have such a key");
+    keep(table, facts.unaddressable_rows, "their keys are not valid in any source table");
     keep(table, facts.unexamined_rows, "there are too many for one repair");
     const std::string others = rows_text(facts.other_rows) + " that this pipeline is not known to have written";
     const bool deletes_others = facts.other_rows > 0 && other_rows_ <= limit_;
@@ -160,7 +160,7 @@ class RepairPlanner {
   void plan_sends(std::size_t table) {
     const TableFacts& facts = tables_[table];
     if (facts.ambiguous_keys > 0)
-      leave(table, fmt::format("leave {} with a key that several source rows have", rows_text(facts.ambiguous_keys)));
+      leave(table, fmt::format("skip {} whose key occurs in several source rows", rows_text(facts.ambiguous_keys)));
     for (std::size_t index = 0; index < facts.sources.size(); ++index) {
       const SourceFacts& source = facts.sources[index];
       if (sends_all(facts)) {
