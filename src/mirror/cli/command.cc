@@ -130,7 +130,7 @@ std::vector<MirrorCommand> mirror_commands() {
         source_server_rule,
         timeout_rule}},
       {"failover",
-       "Make the topics writable without the source, and report what is missing.\n"
+       "Make the target topics writable without waiting for the source, and report what is missing.\n"
        "highwater mirror failover move",
        mirror_cli::fail_over,
        {name_rule, topic_rule, yes_rule, timeout_rule}},
@@ -140,7 +140,8 @@ std::vector<MirrorCommand> mirror_commands() {
        mirror_cli::fail_back,
        creation_rules(
            {name_rule,
-            {"--to-url", "", Takes::text, Need::required, "A Connect worker of the old source."},
+            {"--to-url", "", Takes::text, Need::required,
+             "The URL of a Connect worker of the original source cluster."},
             {"--to-command-config", "", Takes::text, Need::none, "Like --command-config, for the worker of --to-url."},
             {"--name", "", Takes::text, Need::none, "The name of the reverse mirror (default: NAME-back)."},
             {"--topics", "", Takes::text, Need::none,

@@ -27,9 +27,9 @@ using Condition = std::function<bool(const Json& report)>;
 Result<Json> await_report(const Invocation& call, const Mirror& mirror, const Condition& is_done) {
   HW_ASSIGN(auto view, mirror.wait(call.arguments, is_done));
   if (!view)
-    return failure(
-        fmt::format("Timed out, but the request is still in effect. Follow it with highwater mirror status {}{}.",
-                    call.name, call.arguments.command() == "promote" ? ", or cancel it with resume" : ""));
+    return failure(fmt::format(
+        "Timed out, but the request is still in effect. Follow it with highwater mirror status {}{}.", call.name,
+        call.arguments.command() == "promote" ? ", or cancel it with the 'resume' subcommand" : ""));
   if (view->has_failed()) return failure(view->message);
   return std::move(view->report);
 }

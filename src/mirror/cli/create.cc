@@ -175,8 +175,8 @@ void tell_set_aside(const Json& earlier, const Json& report) {
       const std::string name = partition_name(topic, partition);
       if (range.is_null() || known.contains(name + range.dump())) continue;
       print_warnings(
-          {fmt::format("{0}: offsets {1} to {2} are set aside in *.{0}.*.set-aside.log in the leader's log directory, "
-                       "and kept for highwater.set.aside.retention.ms.",
+          {fmt::format("{0}: offsets {1} to {2} are set aside (moved to a file) in *.{0}.*.set-aside.log in the "
+                       "leader's log directory, and kept for highwater.set.aside.retention.ms.",
                        name, range.at(0).text(), range.at(1).as_int().value_or(0) - 1)});
     }
   }
@@ -208,10 +208,10 @@ Result<Json> await_start(const Invocation& call, const Mirror& mirror, const Pro
   const connect::mirroring::NameFilter filter(keys, "topics");
   const auto matches = [&](const Json& topic) { return filter.matches(topic["topic"].text()); };
   if (std::ranges::none_of(view->report["topics"].items(), matches) && !call.arguments.has("--allow-empty"))
-    return failure(
-        fmt::format("No topic visible to the mirror's user on the source matches '{}'. The pattern is a regular "
-                    "expression for the whole name, as in 'orders.*'. --allow-empty waits for such topics.",
-                    config.at("topics")));
+    return failure(fmt::format(
+        "No topic visible to the mirror's user on the source matches '{}'. The pattern is a regular expression for the "
+        "whole name, as in 'orders.*'. Use --allow-empty to create the mirror anyway and wait for matching topics.",
+        config.at("topics")));
   return std::move(view->report);
 }
 
@@ -308,7 +308,8 @@ Result<Endpoint> open_other_worker(const Arguments& options) {
   if (!worker) return failure("The worker of --to-url: " + worker.error().text);
   if (const auto reached = worker->call("GET", "/connectors"); !reached)
     return failure(
-        fmt::format("The worker of --to-url: {} For this worker, the options are --to-url and --to-command-config.",
+        fmt::format("The request to the worker of --to-url failed: {} To configure the connection to this worker, use "
+                    "--to-url and --to-command-config.",
                     reached.error().text));
   return worker;
 }

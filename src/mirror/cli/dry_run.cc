@@ -103,7 +103,8 @@ class Rehearsal {
       if (has_ended(topic) || (!selection_.empty() && !selection_.contains(name))) continue;
       topics_.insert(name);
       if (!mirroring::NameFilter(settings_, "topics").matches(name))
-        obstacles_.push(fmt::format("The 'topics' setting no longer matches {}; fail that topic over", name));
+        obstacles_.push(fmt::format(
+            "The 'topics' setting no longer matches {}; use a failover instead of a promotion for that topic", name));
       for (const Json& partition : topic["partitions"].items()) {
         is_paused |= partition["state"].text() == "paused" || topic["state"].text() == "paused";
         if (partition["state"].text() == "waiting" && !partition["error"].is_null())
@@ -287,7 +288,7 @@ Result<int> rehearse_promotion(const Invocation& call, const Mirror& mirror, con
   HW_ASSIGN(Json result, Rehearsal(std::move(source), settings, view->report, selection).run());
   if (!has_compared_groups(view->report))
     result.find("notes")->push(
-        "groups: their latest offsets on the target were not compared; highwater mirror verify does that");
+        "groups: their latest offsets on the target were not compared; run highwater mirror verify to compare them");
   for (const char* kind : {"obstacles", "notes"})
     for (Json& line : result.find(kind)->items()) line = tools::with_cluster_named(line.text(), call.arguments);
   const bool is_safe = result["safe"].as_bool() == true;

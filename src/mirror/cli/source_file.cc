@@ -116,7 +116,8 @@ class SourceReader {
       }
     }
     if (!unused.empty()) file_.warnings.push_back(fmt::format("A mirror does not use {}", fmt::join(unused, ", ")));
-    if (unknown > 0) file_.warnings.push_back(fmt::format("{} of its lines are not Kafka client settings", unknown));
+    if (unknown > 0)
+      file_.warnings.push_back(fmt::format("{} of the file's lines are not Kafka client settings", unknown));
     return {};
   }
 

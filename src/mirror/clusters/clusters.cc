@@ -48,7 +48,7 @@ std::string why_left_out(const GivenSettings& settings, const std::string& key) 
   if (auth::is_provider_key(key)) return "config providers can be declared only in the worker's properties file";
   if (key == "group.id" || key == "group.instance.id" || key == "transactional.id" || key == "enable.auto.commit" ||
       key == "allow.auto.create.topics")
-    return "the connector sets it itself";
+    return "this setting is managed by the connector";
   if (client::unknown_setting(key)) return "no Kafka client has this setting";
   Properties probe{{key, settings.at(key).value}};
   if (const auto protocol = settings.find("security.protocol"); protocol != settings.end())

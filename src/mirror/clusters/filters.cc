@@ -7,7 +7,8 @@
 namespace highwater::connect::mirroring {
 namespace {
 
-constexpr std::string_view no_java_filter = "Java classes cannot be loaded; use the lists of regular expressions.";
+constexpr std::string_view no_java_filter =
+    "Java classes cannot be loaded; use 'topics', 'groups' and their '.exclude' settings instead.";
 
 std::vector<Regex> compile_list(const Config& config, std::string_view key) {
   std::vector<Regex> patterns;

@@ -149,11 +149,9 @@ class Admission {
     if (owner == candidates_.owner && !candidates_.diverged.contains(name)) return {};
     if (!is_own && !upstream.empty())
       return refuse(
-          name,
-          fmt::format(
-              "Topic {} exists on the target, and on the source it is itself a mirror ({}), so this could be a loop of "
-              "mirrors. Promote that mirror first, or delete the target topic",
-              name, upstream));
+          name, fmt::format("Topic {} exists on the target, and the source topic is itself written by a mirror ({}), "
+                            "so this could be a loop of mirrors. Promote that mirror first, or delete the target topic",
+                            name, upstream));
     if (!is_own && !owner.empty())
       return refuse(
           name, fmt::format("The target topic {} belongs to another mirror ({}). Delete or exclude it", name, owner));

@@ -160,9 +160,10 @@ std::optional<mirroring::Items> ConnectorCopier::items(const std::string& waitin
   for (const std::string& name : differing_) {
     Item& item = items->at(name);
     if (item.state == ItemState::pending)
-      item.reason = waiting + (restored_.contains(name) ? ". The target has the offsets that were copied last"
-                                                        : ". If the connector has its own offsets on the target, it "
-                                                          "could skip input there; check them before you start it");
+      item.reason =
+          waiting + (restored_.contains(name) ? ". The target has the offsets that were copied last"
+                                              : ". If the connector has its own offsets on the target, it could skip "
+                                                "input there; check those offsets before you start the connector");
     if (item.state == ItemState::copied) item.reason = overdue;
   }
   for (const auto& [name, remark] : remarks_)

@@ -26,10 +26,11 @@ Slice truncation_at(Offset end) {
 }
 
 std::unexpected<Failure> cannot_be_cut(const std::string& topic, std::string_view reason) {
-  return failure(fmt::format(
-      "The diverged records of target topic {} cannot be set aside. {}. Save its records and delete it, so that it is "
-      "copied from the start. To keep it instead, exclude it and remove its highwater.mirror setting",
-      topic, reason));
+  return failure(
+      fmt::format("The diverged records of target topic {} cannot be set aside (moved to a file). {}. Save the topic's "
+                  "records and delete the topic, so that it is copied from the start. To keep the topic instead, "
+                  "exclude it and remove its highwater.mirror setting",
+                  topic, reason));
 }
 
 // Returns whether all leaders have done it, with their followers.

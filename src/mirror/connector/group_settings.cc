@@ -30,7 +30,7 @@ TaskResult<> copy_group_settings(kafka::Admin& target, const std::string& group,
     const SettingStep step = mirroring::plan_setting(original, copy, mirroring::find_item(earlier, name));
     if (step == SettingStep::conflict) {
       items[name] = {ItemState::conflict,
-                     "It is set only on the target. Remove it there, or add the group to groups.exclude"};
+                     "This setting is set only on the target. Remove it there, or add the group to groups.exclude"};
       continue;
     }
     const auto changed = step == SettingStep::keep

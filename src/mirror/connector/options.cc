@@ -99,7 +99,7 @@ std::vector<ConfigKey> mirror_keys() {
       {"mirror.follow.deletions", KeyType::boolean, "false",
        "Also delete on the target the records that the source has deleted."},
       {"mirror.accept.loss", KeyType::list, unset,
-       "Record losses to accept so that copying continues, as TOPIC-PARTITION@OFFSET."},
+       "Missing source records to skip so that copying continues, as TOPIC-PARTITION@OFFSET."},
       {"mirror.continue.at", KeyType::string, unset,
        "The end offsets, in JSON, of existing target topics that this mirror continues."},
       {"mirror.continue.acls", KeyType::string, unset,

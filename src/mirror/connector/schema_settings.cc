@@ -137,8 +137,9 @@ TaskResult<> SchemaCopier::copy_subject(const std::string& scope, const ScopeSet
   SettingStep mode_step =
       mirroring::plan_setting(mode_text(source.mode), mode_text(target.mode), mirroring::find_item(earlier, mode_name));
   const bool changes_config = config_step == SettingStep::set || config_step == SettingStep::remove;
-  const Item only_target{ItemState::conflict,
-                         "It is set only on the target. Remove it there, or add the subject to subjects.exclude"};
+  const Item only_target{
+      ItemState::conflict,
+      "This setting is set only on the target. Remove it there, or add the subject to subjects.exclude"};
   Items items;
   // A read-only subject takes no config.
   if (mode_step == SettingStep::remove || (changes_config && !target.mode.empty() && !source.mode.empty())) {

@@ -89,7 +89,8 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
   std::int64_t end_sum = 0;
   for (const std::string& name : topics) {
     if (is_paused(name))
-      return failure(fmt::format("The 'topics' setting no longer matches {}; fail that topic over", name));
+      return failure(fmt::format(
+          "The 'topics' setting no longer matches {}; use a failover instead of a promotion for that topic", name));
     if (!notes_.at(name).error.empty()) return failure(notes_.at(name).error);
     if (!notes_.at(name).is_in_copier) {
       obstacle = "Waiting for topic " + name;
@@ -110,7 +111,7 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
             index, first_end, partition.source_end));
       end_sum += partition.source_end;
       if (partition.point->position < partition.source_end)
-        obstacle = fmt::format("{}-{} has {} offsets left, which {}", name, index,
+        obstacle = fmt::format("{}-{} has {} offsets left to copy, which {}", name, index,
                                partition.source_end - partition.point->position,
                                schema_job_.error.empty() ? "may be behind an open transaction"
                                                          : "wait for the schemas. " + schema_job_.error);

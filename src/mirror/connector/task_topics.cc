@@ -311,13 +311,16 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   HW_ASSIGN(admitted.is_cut, cut_tail(clusters_.target, *copier_, owner(), name, *admitted.tail));
   if (!admitted.is_cut) return true;
   for (const auto& [index, range] : admitted.tail->set_aside)
-    context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on the target's brokers",
-                        range.first, range.second - 1, name, index);
+    context_.log().warn(
+        "Offsets {} to {} of {}-{} differed from the source, and are set aside in a file on the target's brokers",
+        range.first, range.second - 1, name, index);
   if (admitted.tail->replaces_topic) {
     const auto deleted = clusters_.target.delete_topic(name);
     if (!deleted) return failure(cluster_error(Side::target, deleted.error()).error().text);
-    context_.log().info("The repartition topic {} was purged beyond the source's records, so it is created again",
-                        name);
+    context_.log().info(
+        "The repartition topic {} was purged on the target beyond the records that it shares with the source, so it is "
+        "created again",
+        name);
     admitted.exists = false;
     return false;
   }

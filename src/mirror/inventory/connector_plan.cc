@@ -35,7 +35,7 @@ bool may_write_to(const SourceConnector& connector, const TopicNames& topics) {
 
 std::string connector_remark(const SourceConnector& connector, const TopicScope& scope) {
   if (connector.topics.empty())
-    return "Its offsets are copied, but its topics are unknown. Check that all are mirrored";
+    return "Its offsets are copied, but its topics are unknown. Check that all topics of this connector are mirrored";
   for (const std::string& topic : connector.topics)
     if (!scope.has(topic))
       return "Its offsets are copied, but it has also written to " + topic + ", which is not mirrored";
@@ -67,10 +67,10 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
                                                                         may_write_to(connector.source, scope.continued))
                                        : may_write_to(connector.target, scope.mirrored);
     if (!is_as_given && !target.empty() && (source.empty() || !is_same_connector))
-      return refuse(
-          connector.is_of_sink
-              ? "The sink has also run on the target, and has its own stored state (gaps and key schemas) there"
-              : "The target has offsets of its own under this name. Reset them, or add it to connectors.exclude");
+      return refuse(connector.is_of_sink ? "The sink has also run on the target, and has its own stored state (reports "
+                                           "of missed changes, and key schemas) there"
+                                         : "The target has offsets of its own for a connector of this name. Reset "
+                                           "them, or add the connector to connectors.exclude");
   }
   plan.changes = offset_changes(source, target);
   // A gap that the sink has found on the target must stay listed.

@@ -68,8 +68,9 @@ GroupPlan plan_group(const GroupEvidence& group, const CopiedRanges& ranges) {
       plan.removals.insert(partition);
       after.erase(partition);
     } else if (!group.source.empty()) {
-      plan.conflict = fmt::format("It is at offset {} of {}-{} on the target, and has no offset there on the source",
-                                  own.offset, partition.topic, partition.index);
+      plan.conflict =
+          fmt::format("It is at offset {} of {}-{} on the target, and has no offset for that partition on the source",
+                      own.offset, partition.topic, partition.index);
     }
     if (after.contains(partition)) foreign.insert(partition.topic);
   }

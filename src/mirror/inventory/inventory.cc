@@ -173,7 +173,7 @@ Inventory take_inventory(Evidence evidence, const Inventory& earlier) {
     if (planned) {
       inventory[kind] = std::move(*planned);
     } else if (evidence.is_new) {
-      inventory[kind][all_items] = {ItemState::pending, "They have not been read from the source"};
+      inventory[kind][all_items] = {ItemState::pending, "These items have not been read from the source yet"};
     } else {
       inventory[kind] = carried_over(kind, evidence, earlier);
     }

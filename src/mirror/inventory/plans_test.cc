@@ -63,7 +63,7 @@ TEST_CASE("an inventory keeps what a task without the source cannot know, and dr
   CHECK(lines == std::vector<std::string>{"topics: _schemas is not copied: Excluded by topics.exclude",
                                           "topics: taken is in conflict: other data",
                                           "in: the setting min.insync.replicas is not copied: local",
-                                          "schemas: They have not been read from the source"});
+                                          "schemas: These items have not been read from the source yet"});
   CHECK(promotion_conflicts(first, {}).size() == 1);
   CHECK(promotion_conflicts(first, {"in"}).empty());
 

@@ -119,7 +119,7 @@ void check_source(Config& config) {
   check_copying(config);
   const std::string reset = consumer_setting(config, "auto.offset.reset");
   if (!reset.empty() && reset != "earliest" && reset != "latest" && reset != "none")
-    config.reject("source.consumer.auto.offset.reset", "a mirror starts at earliest or latest");
+    config.reject("source.consumer.auto.offset.reset", "it must be 'earliest' or 'latest'");
 }
 
 void check_checkpoint(Config& config) {

@@ -138,8 +138,8 @@ TaskResult<> Copies::list_topics() {
   for (const std::string& topic : std::exchange(hidden_, std::move(*hidden))) problems_.erase(topic);
   for (const std::string& topic : hidden_)
     problems_[topic] = fmt::format(
-        "The source no longer lists topic {}: its user needs the READ permission on it. If it was deleted, exclude it "
-        "or delete its copy",
+        "The source no longer lists topic {}: the connector's user needs the READ permission on it. If it was deleted, "
+        "exclude it or delete its copy",
         topic);
   for (const auto& [name, original] : originals_) {
     const auto copy = copies_.find(policy_.copy_of(name));
@@ -226,8 +226,8 @@ TaskResult<bool> Copies::adjust(const std::string& topic, const SettingsResult& 
   if (const auto shorter = settings_.find_lossy_default(*original, *current);
       shorter && !std::exchange(has_warned_of_defaults_, true))
     context_.log().warn(
-        "With the target's defaults, copies such as {} remove records that the source keeps: {}. To keep them, set "
-        "use.defaults.from=source",
+        "With the target's default settings, target topics such as {} remove records that the source keeps: {}. To "
+        "keep them, set use.defaults.from=source",
         name, shorter->text);
   const std::optional<mirroring::LossySetting> loss = settings_.find_lossy_setting(*original, *current);
   if (!sync_settings_.is_enabled()) return !loss || judge_unsynced(topic, *loss);

@@ -87,7 +87,8 @@ bool MirrorSourceTask::admit(std::uint32_t index, const ReadyTopic& topic, const
   };
   if (const auto end = replaced_copies.find({stream.copy, stream.partition.index}); end != replaced_copies.end()) {
     const std::string text = recreation(stream.copy, "target");
-    if (!machine.on_other_copy(end->second) && !tolerate(stream, text + ", and it holds records again")) return false;
+    if (!machine.on_other_copy(end->second) && !tolerate(stream, text + ", and the new topic already holds records"))
+      return false;
     if (machine.state().has_begun() && end->second == 0) context_.log().warn("{}; it is copied again", text);
     start_over(index);
   } else if (differ(stream.topic_id, topic.id)) {

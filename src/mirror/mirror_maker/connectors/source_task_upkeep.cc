@@ -89,8 +89,8 @@ void MirrorSourceTask::end_audit(const Audit& audit) {
   const auto stale = audit.work.stale_offset();
   if (!stream.machine.on_audited(stale)) {
     const std::string fault = fmt::format(
-        "The source removed tombstones of {} before they were copied: {}-{} still has the key at its offset {}, and "
-        "the source does not",
+        "The source removed tombstones of {} before they were copied: {}-{} still has the key at its offset {}, "
+        "although that key is deleted on the source",
         stream.name(), stream.copy, stream.partition.index, *stale);
     if (!tolerate(stream, fault, audit.work.copy_end())) return;
   } else if (!stream.machine.state().needs_audit) {
