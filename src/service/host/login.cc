@@ -64,7 +64,8 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
                       "a password file cannot be combined with tokens or a separate login listener of the cluster");
   } else if (security_protocol(login.cluster).contains("sasl")) {
     if (const std::string roles = settings.text("authentication.roles", "**"); roles != "**" && method != "BASIC")
-      settings.reject("authentication.roles", "roles need a password file; use the cluster's ACLs");
+      settings.reject("authentication.roles",
+                      "roles need a password file; without one, use the cluster's ACLs instead");
     login.mechanisms = read_mechanisms(settings, login.cluster);
     login.refusal_time = Duration::from_ms(settings.integer("highwater.login.refusal.ms", login.refusal_time.ms()));
     login.outage_time = Duration::from_ms(settings.integer("highwater.login.outage.reads.ms", 0));

@@ -126,7 +126,9 @@ std::unexpected<OwnerRefusal> unknown_owner(std::string_view principal) {
   if (is_group(principal))
     return refused(
         OwnerRefusal::Kind::invalid,
-        fmt::format("The cluster has no group '{}' from a directory or from tokens. Names are case-sensitive.", shown));
+        fmt::format(
+            "The cluster has no group '{}' among the user groups from LDAP or OAuth tokens. Names are case-sensitive.",
+            shown));
   return refused(OwnerRefusal::Kind::invalid,
                  fmt::format("'{}' is neither in the LDAP directory nor a SCRAM user. Name the owner as User:NAME or "
                              "Group:NAME. Other users must log in and take ownership themselves.",
@@ -299,8 +301,9 @@ Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::strin
       "unchecked",
       fmt::format("No ACL gives {} {}, but the right may come from {}", owner.principal, grant_text(*late.unexplained),
                   rules->policy ? "a group in a token" : "super.users or another authorizer"),
-      fmt::format("To record the rights again, the new or present owner runs: highwater {} hand-over {}", command,
-                  name_in_command(name)));
+      fmt::format("To check and record the owner's permissions again, run as the new or current owner: highwater {} "
+                  "hand-over {}",
+                  command, name_in_command(name)));
 }
 
 Result<UserPtr, OwnerRefusal> OwnerRights::find_owner(const UserPtr& caller, const std::string& principal,

@@ -148,7 +148,7 @@ Result<PasswordFile::Account> PasswordFile::Account::parse(std::string_view valu
     account.secret = text;
     const int salt = crypt_checksalt(account.secret.c_str());
     if (salt == CRYPT_SALT_INVALID || salt == CRYPT_SALT_METHOD_DISABLED)
-      return failure("the hash is not one of crypt(3); create it with openssl passwd -6 or htpasswd -B");
+      return failure("the hash is not in a crypt(3) format; create it with openssl passwd -6 or htpasswd -B");
   } else {
     account.secret = text;
   }

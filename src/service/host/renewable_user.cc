@@ -31,7 +31,8 @@ RenewableUser::RenewableUser(UserPtr first, std::shared_ptr<auth::RenewableLogin
       newest_(std::move(first)) {}
 
 Result<void> RenewableUser::renew(UserPtr next) {
-  if (!has_token(*next) || next->principal() != principal_) return failure("renewal needs a token of " + principal_);
+  if (!has_token(*next) || next->principal() != principal_)
+    return failure("the login can be renewed only with a token of " + principal_);
   const std::lock_guard lock(mutex_);
   HW_TRY(login_->replace(credentials_of(*next)));
   newest_.swap(next);

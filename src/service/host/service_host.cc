@@ -95,9 +95,9 @@ class RunningService final : public ServiceHost, private Context {
     if (exposes_client_certificate())
       settings_.reject(
           "authentication.method",
-          "every HTTP client would act with the service's Kafka certificate; set highwater.login.bootstrap.servers "
-          "and highwater.login.security.protocol to a SASL listener, set highwater.login.password.file, require client "
-          "certificates, or set NONE");
+          "every HTTP client would act with the service's Kafka certificate; set highwater.login.bootstrap.servers and "
+          "highwater.login.security.protocol to a SASL listener, set highwater.login.password.file, require client "
+          "certificates, or set authentication.method=NONE");
   }
 
   bool exposes_client_certificate() {
@@ -118,7 +118,7 @@ class RunningService final : public ServiceHost, private Context {
     options_.on_response = std::bind_front(&RequestMetrics::record, &request_metrics_);
     options_.on_outcome = std::bind_front(&AuditLog::record_outcome, &audit_);
     auto listening = http::Server::listen(options_);
-    if (!listening) return failure(listening.error().text + "; check the setting listeners");
+    if (!listening) return failure(listening.error().text + "; check the setting 'listeners'");
     server_ = std::move(*listening);
     login_->set_server(*server_);
     for (http::Url url : listeners_) {
@@ -166,7 +166,7 @@ class RunningService final : public ServiceHost, private Context {
     metrics::write_process_metrics(out);
     request_metrics_.write(out);
     out.gauge("highwater_http_connections", "Open HTTP connections.").add(server_->open_connections());
-    out.gauge("highwater_http_buffered_bytes", "Memory of requests, their results and unsent responses.")
+    out.gauge("highwater_http_buffered_bytes", "Memory used by HTTP requests, their results and unsent responses.")
         .add(server_->buffered_bytes());
     write_runtime_metrics(runtime().counters(), out);
     if (tls_) {

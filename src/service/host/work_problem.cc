@@ -12,9 +12,10 @@ Json work_problem(std::string_view kind, std::string_view cause, std::string_vie
 
 Json held_problem(std::string_view cause, const Json& grants, std::string_view command, std::string_view name) {
   const bool has_left = OwnerGrants::from_json(grants).has_left();
-  return work_problem("held", cause,
-                      fmt::format("{} it over: highwater {} hand-over {} --to Group:NAME",
-                                  has_left ? "Hand" : "Restore the right, or hand", command, name_in_command(name)));
+  return work_problem(
+      "held", cause,
+      fmt::format("{} it over to another owner: highwater {} hand-over {} --to Group:NAME",
+                  has_left ? "Hand" : "Restore the owner's permission, or hand", command, name_in_command(name)));
 }
 
 std::string name_in_command(std::string_view name) {

@@ -92,12 +92,13 @@ std::string service_help(const ServiceSpec& spec) {
       "  -h,--help                   Print this help message and exit\n"
       "  --override KEY=VALUE        Set a configuration key; may be repeated\n{}"
       "  --log-format kafka|json     kafka (default) or json\n"
-      "  --log-level LEVEL           The lowest level to log (info); debug logs every request\n"
-      "  -daemon                     Run in the background and log to $LOG_DIR (./logs)\n",
+      "  --log-level LEVEL           The lowest level to log (default: info); debug logs every request\n"
+      "  -daemon                     Run in the background and log to $LOG_DIR (default: ./logs)\n",
       spec.title, spec.verb, spec.takes_extra_files ? " [CONNECTOR...]" : "", spec.port,
       spec.takes_extra_files ? "  CONNECTOR                   A connector's file, for a standalone worker\n" : "",
-      spec.verb == "sql-server" ? "  --queries-file FILE         Run the queries of this file, and take no statements\n"
-                                : "");
+      spec.verb == "sql-server"
+          ? "  --queries-file FILE         Run the queries of this file, and accept no other statements\n"
+          : "");
 }
 
 }  // namespace highwater::services
