@@ -49,7 +49,7 @@ Milliseconds GraphBody::checked(Milliseconds duration) {
 }
 
 NodeId GraphBody::add(NodeSpec node) {
-  if (nodes.size() == max_nodes) refuse(fmt::format("A topology has at most {} operators", max_nodes));
+  if (nodes.size() == max_nodes) refuse(fmt::format("A topology may have at most {} operators", max_nodes));
   for (const NodeId parent : node.parents) {
     if (std::to_underlying(parent) >= nodes.size()) {
       refuse("An operator's input belongs to another topology");

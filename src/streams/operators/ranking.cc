@@ -187,7 +187,7 @@ class RankChangeNode final : public Node {
 
 NodeId add_ranks(GraphBody& graph, NodeId lists, const Ranking& ranking, const Format& rows) {
   if (ranking.limit < 1 || ranking.limit > max_rank)
-    graph.refuse(fmt::format("A ranking keeps 1 to {} rows of a key, not {}", max_rank, ranking.limit));
+    graph.refuse(fmt::format("A ranking must keep 1 to {} rows per key, not {}", max_rank, ranking.limit));
   store_row_lists(graph, lists);
   if (ranking.limit == 1) {
     graph[lists].combining = Combining::never;  // a row keeps its headers

@@ -32,7 +32,7 @@ class FirstRowCodec final : public Codec {
   void* create() const override { return rows_->create(); }
   void destroy(void* object) const override { rows_->destroy(object); }
   Result<bool> encode(const void*, std::string&) override {
-    return failure(Error::Kind::config, "the first row of a list can only be read");
+    return failure(Error::Kind::config, "the serde for the first row of a list can only deserialize");
   }
   Result<bool> decode(std::string_view bytes, void* object) override {
     FieldReader reader(bytes);

@@ -177,7 +177,7 @@ NodeId Graph::join_streams(NodeId left, NodeId right, JoinKind kind, JoinWindows
                            StoreSpec left_store, StoreSpec right_store) {
   for (Milliseconds* time : {&windows.before, &windows.after, &windows.grace}) *time = body_->checked(*time);
   if (left_store.retention.count() != 0 || right_store.retention.count() != 0)
-    body_->refuse("The retention of a stream-stream join's stores is set by its window");
+    body_->refuse("The retention of a stream-stream join's stores is set by its window and must not be specified");
   windows.grace = body_->checked(windows.grace + std::max(disorder(left), disorder(right)));
   NodeSpec node{.kind = "join",
                 .parents = {left, right},

@@ -32,8 +32,8 @@ bool has_lost_offset(const InputFacts& input) {
 Result<InputStart> start_after_replacement(const InputFacts& input, std::int64_t old_offset) {
   if (input.is_internal)
     return lost_state(
-        fmt::format("Repartition topic '{}' was recreated, so its records from offset {} of partition {} "
-                    "are lost. To continue without them, set the group's offsets for it",
+        fmt::format("Repartition topic '{}' was recreated, so its records from offset {} of partition {} are lost. To "
+                    "continue without them, set the group's offsets for that topic",
                     input.partition.topic, old_offset, input.partition.index));
   return InputStart{
       kafka::earliest,
@@ -76,13 +76,13 @@ Result<InputStart> choose_start(const InputFacts& input, const api::Continuation
         remembered,
         fmt::format(
             "The group has lost its offset for {}. It continues at offset {}, {}", name_of(input.partition), remembered,
-            input.is_stateful ? "where the state ends"
+            input.is_stateful ? "up to which the state stores are updated"
             : input.is_logged ? "the offset of its last commit"
                               : "the last offset that this instance saved; records after it may be processed again")};
   if (input.has_state_without_positions || (has_group_lost_offsets && !input.is_stateful && !input.is_new))
     return lost_state(
-        fmt::format("The group has lost its offset for {}, so records would be processed twice or not at "
-                    "all. Set the group's offsets",
+        fmt::format("The group has lost its offset for {}, so records would be processed twice or not at all. To "
+                    "continue, set the group's offsets",
                     name_of(input.partition)));
   if (input.is_internal) return InputStart{kafka::earliest};
   if (!input.configured) return input.is_new ? InputStart{kafka::earliest} : InputStart();

@@ -153,7 +153,8 @@ Result<Settings> Settings::read(const Config& config) {
   settings.has_order_timeout = values.contains("highwater.time.order.timeout.ms");
   if (settings.max_idle_ms < 0) settings.order_timeout_ms = 0;
   if (!is_valid_name(settings.application_id))
-    return failure(Error::Kind::config, "Set application.id to a name of ASCII letters, digits, '.', '_' or '-'");
+    return failure(Error::Kind::config,
+                   "Set application.id to a name that consists of ASCII letters, digits, '.', '_' or '-'");
   const std::string root = text_setting(values, "state.dir", "highwater-state");
   if (root.empty()) return failure(Error::Kind::config, "state.dir is empty: name a directory");
   settings.directory = root + "/" + settings.application_id;

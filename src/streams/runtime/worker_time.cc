@@ -57,8 +57,9 @@ void Worker::process_aligned(std::int32_t subtopology, std::span<OwnedTask* cons
   if (outcome.has_more) run_again_in(0);
   if (outcome.deadline) run_again_in(*outcome.deadline - now);
   for (const std::int32_t partition : outcome.overdue)
-    instance_.warn(fmt::format("Task {}_{} gets no records from the brokers, and the others continue without it. {}",
-                               subtopology, partition, late_hint));
+    instance_.warn(
+        fmt::format("Task {}_{} gets no records from the brokers, and the other tasks continue without it. {}",
+                    subtopology, partition, late_hint));
 }
 
 // A record that is too far ahead for the repartition topics is filtered, skipped or fails the task. If it waited for

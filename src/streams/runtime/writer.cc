@@ -90,7 +90,7 @@ void Writer::check_partition(std::size_t topic, std::string_view key, std::int32
   instance_.warn("A producer now partitions topic '" + instance_.layout.topics[topic].name + "' differently from " +
                  (accepts_others ? "the others" : "Java's") +
                  ", so a key may have several results, or miss join matches. Use the murmur2 partitioner in all "
-                 "producers; in SQL, a recreated query repartitions the topic");
+                 "producers; in SQL, you can instead recreate the query, which then repartitions the topic");
 }
 
 std::int64_t Writer::latest_timestamp(std::size_t topic) {
