@@ -86,8 +86,8 @@ Result<void> GroupSources::add_listener(const Properties& config, const std::str
   if (!directory->settings().can_look_up()) {
     if (!reads_groups) return {};
     return failure(
-        "groups are refreshed without the user's password, so they need a search account: set "
-        "ldap.java.naming.security.principal, or ldap.group.authorization.enable=false");
+        "groups are refreshed without the user's password, so an LDAP search account is required: set "
+        "ldap.java.naming.security.principal, or set ldap.group.authorization.enable=false");
   }
   std::shared_ptr<DirectoryAccounts>& shared = directories_[keys];
   if (shared == nullptr)
@@ -97,11 +97,15 @@ Result<void> GroupSources::add_listener(const Properties& config, const std::str
   if (const auto secret = config.find("delegation.token.secret.key");
       has_authorizer_ && listener.checks_passwords && secret != config.end() && !secret->second.empty() &&
       !lists_login(*shared, sasl::delegation_token_login))
-    log_.warn("On listener {}, delegation tokens stay valid when their owner leaves the directory; add {} to {}", name,
-              sasl::delegation_token_login, sasl::ldap_group_logins_key);
+    log_.warn(
+        "On listener {}, delegation tokens stay valid when their owner leaves the LDAP directory; to prevent that, add "
+        "{} to {}",
+        name, sasl::delegation_token_login, sasl::ldap_group_logins_key);
   if (has_claim && lists_login(*shared, "OAUTHBEARER"))
-    return failure(fmt::format("{} has OAUTHBEARER, and highwater.oauthbearer.groups.claim.name is set; choose one",
-                               sasl::ldap_group_logins_key));
+    return failure(
+        fmt::format("{} has OAUTHBEARER, and highwater.oauthbearer.groups.claim.name is set; choose one source for the "
+                    "groups of OAUTHBEARER users",
+                    sasl::ldap_group_logins_key));
   return {};
 }
 

@@ -89,7 +89,8 @@ class LdapAuthenticator final : public Authenticator {
     const Instant now = io::read_monotonic();
     if (auto user = accepted_.find(credentials, now)) return std::move(*user);
     if (!refused_.find(credentials, now)) return std::nullopt;
-    return sasl::reject_password("the directory has refused this password within highwater.ldap.refusal.cache.ms");
+    return sasl::reject_password(
+        "the directory has refused this password recently; the refusal is cached for highwater.ldap.refusal.cache.ms");
   }
 
   Verdict ask_directory(const sasl::PlainCredentials& credentials, Instant deadline,

@@ -75,7 +75,7 @@ struct GroupSearch {
 
   Checked<void> add_names(const io::LdapEntry& group) {
     if (group.values[0].empty())
-      return sasl::reject(fmt::format("a group has no readable {}", settings.name_attribute));
+      return sasl::reject(fmt::format("a group has no readable {} attribute", settings.name_attribute));
     for (const std::string& value : group.values[0]) HW_TRY(add_name(value));
     return {};
   }
@@ -109,7 +109,7 @@ struct GroupSearch {
 
   Checked<void> check_any_is_readable() {
     HW_ASSIGN(const auto others, search(fmt::format("({}=*)", settings.member_attribute), 1));
-    if (others.empty()) return sasl::reject("no group with members is readable; check the keys ldap.group.*");
+    if (others.empty()) return sasl::reject("no group with members is readable; check the ldap.group.* settings");
     return {};
   }
 
@@ -146,7 +146,8 @@ struct GroupSearch {
     if (!seen.empty()) return {};
     HW_ASSIGN(const auto others,
               session.search_users(fmt::format("({}=*)", settings.member_of_attribute), {no_attributes}, 1));
-    if (others.empty()) return sasl::reject(fmt::format("no user has a readable {}", settings.member_of_attribute));
+    if (others.empty())
+      return sasl::reject(fmt::format("no user has a readable {} attribute", settings.member_of_attribute));
     return {};
   }
 
@@ -154,7 +155,8 @@ struct GroupSearch {
   Checked<Names> entries_named(std::string_view name) {
     const std::string terms = settings.name_pattern ? "" : term(settings.name_attribute, name);
     HW_ASSIGN(const auto groups, search(terms + settings.filter, groups_max + 1));
-    if (std::ssize(groups) > groups_max) return sasl::reject("there are too many groups to match their names");
+    if (std::ssize(groups) > groups_max)
+      return sasl::reject("there are too many groups in the LDAP directory to search them by name");
     Names dns;
     for (const io::LdapEntry& group : groups) {
       const auto known = std::ssize(names);
@@ -236,7 +238,7 @@ Checked<DirectoryEntry> explain_missing_user(LdapSession& session, std::string_v
   }
   HW_ASSIGN(const auto others, find(fmt::format("({}=*)", settings.name_attribute)));
   if (others.empty())
-    return directory_unavailable("no user is readable; check the search account and the keys ldap.user.*");
+    return directory_unavailable("no user is readable; check the search account and the ldap.user.* settings");
   return DirectoryEntry{DirectoryState::absent};
 }
 

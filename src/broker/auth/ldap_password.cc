@@ -29,14 +29,15 @@ struct Attempt {
     HW_TRY(session.bind_search_account());
     auto found = session.search_users(sasl::ldap_user_filter(settings, credentials.user), attributes(), 2);
     if (found && found->empty() && shows_no_user())
-      return directory_unavailable("no user is readable; check the search account and the keys ldap.user.*");
+      return directory_unavailable("no user is readable; check the search account and the ldap.user.* settings");
     HW_ASSIGN(io::LdapEntry entry, only_entry(std::move(found)));
     const std::string user = sasl::excerpt(credentials.user);
     if (settings.password_attribute.empty()) {
       HW_TRY(bind_user(entry.dn, user));
     } else if (!sasl::matches_stored_password(entry.values[1], credentials.password)) {
       return sasl::reject_password(
-          fmt::format("wrong password for {}, or its {} is hashed or not readable", user, settings.password_attribute));
+          fmt::format("wrong password for {}, or the user's {} attribute is hashed or not readable", user,
+                      settings.password_attribute));
     }
     return entry;
   }
