@@ -265,7 +265,7 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       co_return;
     case CompactionPass::End::over_limit:
       over_limit_[partition.identity().id] = {report.record_bytes_max, reactor_.now() + over_limit_pause};
-      logger_.warn("The log {} is not compacted until its limit is raised: {}", name, report.trouble);
+      logger_.warn("The log {} is not compacted until the record size limit is raised: {}", name, report.trouble);
       co_return;
     case CompactionPass::End::no_room:
       logger_.warn("Cleaning of log {} ran out of disk space and will be retried", name);

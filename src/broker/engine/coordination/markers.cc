@@ -101,7 +101,7 @@ void Markers::note_late_ones(const std::vector<MarkerTask>& tasks, const std::ve
         if (error != ErrorCode::network_exception) continue;
         ++late_markers_;
         deps_.logger.info(
-            "A marker of producer {} for {}-{} arrived on an old connection, and may be that of an earlier "
+            "A transaction marker of producer {} for {}-{} arrived on an old connection, and may belong to an earlier "
             "transaction: the marker is not written, and the connection is closed ({} such markers since startup)",
             tasks[i].marker.producer_id, topic, index, late_markers_);
       }

@@ -109,7 +109,8 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   if (batch.count == 0) {
     outcome.obstacle = DeadLetterObstacle::source_unreadable;
     outcome.explanation = fmt::format(
-        "Reading offset {} failed with {}. With errors.deadletterqueue.copy.record.enable=false it is not read.",
+        "Reading offset {} failed with {}. To write dead letters without reading the original records, set "
+        "errors.deadletterqueue.copy.record.enable=false.",
         request.due.front().first,
         api::error_name(read_error == ErrorCode::none ? ErrorCode::corrupt_message : read_error));
     co_return outcome;
@@ -134,10 +135,10 @@ io::Task<DeadLetterWriter::Outcome> DeadLetterWriter::write(const Request& reque
   if (route.copies_records && batch.copies < batch.count) {
     counters.missing_copies += static_cast<std::uint64_t>(batch.count - batch.copies);
     warn(Warning::without_copy, key,
-         fmt::format(
-             "Some dead letters from offset {} on have only headers: their records are deleted or cannot be "
-             "decompressed, or {} does not accept them. highwater_share_dead_letters_without_copy_total counts them.",
-             batch.letters.front().first, route.topic));
+         fmt::format("Some dead letters from offset {} on have only headers: their records are deleted or cannot be "
+                     "decompressed, or {} does not accept those records. "
+                     "highwater_share_dead_letters_without_copy_total counts them.",
+                     batch.letters.front().first, route.topic));
   }
   outcome.sizing.on_written();
   outcome.finished = batch.letters;

@@ -124,7 +124,9 @@ void ShareDriver::fail_load(ErrorCode error) {
 
 io::Future<ShareError> ShareDriver::acknowledge(const ShareCaller& caller,
                                                 const std::vector<share::AckBatch>& batches) {
-  if (!state_) return io::Future<ShareError>::ready({ErrorCode::invalid_record_state, "No record is acquired."});
+  if (!state_)
+    return io::Future<ShareError>::ready(
+        {ErrorCode::invalid_record_state, "No record of this partition is currently acquired."});
   configure(caller.settings);
   const share::AckResult result = state_->acknowledge(holder_of(*caller.member), batches, deps_.reactor.now());
   auto [promise, future] = deps_.reactor.make_future<ShareError>();

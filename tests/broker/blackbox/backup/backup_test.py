@@ -239,7 +239,7 @@ class OneNode(DocTest):
         os.rename(copy, self.data)
         refusal = subprocess.run(self.node.command, capture_output=True, text=True, timeout=PATIENCE)
         self.assertEqual(refusal.returncode, 1)
-        self.assertIn(ACCEPT_METADATA.strip().replace("server.properties", "CONFIG") + ". That also opens files that were copied", refusal.stdout + refusal.stderr)
+        self.assertIn(ACCEPT_METADATA.strip().replace("server.properties", "CONFIG") + ". Also use that command if the files are a copy", refusal.stdout + refusal.stderr)
         self.shell(ACCEPT_METADATA)
         return self.node.start()
 

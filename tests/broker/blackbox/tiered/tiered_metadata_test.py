@@ -153,7 +153,7 @@ class TieredMetadata(NodeTest):
 
         set_quota(1)
         self.write(12)
-        self.node.wait_for("wait for remote.log.manager.copy.max.bytes.per.second")
+        self.node.wait_for("throttled by remote.log.manager.copy.max.bytes.per.second")
         self.assertNotIn(24, self.starts())
         set_quota(1 << 30)
         self.log.wait_tiered(29)

@@ -83,7 +83,7 @@ class WrongSettings(unittest.TestCase):
         self.restart({key: wrong})
         self.write()
         self.assert_read_fails(key, cause)
-        self.node.process.wait_for("no local data is deleted")
+        self.node.process.wait_for("its local segments are kept in the meantime")
         self.assertEqual(self.log.offset(LOCAL_START), 18)
         self.assertEqual(self.log.values(18), self.written[18:])
         for secret in (self.minio.SECRET, "not-the-secret"):

@@ -23,8 +23,8 @@ constexpr std::size_t size_calls_at_once = 256;  // enough for several file thre
 
 std::string unknown_topic_text(const std::string& path, std::string_view problem) {
   return fmt::format(
-      "{}: {}; only this file identifies the log's topic, and nothing was changed. Write two lines there, `version: 0` "
-      "and `topic_id: <id>` with the id that kafka-topics --describe shows, and start again",
+      "{}: {}; only this file identifies the log's topic, and nothing was changed. To repair the file, write two lines "
+      "to it, `version: 0` and `topic_id: <id>` with the id that kafka-topics --describe shows, and restart the broker",
       path, problem);
 }
 

@@ -501,8 +501,9 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     if (!listed.has_value() && !closed_lines.empty()) (void)co_await manifests_[i].append(last_lines);
     if (!unopened_lines_[i].empty()) {
       logger_.warn(
-          "{} is not marked as stopped cleanly, because a suspect log in it could not be opened. The next start "
-          "recovers only such logs; Apache Kafka and Highwater 1.0.0 would recover all",
+          "{} is not marked as stopped cleanly, because a suspect log (one that may have lost records) in it could not "
+          "be opened. The next start recovers only such logs; Apache Kafka and Highwater 1.0.0 would recover all logs "
+          "in the directory",
           all_[i].path);
       continue;
     }

@@ -197,9 +197,9 @@ void LogFolders::retire_strays(const HostedPaths& paths, io::WaitGroup& pending)
     }
     if (is_here && !log.is_copy && !log.topic_id.has_value()) {
       logger_.warn(
-          "{0} has no {1}, so it is marked as stray and replaced by a new directory. If it has the only copy of this "
-          "partition, stop the broker, copy the new directory's {1} into the stray directory, and replace the new "
-          "directory with it",
+          "{0} has no {1}, so it is marked as stray and replaced by a new directory. If the stray directory has the "
+          "only copy of this partition, stop the broker, copy the new directory's {1} into the stray directory, and "
+          "replace the new directory with the stray one",
           log.path, partition_metadata_name);
     } else {
       logger_.warn("{} does not belong to any partition of this broker", log.path);

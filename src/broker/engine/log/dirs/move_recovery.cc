@@ -59,8 +59,10 @@ io::Task<Result<MoveRecovery::Adopted>> MoveRecovery::promote_copy(FoundLog& cop
   if (!renamed.has_value())
     co_return failure(fmt::format("renaming {} to {}: {}", copy.path, target, io::io_error_text(renamed.error())));
   if (!is_free) co_return Adopted::name_is_taken;
-  logger_.warn("The log of {}-{} is missing; using its copy in the destination directory of its move: renamed {} to {}",
-               copy.topic, copy.index, copy.path, target);
+  logger_.warn(
+      "The log of {}-{} is missing; using the copy that an interrupted log move left in the destination directory: "
+      "renamed {} to {}",
+      copy.topic, copy.index, copy.path, target);
   copy.path = std::move(target);
   copy.is_copy = false;
   co_return Adopted::yes;

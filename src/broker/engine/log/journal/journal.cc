@@ -79,7 +79,8 @@ io::Future<JournalOutcome> JournaledLog::append(JournalEntry entry, std::vector<
 
 void JournaledLog::note_fenced() {
   if (is_forwarded()) return journal_.link_->note_fenced(*this);
-  if (is_unsynced() || has_request_) journal_.fail("a log with entries in the journal was fenced");
+  if (is_unsynced() || has_request_)
+    journal_.fail("a log with entries in the journal was fenced (closed to writes after an error)");
 }
 
 io::Future<JournalOutcome> JournaledLog::release() {

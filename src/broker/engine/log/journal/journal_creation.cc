@@ -45,8 +45,9 @@ io::Task<void> Journal::create() {
   if (!journals.has_value()) {
     no_space_until_ = reactor_.now() + no_space_pause;
     if (!std::exchange(has_warned_, true))
-      logger_.warn("The journal in {} cannot be created: {}. Each log syncs its own writes until it can",
-                   log_directory_, io::io_error_text(journals.error()));
+      logger_.warn(
+          "The journal in {} cannot be created: {}. Each log syncs its own writes until the journal can be created",
+          log_directory_, io::io_error_text(journals.error()));
   }
   is_working_ = false;
   writing_.end();

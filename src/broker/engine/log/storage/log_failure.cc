@@ -89,7 +89,7 @@ void LogStore::fence(std::string reason) {
   state_ = State::fenced;
   ++counters_.fenced;
   committer_.on_fenced();
-  logger_.error("The log {} is fenced until the next start: {}", directory_, reason);
+  logger_.error("The log {} is fenced until the next start and accepts no writes: {}", directory_, reason);
   listener_.on_fenced(reason);
 }
 

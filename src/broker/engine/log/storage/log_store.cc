@@ -94,7 +94,7 @@ io::Task<Result<void, StoreError>> LogStore::write_epochs() {
   if (saved.has_value()) co_return Result<void, StoreError>{};
   if (saved.error() == io::IoError::no_space || saved.error() == io::IoError::too_many_files)
     co_return std::unexpected(StoreError::rolled_back);
-  fence(fmt::format("writing the epochs of {} failed: {}", directory_, io::io_error_text(saved.error())));
+  fence(fmt::format("writing the leader epochs of {} failed: {}", directory_, io::io_error_text(saved.error())));
   co_return std::unexpected(StoreError::fenced);
 }
 

@@ -135,8 +135,8 @@ io::Task<Result<void, StoreError>> LogTruncation::truncate_to(Offset end_offset)
     if (no_room_warned_at_ == Instant{} || store_.reactor().now() - no_room_warned_at_ >= no_room_warning_interval) {
       no_room_warned_at_ = store_.reactor().now();
       store_.logger().warn(
-          "{} is not truncated yet: a backup has a hard link to it, and there is no disk space for a copy. Free some "
-          "space, or move that backup to another disk",
+          "{} is not truncated yet: a backup has a hard link to the file, and there is no disk space for a copy of the "
+          "file. Free some space, or move that backup to another disk",
           store_.segments().back()->log.path());
     }
     store_.set_ready();

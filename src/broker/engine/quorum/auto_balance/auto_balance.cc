@@ -106,7 +106,8 @@ class AutoBalanceDriver {
   io::Task<void> take_turn() {
     const bool is_active = co_await submit(&Term::look);
     if (!is_active) co_return;
-    if (term_->step == Step::release) deps_.log.info("The reassignments have ended; their throttle is removed");
+    if (term_->step == Step::release)
+      deps_.log.info("The reassignments have ended; their replication throttle is removed");
     if (term_->step != Step::survey) co_return;
     co_await survey();
     co_await io::on_worker(deps_.reactor, term_, &Term::decide);
@@ -127,7 +128,7 @@ class AutoBalanceDriver {
     std::int64_t bytes = 0;
     for (const balance::Move& move : batch.moves) bytes += move.bytes_to_copy();
     if (!batch.moves.empty())
-      deps_.log.info("Reassigning {} partitions, which copies {} at {}/s per broker; {} more are planned",
+      deps_.log.info("Reassigning {} partitions, which copies {} at {}/s per broker; {} more reassignments are planned",
                      batch.moves.size(), balance::bytes_text(bytes), balance::bytes_text(batch.throttle),
                      batch.moves_left);
     if (!batch.elections.empty())
@@ -165,7 +166,7 @@ class AutoBalanceDriver {
   io::Task<Result<balance::DiskReport>> ask(const metadata::BrokerImage& broker) {
     const metadata::ListenerImage* listener = broker.find_listener(deps_.listener);
     if (listener == nullptr)
-      co_return failure("it has no such listener; set inter.broker.listener.name on the controllers");
+      co_return failure("the broker has no such listener; set inter.broker.listener.name on the controllers");
     const link::ChannelOptions options{.client_id = "highwater-balance",
                                        .connect_timeout = broker_timeout,
                                        .request_timeout = broker_timeout,

@@ -142,7 +142,8 @@ class RecoveryDriver {
     const metadata::BrokerImage* registered = image->find_broker(id);
     const metadata::ListenerImage* listener = registered == nullptr ? nullptr : find_listener(*registered);
     if (listener == nullptr) {
-      fail_queued(id, Outcome::unsupported, "it has no such listener; set inter.broker.listener.name on controllers");
+      fail_queued(id, Outcome::unsupported,
+                  "the broker has no such listener; set inter.broker.listener.name on controllers");
     } else {
       const io::Address address{listener->host, listener->port};
       co_await ask_at(id, registered->epoch, address);
@@ -181,7 +182,7 @@ class RecoveryDriver {
     for (LogReport& report : reports) {
       // The broker has restarted, perhaps at another address.
       if (report.query.broker_epoch != epoch) report.outcome = Outcome::unreachable;
-      if (report.outcome == Outcome::unsupported) log_problem(id, "it does not support or allow the request");
+      if (report.outcome == Outcome::unsupported) log_problem(id, "the broker does not support or allow the request");
       reports_.push_back(report);
     }
     changed_.notify();
@@ -225,14 +226,13 @@ class RecoveryDriver {
       deps_.log.info("No leader for {}: waiting for one of the eligible brokers {}", names, nodes);
     } else if (choice.kind == Choice::Kind::wait) {
       deps_.log.warn(
-          "No leader for {}: waiting for brokers {}, which may have records that the other replicas lack. Start them, "
-          "or accept a possible loss with {}",
+          "No leader for {}: waiting for brokers {}, which may have records that the other replicas lack. Start those "
+          "brokers, or accept a possible loss with {}",
           names, nodes, command);
     } else {
       deps_.log.error(
           "No leader for {}: no replica is known to have all committed records, and the logs on brokers {} are "
-          "damaged, "
-          "incomplete or of unknown length. Restore one, or accept a possible loss with {}",
+          "damaged, incomplete or of unknown length. Restore one of those logs, or accept a possible loss with {}",
           names, nodes, command);
     }
   }

@@ -84,7 +84,7 @@ void LeaseRenewer::log_change() {
     deps_.log.warn(
         "The leader lease has expired: neither the controller nor a majority of the brokers has renewed it. Until it "
         "is renewed, the partitions that this broker leads serve no consumers and acknowledge only replicated writes. "
-        "Check its network");
+        "Check this broker's network connections");
   }
 }
 

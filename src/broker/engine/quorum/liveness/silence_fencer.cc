@@ -174,7 +174,7 @@ io::Task<void> SilenceFencer::fence(liveness::SilenceAgreement::Verdict verdict)
   } else if (outcome == FenceOutcome::demoted || outcome == FenceOutcome::kept) {
     deps_.log.warn(
         "Broker {} is unresponsive, but until its session expires it keeps the partitions that receive acks=1 writes "
-        "or need it for min.insync.replicas{}",
+        "or would fall below min.insync.replicas without this broker{}",
         broker, outcome == FenceOutcome::demoted ? "; it was removed from all other ISRs" : "");
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + floor_);
   } else if (outcome == FenceOutcome::declined) {

@@ -98,8 +98,8 @@ io::Task<Delivery> send_in_envelope(ControllerRequest& request, std::shared_ptr<
     if (opened.error() == api::ErrorCode::not_controller) co_return Delivery::retry;
     // It is this broker that lacks a right, not the client.
     if (opened.error() == api::ErrorCode::cluster_authorization_failed)
-      co_return reject_with(
-          request, {api::ErrorCode::unknown_server_error, "The broker lacks CLUSTER_ACTION at the controller."});
+      co_return reject_with(request, {api::ErrorCode::unknown_server_error,
+                                      "The broker lacks the CLUSTER_ACTION permission on the controller."});
     co_return reject_with(request, {opened.error(), std::nullopt});
   }
   wire::Reader reader(*opened);

@@ -61,8 +61,8 @@ io::Task<void> BootstrapLevels::write() {
       log_.info("Lowered the feature levels in {} to those of the cluster", path_);
     } else {
       log_.warn(
-          "{} has higher feature levels than the cluster, and cannot be written ({}). Remove it before you start an "
-          "earlier release",
+          "{} has higher feature levels than the cluster, and cannot be written ({}). Remove the file before you start "
+          "an earlier release",
           path_, io::io_error_text(written.error()));
     }
   } while (lower_levels(records_, *publisher_.image()));

@@ -11,8 +11,8 @@ namespace {
 Failure wrong_level(const std::string& path, std::string_view feature, std::int16_t level,
                     const metadata::FeatureRange& known) {
   return Failure{
-      fmt::format("{}: {} is at level {}, but this release supports {} to {}; start a release that supports it, "
-                  "nothing was changed",
+      fmt::format("{}: {} is at level {}, but this release supports {} to {}; start a release that supports that "
+                  "level; nothing was changed",
                   path, feature, level, known.lowest, known.highest)};
 }
 

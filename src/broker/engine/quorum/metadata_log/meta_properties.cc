@@ -189,8 +189,8 @@ Result<NodeIdentity> check_identity(const std::vector<LogDirectory>& directories
     const auto [owner, fresh] = owners.emplace(*properties.directory_id, file);
     if (!fresh) {
       return failure(
-          fmt::format("{} has the same directory.id {} as {}: one is a copy of the other; remove the line "
-                      "from the copy",
+          fmt::format("{} has the same directory.id {} as {}: one is a copy of the other; remove the line from the "
+                      "copy's meta.properties to generate a new directory.id",
                       file, properties.directory_id->to_text(), owner->second));
     }
   }

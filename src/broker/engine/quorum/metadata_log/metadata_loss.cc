@@ -34,7 +34,7 @@ Result<void> skip_lost_numbers(metadata::Records& records, const metadata::Metad
     auto* partition = std::get_if<messages::PartitionRecord>(&record.value);
     if (partition == nullptr) continue;
     if (std::max(partition->leader_epoch, partition->partition_epoch) > epoch_max - gap)
-      return failure(fmt::format("the epochs of its partitions cannot be raised by {}", gap));
+      return failure(fmt::format("the leader and partition epochs in the metadata cannot be raised by {}", gap));
     partition->leader_epoch += static_cast<Epoch>(gap);
     partition->partition_epoch += static_cast<std::int32_t>(gap);
   }
@@ -134,8 +134,10 @@ io::Task<Result<MetadataLoss::Accepted>> MetadataLoss::accept() {
         directory_));
   const Offset lost = former_.offset - best_.end.offset;
   if (lost > epoch_max || former_.epoch > epoch_max)
-    co_return failure(fmt::format("{} cannot be continued beyond offset {} and epoch {}; nothing was changed",
-                                  best_.directory, former_.offset, former_.epoch));
+    co_return failure(
+        fmt::format("The metadata log in {} cannot be continued beyond offset {} and epoch {}, because these values "
+                    "are too high; nothing was changed",
+                    best_.directory, former_.offset, former_.epoch));
   const Offset gap = ((lost + gap_unit / 2) / gap_unit + 1) * gap_unit;
   auto accepted = co_await replace_directory(best_.end.offset + gap, gap);
   co_return accepted;

@@ -131,8 +131,8 @@ void ControllerLink::note_unreachable(const io::Address& leader) {
   } else if (!logged_unreachable_ && reactor_.now() - unreachable_since_ >= unreachable_warning_delay) {
     logged_unreachable_ = true;
     log_.warn(
-        "The active controller cannot be reached at {}:{}, its advertised address; retrying. Check that it is running, "
-        "that this host can resolve the name, and its listeners and advertised.listeners",
+        "The active controller cannot be reached at {}:{}, its advertised address; retrying. Check that the controller "
+        "is running, that this host can resolve its name, and that its listeners and advertised.listeners are correct",
         leader.host, leader.port);
   }
 }

@@ -106,7 +106,7 @@ void RaftFollower::end_start_if_overdue() {
   status_.end_catch_up(failure(fmt::format(
       "broker {} got no metadata from the controllers at {} within initial.broker.registration.timeout.ms ({} ms): {}",
       options_.node, link_.addresses(), options_.start_timeout->ms(),
-      last_error_.empty() ? "start a majority of them, or correct their addresses" : last_error_)));
+      last_error_.empty() ? "start a majority of the controllers, or correct their addresses" : last_error_)));
 }
 
 void RaftFollower::warn_if_unrepaired() {
@@ -115,9 +115,9 @@ void RaftFollower::warn_if_unrepaired() {
   unrepaired_warning_due_ = reactor_.now() + unrepaired_warning_interval;
   log_.error(
       "{} was damaged and lacks the offsets from {} {}, and there is no leader to copy them from. Start the other "
-      "controllers. If none has an intact log, stop all nodes and see what is left with: highwater accept-loss "
-      "--dry-run -c CONFIG __cluster_metadata-0. If all controllers were restored from backups, restore them again "
-      "with --whole-cluster instead",
+      "controllers. If none has an intact log, stop all nodes and check which metadata can be recovered with: "
+      "highwater accept-loss --dry-run -c CONFIG __cluster_metadata-0. If all controllers were restored from backups, "
+      "restore them again with --whole-cluster instead",
       metadata_log_.directory(), metadata_log_.next_offset(),
       *lost == raft::unknown_log_end ? std::string("on") : fmt::format("to {}", lost->offset - 1));
 }
@@ -272,9 +272,9 @@ io::Task<bool> RaftFollower::may_follow(std::shared_ptr<link::Channel> channel, 
                                                part->current_leader.leader_epoch);
   if (finding == HistoryCheck::Finding::lost)
     status_.fail(fmt::format(
-        "the controllers have lost metadata, as when their volumes are emptied or restored from an older copy (the log "
-        "at {}:{} lacks committed records that this broker has): restore their directories, or remove {} to follow "
-        "them and set aside every partition that they do not know",
+        "the controllers have lost metadata, for example because their volumes were emptied or restored from an older "
+        "copy (the log at {}:{} lacks committed records that this broker has): restore their directories, or remove {} "
+        "to accept the controllers' metadata and set aside every partition that is missing from it",
         channel->address().host, channel->address().port, metadata_log_.directory()));
   co_return finding == HistoryCheck::Finding::follow&& status_.running();
 }

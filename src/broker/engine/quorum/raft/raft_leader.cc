@@ -237,7 +237,7 @@ bool RaftLeader::handle_rollback(Offset end) {
   const auto first = std::ranges::find_if(pending_, [&](const Pending& each) { return each.end > end; });
   std::deque<Pending> dropped(std::make_move_iterator(first), std::make_move_iterator(pending_.end()));
   pending_.erase(first, pending_.end());
-  log_.error("No space for the metadata log in {}: {} requests were refused, the log ends at offset {}",
+  log_.error("No space for the metadata log in {}: {} requests were refused, and the log ends at offset {}",
              metadata_log_.directory(), dropped.size(), end);
   driver_.raft().on_truncated(end);
   rolled_back_to_ = end;

@@ -139,22 +139,23 @@ io::Task<Result<void>> RaftRecovery::set_aside(Failure why) {
     why.text = std::move(*unreadable_file);
   }
   if (!has_peers())
-    co_return failure(fmt::format(
-        "{}. This node is the only voter: restore {} from a copy, or discard the damaged part with: highwater "
-        "accept-loss -c CONFIG __cluster_metadata-0. That also opens files that were copied while the node ran",
-        why.text, metadata_log_.directory()));
+    co_return failure(
+        fmt::format("{}. This node is the only voter: restore {} from a copy, or discard the damaged part with: "
+                    "highwater accept-loss -c CONFIG __cluster_metadata-0. Also use that command if the files are a "
+                    "copy that was taken while the node was running",
+                    why.text, metadata_log_.directory()));
   if (options_.is_controller) {
     const raft::LogEnd lost = is_checkpoint_current() ? voter_.log_end : raft::unknown_log_end;
     voter_ = {merged(election_, voter_.election), lost, true, true};
     // First, so that the loss is still known after a crash.
     auto saved = co_await checkpoint.save();
     if (!saved.has_value())
-      co_return failure(fmt::format("{}. It cannot be repaired, because {} cannot be written ({})", why.text,
-                                    checkpoint.path(), io::io_error_text(saved.error())));
+      co_return failure(fmt::format("{}. The metadata log cannot be repaired, because {} cannot be written ({})",
+                                    why.text, checkpoint.path(), io::io_error_text(saved.error())));
   }
   auto kept = co_await metadata_log_.set_aside();
   if (!kept.has_value())
-    co_return failure(fmt::format("{}. It cannot be repaired, because {}", why.text, kept.error().text));
+    co_return failure(fmt::format("{}. The metadata log cannot be repaired, because {}", why.text, kept.error().text));
   log_.error("The metadata log is damaged and will be copied from the leader. Its files are kept in {}. The cause: {}",
              *kept, why.text);
   replayer_.reset(std::make_shared<const metadata::MetadataImage>());
@@ -349,8 +350,8 @@ io::Task<Result<void>> RaftRecovery::replay_log() {
   highest_epoch_ = std::max(highest_epoch_, end.epoch);
   // The log's epochs also come from the batches below the snapshot and from leader-epoch-checkpoint.
   if (has_peers() && metadata_log_.end().epoch != end.epoch)
-    co_return damage({fmt::format("the epochs of {} end with {}, but offset {} has epoch {}", metadata_log_.directory(),
-                                  metadata_log_.end().epoch, end.offset - 1, end.epoch)});
+    co_return damage({fmt::format("the last leader epoch recorded for {} is {}, but offset {} has epoch {}",
+                                  metadata_log_.directory(), metadata_log_.end().epoch, end.offset - 1, end.epoch)});
   co_return Result<void>{};
 }
 
@@ -433,10 +434,10 @@ Result<void> RaftRecovery::check_voters(const raft::Raft& created) const {
   if (created.voters().empty() && !knows_others) {
     if (!damaged_snapshots_.empty())
       return failure(damaged_snapshots_.front().why + "; restore it from a copy of this directory");
-    return failure(
-        fmt::format("{} has no voters. Format a new node with --standalone, or with controller.quorum.voters set. If "
-                    "this node had topics, restore this directory from a copy: without it they belong to no cluster",
-                    metadata_log_.directory()));
+    return failure(fmt::format(
+        "{} has no voters. Format a new node with --standalone, or with controller.quorum.voters set. If this node had "
+        "topics, restore this directory from a copy: without this metadata, the topics' logs belong to no cluster",
+        metadata_log_.directory()));
   }
   if (!created.is_voter() && !knows_others)
     return failure(fmt::format("node {} is not among the voters of the metadata quorum", options_.node));

@@ -42,7 +42,7 @@ void SnapshotGenerator::replace_damaged(const std::string& why) {
   if (writing_snapshot_ || !status_.running() || images_.image()->offset() < 0) return;
   if (reactor_.now() < next_replacement_) return;
   next_replacement_ = reactor_.now() + replacement_interval;
-  log_.error("{}; other nodes get a new snapshot instead. Check the disk", why);
+  log_.error("{}; other nodes get a new snapshot instead of the damaged data. Check the disk", why);
   begin_snapshot("a file of the metadata log is damaged");
 }
 

@@ -213,7 +213,7 @@ bool CatalogWriter::has_succeeded(const TopicPartition& id, const io::ObjectResu
   guard().note_save(id, done.has_value() ? Save::succeeded : Save::failed);
   if (done.has_value() || deps_.reactor.now() < next_warning_) return done.has_value();
   next_warning_ = deps_.reactor.now() + catalog_warning_interval;
-  deps_.logger.warn("Cannot save the {} to the remote store, so a restore would use outdated ones: {}", what,
+  deps_.logger.warn("Cannot save the {} to the remote store, so a restore would use an outdated version: {}", what,
                     done.error().text);
   return false;
 }

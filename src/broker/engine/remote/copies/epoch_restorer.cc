@@ -120,8 +120,9 @@ io::Task<Result<void>> EpochRestorer::restore(TopicPartition id) {
 
 // The checkpoint was outdated: there are no such records. Kafka: RemoteLogManager.findLogStartOffset.
 io::Future<std::vector<DeleteResult>> EpochRestorer::start_at(const Partition& leader, Offset start) {
-  logger_.warn("{} starts at offset {}, not {}: neither its files nor remote storage have the records in between",
-               leader.identity().path, start, leader.store().start());
+  logger_.warn(
+      "{} starts at offset {}, not {}: neither its local segments nor remote storage have the records in between",
+      leader.identity().path, start, leader.store().start());
   const DeleteQuery query{leader.identity().id, start, reactor_.now(), DeleteReason::remote_retention};
   return cores_.call<std::vector<DeleteResult>>(
       self_, self_, [&](Reply<std::vector<DeleteResult>> reply) { host_.delete_records({query}, std::move(reply)); });

@@ -76,7 +76,7 @@ io::Task<RemoteLog::Status> RemoteLog::add_aborted(Source source, const RangeReq
   if (const auto marker = find_contradiction(outcomes, range.aborted))
     co_return std::unexpected(
         damaged(source, SegmentObject::indexes,
-                fmt::format("its transaction index contradicts the marker at offset {}", *marker)));
+                fmt::format("its transaction index contradicts the transaction marker at offset {}", *marker)));
   if (outcomes.open.empty()) co_return Status{};
 
   bool has_checked_local_index = false;

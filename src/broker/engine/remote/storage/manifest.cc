@@ -137,7 +137,7 @@ Result<Manifest::Encryption> parse_encryption(const Json& encryption) {
   const auto wrapped = crypto::decode_base64(std::string_view(key).substr(colon + 1));
   const auto associated = crypto::decode_base64(encryption["aad"].text());
   if (colon == std::string::npos || !wrapped || !encryption["aad"].is_string() || !associated)
-    return failure("encryption has no valid dataKey and aad");
+    return failure("its 'encryption' field has no valid 'dataKey' and 'aad'");
   return Manifest::Encryption{key.substr(0, colon), *wrapped, *associated};
 }
 

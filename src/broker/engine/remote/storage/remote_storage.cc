@@ -36,7 +36,7 @@ io::Task<io::ObjectResult<>> require_own_folder(const SegmentObjects& objects, U
   if (!owner->has_value()) co_return io::ObjectResult<>();
   co_return objects.error(io::ObjectError::Kind::refused, key,
                           "a restored cluster has taken over this topic's objects, so this cluster does not delete "
-                          "them. If that cluster is gone, remove this object");
+                          "them. If that cluster is gone, remove this object to allow deletions again");
 }
 
 // The answer may have been damaged in transit.

@@ -39,7 +39,7 @@ Result<ByteView> SegmentChecker::add_whole(ByteView bytes, const Visitor& visit)
     const Offset lowest = position_ == 0 ? next_offset_ - delta : next_offset_;
     const BatchFault fault = check_batch(*batch, lowest, std::min<Offset>(end_offset_, INT64_MAX - 1) + 1);
     if (fault == BatchFault::checksum) return damage("has a wrong checksum");
-    if (fault == BatchFault::no_header || fault == BatchFault::malformed) return damage("has an impossible length");
+    if (fault == BatchFault::no_header || fault == BatchFault::malformed) return damage("has an invalid length");
     if (fault != BatchFault::none) return damage("has an offset that is out of order");
     next_offset_ = batch->first_field() + delta + 1;
     position_ += batch->bytes.size();
@@ -48,7 +48,7 @@ Result<ByteView> SegmentChecker::add_whole(ByteView bytes, const Visitor& visit)
     if (visit) visit(*batch);
   }
   if (scanner.end() == records::ScanEnd::unknown_magic) return damage("has an unknown magic byte");
-  if (scanner.end() == records::ScanEnd::length_too_small) return damage("has an impossible length");
+  if (scanner.end() == records::ScanEnd::length_too_small) return damage("has an invalid length");
   return bytes.subspan(scanner.position());
 }
 

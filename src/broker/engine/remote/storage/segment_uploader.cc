@@ -90,7 +90,8 @@ class SegmentUploader::Encoder {
         ChunkCodec(format).encode(file->view(), stored.writable());
       }
       if (stored.size() >= io::ObjectStore::get_bytes_max)
-        return std::unexpected(io::ObjectError{Kind::refused, "an index of 64 MiB or more could not be read back"});
+        return std::unexpected(io::ObjectError{
+            Kind::refused, "an index of 64 MiB or more is not uploaded, because it could not be read back"});
       manifest_.indexes[i] = {position, stored.size()};
       checksums[i] = crypto::crc32c(stored.view());
       position += stored.size();

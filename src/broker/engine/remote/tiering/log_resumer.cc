@@ -163,7 +163,9 @@ io::Task<Result<void, ResumeFailure>> LogResumer::check_untiered(TopicPartition 
   if (!awaits_check(hosted) || hosted->partition->store().is_tiered()) co_return Result<void, ResumeFailure>();
   if (found.value_or(0) > hosted->partition->store().end())
     co_return std::unexpected(
-        ResumeFailure{{"the topic became tiered after the backup. Run `highwater tiered restore --take-over`"}, true});
+        ResumeFailure{{"the topic became tiered after the backup that this node was restored from. To recover the "
+                       "later records, run `highwater tiered restore --take-over`"},
+                      true});
   pass_end_check(*hosted, 0);
   co_return Result<void, ResumeFailure>();
 }

@@ -58,8 +58,8 @@ io::Task<void> MetadataCompactor::run() {
       }
       schedule.next_attempt = shared_.reactor.now() + shared_.settings.task_interval * compaction_retry_period;
       if (find_target(index) == target && !std::exchange(schedule.has_failed, true))
-        shared_.logger.warn("{}-{} keeps the records of deleted segments for now: {}", tiering::metadata_topic, index,
-                            next_end.error().text);
+        shared_.logger.warn("{}-{} could not be compacted, so it keeps the records of deleted segments for now: {}",
+                            tiering::metadata_topic, index, next_end.error().text);
     }
   }
 }
@@ -78,8 +78,8 @@ io::Task<Result<Offset>> MetadataCompactor::compact(Target target, Offset cut) {
   done = co_await copy_needed(target, compaction);
   if (done.has_value()) done = co_await remove_below(target, cut);
   if (!done.has_value()) co_return std::unexpected(done.error());
-  shared_.logger.info("{}-{} now begins at offset {}: {} records are replaced by about {}", tiering::metadata_topic,
-                      target.id.index, cut, cut - start.offset, needed);
+  shared_.logger.info("{}-{} now begins at offset {}: compaction replaced {} records with about {}",
+                      tiering::metadata_topic, target.id.index, cut, cut - start.offset, needed);
   co_return compaction.position() + growth;
 }
 

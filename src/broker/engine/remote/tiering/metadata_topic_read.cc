@@ -96,13 +96,13 @@ io::Task<void> RemoteMetadataTopic::take(Leader asked, RemoteMetadataClient::Pos
     }
     apply(index, cursor, {});
   } else if (is_out_of_range || fetched.has_diverged) {
-    restart(index, fmt::format("broker {} does not have it up to offset {}", asked.node, position.offset));
+    restart(index, fmt::format("broker {} does not have the partition up to offset {}", asked.node, position.offset));
     readers_[index].rests_until = deps_.reactor.now() + shortest_rest;
   } else if (cursor == Cursor::tail && fetched.log_start > readers_[index].log_start) {
     // Not counted as a loss: retention may have removed only the records of deleted segments.
     deps_.logger.warn(
-        "The log start offset of {}-{} has advanced to {}. The partition is read again, and the segments that it lacks "
-        "are recorded again",
+        "The log start offset of {}-{} has advanced to {}. The partition is read again, and the metadata of any remote "
+        "segments that it no longer lists is written again",
         tiering::metadata_topic, index, fetched.log_start);
     read_again(index, fetched.log_start);
     readers_[index].reported_start = fetched.log_start;
@@ -133,7 +133,8 @@ void RemoteMetadataTopic::apply(std::int32_t index, Cursor cursor, ByteView batc
 
 void RemoteMetadataTopic::restart(std::int32_t index, std::string_view why) {
   deps_.logger.error(
-      "Records of {}-{} are lost: {}. It is read again, and the segments that this broker knows are recorded again",
+      "Records of {}-{} are lost: {}. The partition is read again, and the metadata of the remote segments that this "
+      "broker knows is written again",
       tiering::metadata_topic, index, why);
   ++deps_.counters.metadata_losses;
   read_again(index, 0);

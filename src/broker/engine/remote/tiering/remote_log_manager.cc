@@ -354,7 +354,7 @@ bool RemoteLogManager::is_tiered(const Uuid& topic_id) const {
 
 void RemoteLogManager::hold(RemovedLog log, std::function<void()> release) {
   if (driver_ != nullptr) return driver_->removed_logs().hold(std::move(log), std::move(release));
-  deps_.logger.warn("{} is not deleted, because the copies of its records cannot be checked now", log.path);
+  deps_.logger.warn("{} is not deleted, because the remote copies of its records cannot be checked now", log.path);
 }
 
 std::vector<RemovedLog> RemoteLogManager::kept_logs() const {

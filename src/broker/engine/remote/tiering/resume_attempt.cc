@@ -55,7 +55,7 @@ class ResumeAttempt {
       co_return wait_for_operator(
           fmt::format("the bucket has segments of this log up to offset {} that are missing from {}. If this node runs "
                       "on an older copy of its data and the original is gone, run `highwater tiered restore "
-                      "--take-over`. If a copy of this cluster has written them, move them away",
+                      "--take-over`. If a copy of this cluster has written the segments, move them out of the bucket",
                       decided->plan.end - 1, tiering::metadata_topic));
     Result<void> done;
     // A mirror copies what no segment has from its source again.
@@ -97,7 +97,8 @@ class ResumeAttempt {
                                     retains_more(*saved, "retention.bytes", settings.retention_bytes));
     if (!has_more_partitions && !expires_early) co_return Result<void>();
     co_return wait_for_operator(
-        fmt::format("the topic got {} after the backup. Run `highwater tiered restore --take-over`",
+        fmt::format("the topic got {} after the backup that this node was restored from. To apply that change, run "
+                    "`highwater tiered restore --take-over`",
                     has_more_partitions ? "more partitions" : "a longer retention"));
   }
 
@@ -266,7 +267,7 @@ class ResumeAttempt {
     (void)co_await shared_.barrier.controller.ask<messages::AlterPartitionResponse>(request, std::move(caller));
     co_return failure(
         fmt::format("its remote records have leader epoch {}, and the controller has not raised the current epoch, {}, "
-                    "above it. Apache Kafka's controller does that only by elections",
+                    "above it. Apache Kafka's controller raises the epoch only in leader elections",
                     wanted - 1, epoch_));
   }
 
@@ -393,7 +394,8 @@ class ResumeAttempt {
       if (!uploaded) co_return std::unexpected(uploaded.error());
       for (const auto& [producer, entry] : filler.aborted)
         shared_.logger.warn(
-            "The transaction of producer {} in {}-{} from offset {} on is aborted, because no copy has its outcome",
+            "The transaction of producer {} in {}-{} from offset {} on is aborted, because neither the local log nor "
+            "remote storage has its commit or abort marker",
             producer, name_.topic, name_.id.index, entry.txn_first_offset);
     }
     co_return history;

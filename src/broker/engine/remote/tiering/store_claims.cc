@@ -51,7 +51,7 @@ void StoreClaims::start() {
 
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
-  return fmt::format("{} is the ownership claim of a second writer",
+  return fmt::format("{} is the ownership claim of a second writer to this store",
                      deps_.store.name_of(location_.claim_key(foreign_.front())));
 }
 
@@ -252,7 +252,7 @@ io::Task<Result<void>> StoreClaims::write_claim() {
   const Uuid id = *announced_;
   if (!has_recorded_marker()) {
     announced_.reset();
-    co_return failure("another marker object of the remote store was recorded first");
+    co_return failure("another marker object, which identifies the remote store, was recorded first");
   }
   std::string text = fmt::format("broker {} at {}\n", deps_.broker, deps_.reactor.wall_now().ms);
   const auto written = co_await write_whole_object(deps_.store, location_.claim_key(id), std::move(text));
@@ -274,8 +274,8 @@ void StoreClaims::note_refused_claim(const std::string& cause) {
   if (has_claim() || ++refused_claims_ != refusals_per_fault) return;
   unclaimed_since_ = deps_.reactor.now();
   deps_.logger.error(
-      "This broker deletes no remote objects until it has written its ownership claim; if the store is full, free a "
-      "few bytes: {}",
+      "This broker deletes no remote objects until it has written its ownership claim (a small object) to the store; "
+      "if the store is full, free a few bytes: {}",
       cause);
 }
 
@@ -287,8 +287,9 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   if (lacks_marker() && !lacked_marker)
     deps_.logger.error(
         "This broker uploads nothing and keeps its local segments, because its remote store is not the cluster's: {}. "
-        "Check its settings, and that a share is mounted. If this is the right store, move the objects of the former "
-        "one into it; if those are lost, create that object with any content",
+        "Check the broker's remote storage settings and, for a network share, that it is mounted. If this is the right "
+        "store, move the objects of the previous store into it; if those are lost, create the missing object with any "
+        "content",
         problem());
   if (lacked_marker && state == MarkerState::present)
     deps_.logger.info("The marker object of the remote store is present again");
@@ -298,9 +299,10 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(
-      "No remote or local segment of a tiered topic is deleted: {}, which is not recorded in {}. Either a copy of this "
-      "cluster uses the same store, or this one has lost records or was restored. Once no other cluster uses the "
-      "objects, remove all *{} under that prefix, or run `highwater tiered restore --take-over`",
+      "No remote or local segment of a tiered topic is deleted for now: {}, and the claim is not recorded in {}. "
+      "Either a copy of this cluster uses the same store, or this cluster has lost records or was restored. Once no "
+      "other cluster uses the objects, remove all *{} objects under that prefix, or run `highwater tiered restore "
+      "--take-over`",
       problem(), tiering::metadata_topic, tiering::claim_suffix);
 }
 

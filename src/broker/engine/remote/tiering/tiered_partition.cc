@@ -201,8 +201,8 @@ void TieredPartition::update_leader(const Leading& leader) {
   if (!std::exchange(stats_.has_gap, gap.has_value()) && gap.has_value())
     shared_.logger.error(
         "Offsets {} to {} of {} are neither local nor in a remote segment recorded in {}, so they cannot be read. "
-        "`highwater tiered restore` records them again if their objects exist. Only if those are lost too, "
-        "DeleteRecords up to offset {} discards the records permanently",
+        "`highwater tiered restore` records them again if their objects exist. Only if the objects are lost too, use "
+        "DeleteRecords up to offset {}, which discards the records permanently",
         gap->begin, gap->end - 1, label_, tiering::metadata_topic, gap->end);
 }
 
@@ -227,9 +227,10 @@ void TieredPartition::note_unlogged(const Leading& leader) {
   const std::vector<recovery::LogPiece> found = find_unreadable(checked);
   if (std::exchange(findings_.lacks_uploaded, !found.empty()) || found.empty()) return;
   shared_.logger.warn(
-      "The remote store has records of {} from offset {} to {} that are not in this leader's log, which ends at {}, "
-      "so consumers do not get them. A disk was lost, or an election was unclean. If this lasts, copy their "
-      "objects to another prefix, and run `highwater topic restore` with --from-prefix and --to",
+      "The remote store has records of {} from offset {} to {} that are not in this leader's log, which ends at {}, so "
+      "consumers do not get them. A disk was lost, or an election was unclean. If this persists, recover the records "
+      "into a new topic: copy their objects to another prefix, and run `highwater topic restore` with --from-prefix "
+      "and --to",
       label_, found.front().begin, found.back().end - 1, log.history.log_end);
 }
 
@@ -271,7 +272,8 @@ void TieredPartition::note_failure(const std::string& text) {
   const Instant now = shared_.reactor.now();
   if (!stats_.failing_since.has_value() || now - warned_at_ >= warning_interval) {
     warned_at_ = now;
-    shared_.logger.error("Tiered storage of {} is delayed, and no local data is deleted for it: {}", label_, text);
+    shared_.logger.error("Tiered storage of {} is delayed, and its local segments are kept in the meantime: {}", label_,
+                         text);
   }
   stats_.failing_since = stats_.failing_since.value_or(now);
   stats_.last_error = text;

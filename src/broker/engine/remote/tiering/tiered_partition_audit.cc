@@ -121,7 +121,8 @@ void TieredPartition::note_foreign(const std::vector<RemoteSegmentKey>& foreign)
   audit_soon();
   shared_.logger.error(
       "No object of {} is deleted: the store has {} complete segment(s) that are not recorded in {}, such as {}. "
-      "Either a second writer, such as a copy of this cluster, uses the same prefix, or that topic has lost records",
+      "Either a second writer, such as a copy of this cluster, uses the same prefix, or that metadata topic has lost "
+      "records",
       label_, foreign.size(), tiering::metadata_topic,
       shared_.storage.object_name(foreign.front(), SegmentObject::log));
 }
@@ -349,18 +350,19 @@ void TieredPartition::note_missing(const Comparison& found) {
   next_reminder_ = shared_.reactor.now() + reminder_interval;
   if (findings_.sees_no_segment && shared_.claims.lacks_marker()) {
     shared_.logger.error(
-        "This broker sees none of the remote segments of {}: {}. Either it does not use the store to which they were "
-        "uploaded, as when a share is not mounted, or the store was emptied",
+        "This broker sees none of the remote segments of {}: {}. Either the broker does not use the store to which "
+        "they were uploaded, for example because a network share is not mounted, or the store was emptied",
         label_, found.example);
   } else if (findings_.sees_no_segment) {
     shared_.logger.error(
         "This broker sees none of the remote segments of {}: {}. If the cluster was restored from a backup, the topic "
-        "or these records were deleted after it: restore the objects from the bucket's older versions, or delete the "
-        "topic again. Otherwise check that this is the store to which they were uploaded",
+        "or these records were deleted after the backup: restore the objects from the bucket's older versions, or "
+        "delete the topic again. Otherwise check that this is the store to which they were uploaded",
         label_, found.example);
   } else {
-    shared_.logger.error("The store lacks objects of {} remote segment(s) of {}, and {} of them are not local here: {}",
-                         found.missing, label_, found.unreadable, found.example);
+    shared_.logger.error(
+        "The store lacks objects of {} remote segment(s) of {}, and {} of them have no local copy on this broker: {}",
+        found.missing, label_, found.unreadable, found.example);
   }
 }
 

@@ -47,7 +47,7 @@ io::Task<void> TieredPartition::confirm() {
   if (confirmed.has_value()) {
     findings_.failed_confirmations = 0;
   } else if (++findings_.failed_confirmations == Findings::failures_per_fault) {
-    shared_.logger.error("{} keeps its local segments, because their copies cannot be checked: {}", label_,
+    shared_.logger.error("{} keeps its local segments, because their remote copies cannot be checked: {}", label_,
                          confirmed.error().text);
   }
   answer_retention(confirmed.value_or(no_offset));
@@ -138,8 +138,9 @@ io::Task<Result<Offset>> TieredPartition::find_confirmed_end() {
   if (first.segment.has_value() && first.segment->may_vanish()) {
     // The leader uploads in order, so it is still at work unless the last segment is sound.
     if (!(*index().finished().rbegin())->may_vanish())
-      problem = fmt::format("{} may be deleted at any time, and the leader has not replaced it",
-                            shared_.storage.object_name(key_of(*first.segment), SegmentObject::log));
+      problem =
+          fmt::format("{} is not a reliable copy and may be deleted at any time, and the leader has not replaced it",
+                      shared_.storage.object_name(key_of(*first.segment), SegmentObject::log));
   } else if (first.segment.has_value() && failed.has_value() && failed->first == first.segment->id) {
     problem = failed->second.text;
     is_refused = is_inaccessible(failed->second);
@@ -159,15 +160,16 @@ io::Task<Result<Offset>> TieredPartition::find_confirmed_end() {
 void TieredPartition::note_kept(Offset from, const std::string& problem) {
   const bool is_new = !std::exchange(findings_.keeps_segments, !problem.empty());
   if (problem.empty()) {
-    if (!is_new) shared_.logger.info("The copies of the local segments of {} are in the store again", label_);
+    if (!is_new) shared_.logger.info("The remote copies of the local segments of {} are in the store again", label_);
     return;
   }
   if (is_new) next_audit_ = {};  // it tells whether the whole store is another one
   if (is_new || shared_.reactor.now() >= next_reminder_) {
     next_reminder_ = shared_.reactor.now() + reminder_interval;
     if (findings_.keeps_inaccessible)
-      return shared_.logger.error("{} keeps its local records from offset {} on, because it cannot read their copy: {}",
-                                  label_, from, problem);
+      return shared_.logger.error(
+          "{} keeps its local records from offset {} on, because it cannot read their remote copy: {}", label_, from,
+          problem);
     shared_.logger.error(
         "{} keeps its local records from offset {} on, which may be their last copy: {}. Check that all brokers use "
         "the same store. If objects are lost, restore them, or make this broker the leader, which uploads them again",

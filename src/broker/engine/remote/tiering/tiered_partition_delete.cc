@@ -146,8 +146,9 @@ io::Task<Result<void>> TieredPartition::recover_copy(tiering::RemoteSegment segm
   const RemoteSegmentKey key = key_of(segment);
   const auto epochs = co_await shared_.storage.read_index(key, RemoteIndex::leader_epochs);
   if (!epochs.has_value()) co_return failure(epochs.error().text);
-  shared_.logger.warn("{} is the only copy of offsets of {}; the lost record of its upload is written again",
-                      shared_.storage.object_name(key, SegmentObject::log), label_);
+  shared_.logger.warn(
+      "{} is the only copy of some records of {}; the lost metadata record of its upload is written again",
+      shared_.storage.object_name(key, SegmentObject::log), label_);
   ++shared_.counters.restored_segments;
   auto written = co_await record(update_of(segment, SegmentState::copy_finished));
   co_return written;
@@ -193,7 +194,8 @@ io::Task<Result<void>> TieredPartition::delete_all() {
     if (!deleted.has_value()) co_return std::unexpected(deleted.error());
     is_refused = !*deleted;
   }
-  if (is_refused && !is_deleted) co_return failure("the store has segments of a second writer");
+  if (is_refused && !is_deleted)
+    co_return failure("the store has segments of a second writer, such as a copy of this cluster");
   if (role_.kind == TieringRole::Kind::finishing) {
     is_collected_ = is_loaded() && all_due().empty();
     if (is_collected_) metadata_.note_disabled(name_.id);

@@ -106,7 +106,7 @@ io::Task<void> TieredPartition::wait_for_quota() {
     if (pause == Duration{}) co_return;
     if (now >= shared_.next_quota_notice) {
       shared_.next_quota_notice = now + Duration::from_seconds(600);
-      shared_.logger.info("Uploads wait for remote.log.manager.copy.max.bytes.per.second");
+      shared_.logger.info("Uploads are throttled by remote.log.manager.copy.max.bytes.per.second");
     }
     shared_.counters.copy_throttle_ms += static_cast<std::uint64_t>(pause.ms());
     co_await shared_.reactor.sleep_until(now + pause);

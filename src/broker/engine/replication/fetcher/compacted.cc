@@ -23,12 +23,13 @@ constexpr std::uint32_t attempts_before_error = 5;
 void log_slow_copy(const Logger& logger, const Partition::Identity& partition, std::uint32_t attempts) {
   if (attempts < attempts_before_error)
     return logger.warn(
-        "{}-{} will be copied again: its leader has compacted it, and the copy took too long for its "
+        "{}-{} will be copied again: its leader has compacted it, and replication took too long for the topic's "
         "delete.retention.ms",
         partition.topic, partition.id.index);
   logger.error(
-      "{}-{} stays out of sync: its leader has compacted it during each of {} copies. Raise its delete.retention.ms to "
-      "twice the time of a copy, or raise the replication throttle",
+      "{}-{} stays out of sync: its leader has compacted it during each of {} attempts to replicate it. Raise the "
+      "topic's delete.retention.ms to twice the time needed to replicate the partition, or raise the replication "
+      "throttle",
       partition.topic, partition.id.index, attempts);
 }
 

@@ -149,7 +149,7 @@ io::Task<void> LeaderLoop::rebuild(TopicPartition id, LeadersRange leaders, Rebu
     if (copies == nullptr) {
       history = failure("this broker has no remote storage (remote.log.storage.system.enable)");
     } else if (find(id) == nullptr || !find(id)->store().is_tiered()) {
-      history = failure("the topic does not have remote.storage.enable=true here");
+      history = failure("the topic does not have remote.storage.enable=true on this broker");
     } else {
       const bool may_skip = why == Rebuild::behind && !followed_.at(id).copies_local_log;
       const RemoteCopies::HistoryQuery query{id, leaders.start, leaders.resume_at, leaders.epoch,
@@ -170,7 +170,7 @@ io::Task<void> LeaderLoop::rebuild(TopicPartition id, LeadersRange leaders, Rebu
     const Partition* const partition = shared_.host.find(id);
     if (error == ErrorCode::none && partition != nullptr) {
       ++shared_.counters.restarts;
-      logger_.info("{}-{} continues at offset {}; its records from offset {} up to there are in remote storage",
+      logger_.info("{}-{} continues at offset {}; its earlier records, from offset {} on, are in remote storage",
                    partition->identity().topic, id.index, end, leaders.start);
     }
   }
@@ -196,7 +196,7 @@ io::Task<Result<void>> LeaderLoop::check_reliance(TopicPartition id, LeadersRang
                                          shared_.options.node_id};
   Result<void> checked = co_await copies.check_objects(discarded, history.epochs);
   if (!checked.has_value())
-    co_return failure("it keeps its local records, which may be the last copy: " + checked.error().text);
+    co_return failure("this replica keeps its local records, which may be the last copy: " + checked.error().text);
   const RemoteCopies::Reliance skipped{id, leaders.local_start, history.end};
   checked = co_await copies.check_objects(skipped, history.epochs);
   if (const auto followed = followed_.find(id); followed != followed_.end() && !checked.has_value())

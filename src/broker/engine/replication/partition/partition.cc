@@ -51,7 +51,8 @@ io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::op
   high_watermark_ = std::clamp(high_watermark.value_or(0), store_.local_start(), store_.end());
   store_.admission().mutable_producers().on_high_watermark(high_watermark_);
   if (failed_)
-    co_return std::unexpected(OpenFailure{{fmt::format("the directory of {} failed while it was opened", name_)}});
+    co_return std::unexpected(
+        OpenFailure{{fmt::format("the directory of {} failed while it was being opened", name_)}});
   online_ = true;
   co_return opened;
 }

@@ -88,8 +88,8 @@ void Partition::skip_used_offsets() {
   if (!store_.settings().mirror.empty() || next_offset_ - store_.end() > skipped_offsets_max) next_offset_ = 0;
   if (store_.end() < next_offset_)
     logger_.warn(
-        "{} continues at offset {}, because offsets {} to {} were assigned before; the log has no records at those "
-        "offsets",
+        "{} continues at offset {}, because offsets {} to {} were already assigned to earlier records; the log has no "
+        "records at those offsets",
         name_, next_offset_, store_.end(), next_offset_ - 1);
   while (store_.end() < next_offset_) {
     const std::vector<std::uint8_t> batch = skipping_batch(identity_.topic, store_.end(), next_offset_, leader_epoch_);

@@ -205,8 +205,9 @@ io::Task<void> LogOpener::remove_origins(const HostedPartition& hosted, std::opt
     const auto removed =
         co_await remove_origin_note(partition_deps_.reactor.files(), root, hosted.assignment.partition);
     if (!removed.has_value())
-      logger_.warn("Removing the origin note of {} from {} failed: {}", hosted.partition->identity().path, root,
-                   io::io_error_text(removed.error()));
+      logger_.warn(
+          "Removing the origin note (the file that identifies the previous log directory) of {} from {} failed: {}",
+          hosted.partition->identity().path, root, io::io_error_text(removed.error()));
   }
 }
 

@@ -102,7 +102,9 @@ io::Task<AppendOutcome> MirrorTruncator::cut(TopicPartition id, Offset end, Appe
     if (is_ready && is_secured) break;
     is_secured = false;
     if (is_ready) {
-      outcome.message = "The records are not set aside yet. If that has failed, the leader's log says why.";
+      outcome.message =
+          "The records to be truncated are not set aside (saved to a file) yet. If saving has failed, the leader's "
+          "server log gives the reason.";
       is_secured = co_await deps_.set_aside.secure(id, partition->leader_epoch(), end, SetAside::Reason::mirrored);
     }
     if (is_secured) continue;

@@ -170,8 +170,8 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   ++(written ? counters_.truncations : counters_.failures);
   if (written) {
     logger_.error(
-        "The leader lacks {}, which are committed below offset {}. They are set aside in {} for {} ms; "
-        "`highwater produce TOPIC --segment FILE` writes them again",
+        "The leader lacks {}, which are committed below offset {}. They are set aside in {} for {} ms; `highwater "
+        "produce TOPIC --segment FILE` writes them to the topic again",
         records, partition.high_watermark(), path, options_.retention.ms());
   } else if (may_drop) {
     logger_.error(

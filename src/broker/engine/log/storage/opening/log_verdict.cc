@@ -129,12 +129,13 @@ io::Task<Loaded<void>> LogLoader::set_aside_rest(Segment& segment) {
     copied = co_await copy_sound_batches(store_.reactor(), store_.shared().files, std::move(parts), path);
   if (!copied.has_value() && (evidence_.syncs_each_write || copied.error() != io::IoError::no_space))
     co_return std::unexpected(broken(path, copied.error()));
-  store_.logger().warn("{} intact batch(es) of {} follow, with offsets {} to {}, and are {}. {}", found->count,
-                       store_.directory(), found->first_offset, found->last_offset,
+  store_.logger().warn("{} intact batch(es) of {} follow the invalid data, with offsets {} to {}, and are {}. {}",
+                       found->count, store_.directory(), found->first_offset, found->last_offset,
                        copied.has_value() ? "set aside in " + path : "dropped for lack of space",
-                       evidence_.syncs_each_write ? "This is normal after a power failure, and they were not "
-                                                    "acknowledged. After any other crash, check the disk"
-                                                  : "With log.durability=page-cache they may have been acknowledged");
+                       evidence_.syncs_each_write
+                           ? "This is normal after a power failure, and the batches were not acknowledged. After any "
+                             "other crash, check the disk"
+                           : "With log.durability=page-cache the batches may have been acknowledged");
   co_return Loaded<void>{};
 }
 

@@ -205,7 +205,8 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::rebuild(Scan& scan) {
   const End end = co_await read_log(scan);
   if (end != End::enough) co_return end;
   if (scan.checked_from != 0 && scan.from != store_.first_segment_base()) co_return End::log_changed;
-  store_.logger().warn("The transaction indexes of {} do not match its markers; rebuilding them", store_.directory());
+  store_.logger().warn("The transaction indexes of {} do not match its transaction markers; rebuilding them",
+                       store_.directory());
   const std::vector<AbortedTxn> aborted = scan.outcomes.aborted();
   for (const auto& segment : store_.segments()) {
     const auto first = std::ranges::lower_bound(aborted, segment->base, {}, &AbortedTxn::last_offset);
