@@ -229,8 +229,9 @@ void AutoBalancer::cancel_moves_onto_dead_brokers(const Snapshot& snapshot, Batc
   }
   std::vector<std::string> warnings;
   for (const auto& [id, state] : awaited)
-    warnings.push_back(fmt::format("Reassignments wait for broker {}, {}. They are cancelled if that lasts for {} s.",
-                                   id, state, snapshot.settings.dead_after.ms() / 1000));
+    warnings.push_back(
+        fmt::format("Reassignments wait for broker {}, {}. They are cancelled if this condition lasts for {} s.", id,
+                    state, snapshot.settings.dead_after.ms() / 1000));
   if (!warnings.empty()) warn(std::move(warnings), batch);
 }
 

@@ -162,8 +162,9 @@ void ClassicGroups::join_new(ClassicGroup& group, Join& join) {
     book_.log.info("Dynamic member with unknown member id joins group {} in {} state and gets the member id {}.",
                    group.id(), group.state_name(), id);
   } else if (group.pending_members() == pending_members_told) {
-    book_.log.warn("Group {} has issued {} member ids that no member has joined with. Further ones are not logged.",
-                   group.id(), pending_members_told);
+    book_.log.warn(
+        "Group {} has issued {} member ids that no member has joined with. Further member ids are not logged.",
+        group.id(), pending_members_told);
   }
   if (!knows_id_first) return add_member(group, join, std::move(id));
   refuse(join.request, id, ErrorCode::member_id_required);

@@ -135,7 +135,7 @@ TEST_CASE("a crowd that asks for ids does not fill the log") {
   for (std::size_t i = 0; i < 3 * pending_members_told; ++i) bench.join({});
   CHECK(bench.group()->pending_members() == 3 * pending_members_told);
   CHECK(bench.log.count() <= pending_members_told + 1);
-  CHECK(bench.log.have("Further ones are not logged"));
+  CHECK(bench.log.have("Further member ids are not logged"));
 }
 
 TEST_CASE("a rebalance waits for members that were given their ids") {

@@ -78,7 +78,7 @@ void ClassicGroups::on_loaded(Now now) {
     if (size > 0 && block > 0 && group->generation() > 0 && group->generation() % block == 0) {
       // The log is all that heard of this generation, and the leader of the next has not assigned. Members that are new
       // have nothing yet, and what belonged to those who went is nobody's.
-      begin_rebalance(*group, fmt::format("Generation {} was never assigned.", group->generation()), now);
+      begin_rebalance(*group, fmt::format("Generation {} never received an assignment.", group->generation()), now);
       continue;
     }
     const auto size_max = static_cast<std::size_t>(book_.settings.classic_size_max);

@@ -37,9 +37,9 @@ std::string_view explain(AppendReject reject) {
     case AppendReject::larger_than_segment:
       return "the batch is larger than segment.bytes";
     case AppendReject::too_many_producers:
-      return "this partition has state for too many producers; idle producers expire";
+      return "this partition has state for too many producers; retry after idle producers have expired";
     case AppendReject::late_marker:
-      return "the marker arrived on an old connection, and the open transaction may be a later one";
+      return "the transaction marker arrived on an old connection, and the open transaction may be a later one";
   }
   HW_CHECK(false);
 }

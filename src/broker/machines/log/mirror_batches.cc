@@ -39,7 +39,7 @@ std::optional<MirrorRefusal> check_batch(const records::RawBatch& raw, Offset ne
     return refuse(ErrorCode::invalid_record, "extends the append beyond 2^40 offsets");
   if (static_cast<std::int64_t>(batch.size()) > target.segment_bytes) {
     return refuse(ErrorCode::record_list_too_large,
-                  fmt::format("has {} bytes. Raise the topic's segment.bytes to at least that", batch.size()));
+                  fmt::format("has {} bytes. Raise the topic's segment.bytes to at least that size", batch.size()));
   }
   return std::nullopt;
 }

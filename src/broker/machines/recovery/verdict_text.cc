@@ -72,7 +72,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::none:
       return "";
     case Cause::marked:
-      return fmt::format("it lost records before this start, as {}/highwater-suspect says", path);
+      return fmt::format("it lost records before this start, according to {}/highwater-suspect", path);
     case Cause::folder_missing:
       return describe_missing_folder(verdict, path);
     case Cause::directory_gone:
@@ -103,7 +103,8 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::copied_without_journal:
       return fmt::format(
           "{} was copied after a crash from a log directory that is gone, whose journal may have had newer records (if "
-          "it still exists, run `highwater journal replay` on it and replace this directory with a new copy)",
+          "that log directory still exists, run `highwater journal replay` on it and replace this directory with a new "
+          "copy)",
           path);
     case Cause::topic_id_unknown:
       return "its topic id is unknown";
@@ -133,7 +134,7 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::unconfirmed_offset:
       return fmt::format(
           "the last batch of {}, at byte {}, begins above offset {}, and no checkpoint shows whether compaction or "
-          "damage has caused that",
+          "damage has caused the skipped offsets",
           path, verdict.position, verdict.offset);
     case Cause::gap:
       return fmt::format("{} ends at offset {}, although the next segment begins at {}{}", path, verdict.offset,

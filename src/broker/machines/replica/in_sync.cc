@@ -71,13 +71,16 @@ Violation InSync::find_violation() const {
     if (!joining_.empty()) return "a replica is joining the ISR without a proposal";
     return ask_again_at_ != Instant::never() ? "a retry is scheduled without an ISR proposal" : nullptr;
   }
-  if (wish_->partition_epoch != partition_epoch_) return "an ISR proposal has outlived its partition epoch";
+  if (wish_->partition_epoch != partition_epoch_) return "an ISR proposal has an outdated partition epoch";
   std::size_t outside = 0;
   for (const InSyncWish::Member& member : wish_->in_sync) {
-    if (!may_have(member.node)) return "the high watermark would not wait for a proposed replica";
+    if (!may_have(member.node))
+      return "a replica in the proposed ISR is not included in the high watermark calculation";
     if (!has(member.node)) ++outside;
   }
-  return outside != joining_.size() ? "a replica is joining the ISR that was not proposed, or is a member" : nullptr;
+  return outside != joining_.size()
+             ? "a replica that is joining the ISR is not in the ISR proposal, or is already in the ISR"
+             : nullptr;
 }
 
 }  // namespace highwater::replica

@@ -69,11 +69,13 @@ DeadLetterRoute route_dead_letters(const metadata::MetadataImage& image, const D
   if (const std::string problem = api::topic_name_problem(name); !problem.empty())
     return waiting(DeadLetterObstacle::invalid_name, printable(problem) + '.');
   if (name.starts_with("__"))
-    return waiting(DeadLetterObstacle::invalid_name, fmt::format("The name {} is reserved for internal topics.", name));
-  if (!name.starts_with(rules.prefix))
     return waiting(DeadLetterObstacle::invalid_name,
-                   fmt::format("The name {} does not begin with {}, the errors.deadletterqueue.topic.name.prefix.",
-                               name, rules.prefix));
+                   fmt::format("The topic name {} is reserved for internal topics.", name));
+  if (!name.starts_with(rules.prefix))
+    return waiting(
+        DeadLetterObstacle::invalid_name,
+        fmt::format("The topic name {} does not begin with {}, the value of errors.deadletterqueue.topic.name.prefix.",
+                    name, rules.prefix));
   const metadata::TopicImage* topic = image.find_topic(name);
   if (topic == nullptr && rules.creates_topics) return {.action = DeadLetterRoute::Action::create_topic, .topic = name};
   if (topic == nullptr || topic->partitions.size() == 0)

@@ -57,10 +57,12 @@ AckResult SharePartition::check(Holder holder, const AckBatch& batch) const {
   for (auto at = range_at(batch.first); at != ranges_.end() && at->first <= batch.last; ++at) {
     if (at->second.state != State::acquired)
       return {ErrorCode::invalid_record_state, "A record is not acquired: it was acknowledged, or its lock expired."};
-    if (at->second.holder != holder) return {ErrorCode::invalid_record_state, "Another member has acquired a record."};
+    if (at->second.holder != holder)
+      return {ErrorCode::invalid_record_state, "Another member has acquired a record that the request acknowledges."};
   }
   if (!settings_.renew_enabled && renews(batch))
-    return {ErrorCode::invalid_record_state, "The group has share.renew.acknowledge.enable=false."};
+    return {ErrorCode::invalid_record_state,
+            "Locks cannot be renewed, because the group has share.renew.acknowledge.enable=false."};
   return {};
 }
 

@@ -48,9 +48,9 @@ Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now)
   const bool is_repeated = old != nullptr && initialize.state_epoch == old->state_epoch;
   if (is_repeated && initialize.start_offset == -1) return {};
   if (key.group.size() > group_bytes_max)
-    return invalid(fmt::format("A group id has at most {} bytes.", group_bytes_max));
+    return invalid(fmt::format("A group id must have at most {} bytes.", group_bytes_max));
   if (old == nullptr && count_ >= share_partitions_max)
-    return invalid(fmt::format("A coordinator holds at most {} share partitions.", share_partitions_max));
+    return invalid(fmt::format("A coordinator can hold at most {} share partitions.", share_partitions_max));
   State state;
   state.snapshot_epoch = old == nullptr ? -1 : old->snapshot_epoch;
   state.state_epoch = initialize.state_epoch;
@@ -95,7 +95,7 @@ Outcome StateMachine::run(const Key& key, const Write& write, Now now) {
   // Each added range can split a known one in two.
   if (state->batches.size() + 2 * change.batches.size() > batches_max &&
       std::max(merged(state->batches, change.batches, start).size(), change.batches.size()) > batches_max)
-    return invalid(fmt::format("A share partition has at most {} state batches.", batches_max));
+    return invalid(fmt::format("A share partition can have at most {} state batches.", batches_max));
   write_change(key, *state, change, now);
   return {};
 }

@@ -49,7 +49,7 @@ Result<void> take_fields(const UpdateRecord& /*record*/, SegmentUpdate& /*update
 Result<void> take_fields(const SegmentRecord& record, RemoteSegment& segment) {
   if (record.start_offset < 0 || record.end_offset < record.start_offset || record.end_offset == INT64_MAX ||
       record.segment_size_in_bytes < 0)
-    return failure("its offsets or its size are impossible");
+    return failure("its offsets or its size are invalid");
   segment.base_offset = record.start_offset;
   segment.last_offset = record.end_offset;
   segment.max_timestamp_ms = record.max_timestamp_ms;

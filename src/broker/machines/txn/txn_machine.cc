@@ -115,7 +115,9 @@ TxnMachine::Outcome TxnMachine::decide(const std::string& id, const EndTransacti
   if (old.state == (commits ? State::complete_commit : State::complete_abort)) return Answer{};
   if (old.state != State::ongoing) return refuse_end(id, what, old.state);
   if (may_be_late(*entry, what)) {
-    log_.info("An EndTxn of {} arrived on an old connection, which is closed so that the producer sends it again", id);
+    log_.info(
+        "An EndTxn request of {} arrived on an old connection, which is closed so that the producer sends it again",
+        id);
     return Answer{.error = ErrorCode::network_exception};
   }
   Transaction next = old;
