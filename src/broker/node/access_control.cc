@@ -29,8 +29,8 @@ void warn_if_acls_are_ignored(const configs::BrokerSettings& settings, const met
   const metadata::AclIndex& acls = image.acl_index();
   if (!acls.by_range().empty() && !acls.ranges_grant() && configs::has_authorizer(settings.text))
     log.warn(
-        "Some ACLs name an address range, such as {:.256}. Earlier releases ignore them. This node enforces each DENY; "
-        "an ALLOW grants access once metadata.version is 4.4-IV1",
+        "Some ACLs name an address range, such as {:.256}. Earlier releases ignore them. This node enforces such DENY "
+        "ACLs; such ALLOW ACLs grant access once metadata.version is 4.4-IV1",
         acls.by_range().begin()->second->host);
   const std::size_t count = image.acls().size();
   if (count == 0 || configs::has_authorizer(settings.text)) return;

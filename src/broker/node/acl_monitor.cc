@@ -66,11 +66,11 @@ void AclMonitor::follow_nodes(const metadata::MetadataImage& image) {
   if (node == no_node) {
     deps_.log.info("All nodes apply the ACLs of groups");
   } else if (accepts_mixed_cluster_) {
-    deps_.log.warn("Node {} ignores groups, so it enforces neither DENY nor ALLOW ACLs of groups", node);
+    deps_.log.warn("Node {} ignores groups of users, so it enforces neither DENY nor ALLOW ACLs of groups", node);
   } else {
     deps_.log.warn(
-        "Node {} ignores groups, so it enforces no DENY of a group. Groups grant nothing until it is upgraded or "
-        "unregistered, unless {}=true",
+        "Node {} ignores groups of users, so it does not enforce DENY ACLs of groups. ALLOW ACLs of groups grant "
+        "nothing until that node is upgraded or unregistered, unless {}=true",
         node, mixed_cluster_key);
   }
 }

@@ -134,8 +134,9 @@ io::Task<Result<void>> CertificateReloader::finish_start(const metadata::ImageHa
     const io::tls::ContextHandle server = listener.server()->current();
     if (listener.name() != settings_.inter_broker_listener_name || client == nullptr || server == nullptr) continue;
     if (const auto accepted = try_handshake(*client, *server); !accepted)
-      co_return failure(fmt::format("listener {}: brokers with these stores cannot connect to each other: {}",
-                                    listener.name(), accepted.error().text));
+      co_return failure(
+          fmt::format("listener {}: brokers with these key stores and trust stores cannot connect to each other: {}",
+                      listener.name(), accepted.error().text));
   }
   serving_ = true;
   co_return Result<void>();

@@ -159,8 +159,9 @@ std::int32_t ConnectionFeed::descriptors_for_connections() const {
 void ConnectionFeed::on_connection_waits(Instant now) {
   if (now < next_warning_ || std::cmp_less(brokers_.owner.quotas().connections(), brokers_.limit)) return;
   next_warning_ = now + limit_warning_interval;
-  log_.warn("New connections wait, because the limit of {} is reached. Look for a client that leaks them, or raise {}",
-            brokers_.limit, brokers_.limit < brokers_.most ? "max.connections" : "the limit of open files (ulimit -n)");
+  log_.warn(
+      "New connections wait, because the limit of {} is reached. Look for a client that leaks connections, or raise {}",
+      brokers_.limit, brokers_.limit < brokers_.most ? "max.connections" : "the limit of open files (ulimit -n)");
 }
 
 ConnectionFeed::Counter ConnectionFeed::counter_of(const std::string& listener) {

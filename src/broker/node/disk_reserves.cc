@@ -161,8 +161,8 @@ io::Task<bool> DiskReserves::resize(Directory& directory) {
   if (wanted < held) {
     done = co_await shrink_reserve(reactor_.files(), directory.path, static_cast<std::uint64_t>(wanted));
     if (done && directory.reserve.is_full())
-      log_.warn("Released {:.1f} MiB of {}, which now holds {:.1f} MiB", in_mebibytes(held - wanted),
-                reserve_path(directory.path), in_mebibytes(wanted));
+      log_.warn("Released {:.1f} MiB of the disk reserve file {}, which now holds {:.1f} MiB",
+                in_mebibytes(held - wanted), reserve_path(directory.path), in_mebibytes(wanted));
   } else if (may_grow_ && (wanted > held || may_be_sparse)) {
     directory.budget.begin_growth(wanted - held);
     done = co_await grow_reserve(reactor_, calls_, directory.path, static_cast<std::uint64_t>(wanted));
@@ -171,8 +171,10 @@ io::Task<bool> DiskReserves::resize(Directory& directory) {
     co_return false;
   }
   if (!done && !directory.has_failed && done.error() != io::IoError::too_many_files)
-    log_.warn("{} cannot be resized to {} bytes: {}. Until it can, it may not help if another program fills the disk",
-              reserve_path(directory.path), wanted, io::io_error_text(done.error()));
+    log_.warn(
+        "{} cannot be resized to {} bytes: {}. Until it is resized, this disk reserve may not protect the node if "
+        "another program fills the disk",
+        reserve_path(directory.path), wanted, io::io_error_text(done.error()));
   directory.has_failed = !done;
   co_return true;
 }

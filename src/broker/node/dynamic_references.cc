@@ -20,9 +20,10 @@ bool is_spliced_into_pem(std::string_view key, const auth::ResolvedValue& value)
 
 Failure ListenerConfig::without_secrets(Failure cause) const {
   if (resolved_key.empty()) return cause;
-  return {fmt::format(
-      "the key store or trust store is invalid; set {} to a literal value to see the cause, which may quote that value",
-      resolved_key)};
+  return {
+      fmt::format("the key store or trust store is invalid; set {} to a literal value to see the cause, which is "
+                  "hidden because it may contain the config provider's value",
+                  resolved_key)};
 }
 
 Result<ListenerConfig> resolve_listener_config(const configs::BrokerLayers& layers, const std::string& listener) {
@@ -41,7 +42,7 @@ Result<ListenerConfig> resolve_listener_config(const configs::BrokerLayers& laye
     if (!resolved) return std::unexpected(resolved.error());
     if (resolved->substitutions.empty()) continue;
     if (is_spliced_into_pem(name, *resolved))
-      return failure(fmt::format("a reference in {} must be its whole value", name));
+      return failure(fmt::format("a config provider reference in {} must be the whole value", name));
     if (!key->sensitive()) config.resolved_key = name;
     value = std::move(resolved->text);
   }

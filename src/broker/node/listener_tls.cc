@@ -85,7 +85,8 @@ Result<void> ListenerTls::check_peers(const Contexts& previous, const Contexts& 
   Result<void> accepted = try_handshake(*previous.client, *next.server);
   if (accepted) accepted = try_handshake(*next.client, *previous.server);
   if (accepted) return {};
-  return failure("nodes with the old and the new stores could not connect to each other: " + accepted.error().text);
+  return failure("nodes with the old and the new key stores and trust stores could not connect to each other: " +
+                 accepted.error().text);
 }
 
 // Two steps of a change of CA can fall between two checks of the files. A refusal would be final, and leave this node

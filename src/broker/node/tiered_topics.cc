@@ -18,8 +18,8 @@ Result<void> check_not_tiered(const metadata::MetadataImage& image, const metada
   for (const auto& [index, partition] : topic.partitions)
     if (std::ranges::count(partition.replicas, broker) > 0)
       return failure(fmt::format(
-          "topic {} has remote.storage.enable=true and a replica on broker {}, which has no tiered storage: give "
-          "it the remote.log.* and rsm.config.* keys of the other brokers, or their highwater.remote.storage.url",
+          "topic {} has remote.storage.enable=true and a replica on broker {}, which has no tiered storage: give that "
+          "broker the remote.log.* and rsm.config.* keys of the other brokers, or their highwater.remote.storage.url",
           topic.name, broker));
   return {};
 }

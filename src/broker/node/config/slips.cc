@@ -123,7 +123,7 @@ std::string_view slip_in_folder(std::string_view written) {
   for (const auto& [text, cause] : odd_beginnings)
     if (path.starts_with(text)) return cause;
   for (const std::string_view separator : {";/", ":/", " /", "|/", "\uFF0C/", "\u3001/"})
-    if (path.contains(separator)) return "directories are separated by commas";
+    if (path.contains(separator)) return "directories must be separated by commas";
   if (ends_a_sentence(path)) return "the trailing punctuation is part of the value; remove it";
   return {};
 }
@@ -196,9 +196,10 @@ Result<void> check_spelling(const configs::ConfigMap& values) {
   for (const auto& [name, value] : values) {
     if (configs::find_config(configs::Scope::broker, name) != nullptr || is_commented_out(name)) continue;
     if (const ConfigKey* meant = configs::find_respelled(configs::Scope::broker, name); is_missed(values, meant))
-      return failure(fmt::format("Configuration '{}' is not known: {}; write it as {}", name,
-                                 is_ascii(name) ? "case and dots matter" : "it contains an invisible character",
-                                 meant->name));
+      return failure(
+          fmt::format("Configuration '{}' is not known: {}; write it as {}", name,
+                      is_ascii(name) ? "letter case and dots must match exactly" : "it contains an invisible character",
+                      meant->name));
     if (const ConfigKey* meant = key_cut_by_blank(name, value); is_missed(values, meant))
       return failure(fmt::format("Configuration '{}' is not known: a key ends at the first space; write it as {}", name,
                                  meant->name));

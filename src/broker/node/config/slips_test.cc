@@ -78,7 +78,7 @@ TEST_CASE("the quotes, blanks and dashes of word processors are told, as java re
 
 TEST_CASE("a needed key in capitals is told, another one is only warned about") {
   CHECK(spelling({{"Node.Id", "7"}}) ==
-        "Configuration 'Node.Id' is not known: case and dots matter; write it as node.id");
+        "Configuration 'Node.Id' is not known: letter case and dots must match exactly; write it as node.id");
   CHECK(spelling({{"log_dirs", "/data"}}).ends_with("write it as log.dirs"));
   CHECK(spelling({{"KAFKA_PROCESS_ROLES", "broker,controller"}}).ends_with("write it as process.roles"));
   CHECK(spelling({{"Node.Id", "7"}, {"node.id", "7"}}).empty());

@@ -67,8 +67,8 @@ std::optional<std::string> old_clients_warning(std::int16_t metadata_version) {
   const metadata::MetadataVersion* const version = metadata::find_metadata_version(metadata_version);
   if (version == nullptr || !version->release.starts_with("3.")) return std::nullopt;
   return fmt::format(
-      "The cluster's metadata.version is {}, so it may have clients of the protocol versions that Kafka 4.0 removed, "
-      "such as Produce 2. Highwater refuses them.",
+      "The cluster's metadata.version is {}, so it may have clients that use the protocol versions that Kafka 4.0 "
+      "removed, such as Produce 2. Highwater refuses those versions.",
       version->text());
 }
 

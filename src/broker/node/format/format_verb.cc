@@ -205,11 +205,11 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
   const std::vector<RunningController> controllers = find_running_controllers(reactor, settings, options.cluster_id);
   for (const RunningController& other : controllers) {
     if (other.leader == no_node || other.leader == settings.node_id) continue;
-    fmt::print(stderr,
-               "Warning: this cluster is running, and node {} leads it. Formatting as with --no-initial-controllers, "
-               "so node {} "
-               "joins it without a vote. After its start, highwater status says how to make it a voter.\n",
-               other.leader, settings.node_id);
+    fmt::print(
+        stderr,
+        "Warning: this cluster is running, and node {} leads it. Formatting as with --no-initial-controllers, so node "
+        "{} joins it without a vote. After the node has started, `highwater status` shows how to make it a voter.\n",
+        other.leader, settings.node_id);
     options.standalone_voter.reset();
     options.initial_voters.clear();
     return {};

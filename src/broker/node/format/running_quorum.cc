@@ -17,7 +17,8 @@ namespace {
 constexpr Duration search_time_max = Duration::from_seconds(3);
 
 RunningController undecided(const std::string& address, std::string_view cause) {
-  return {.address = address, .problem = "could not be asked whether one exists: " + std::string(cause)};
+  return {.address = address,
+          .problem = "could not be asked whether the cluster already exists: " + std::string(cause)};
 }
 
 // A controller refuses a fetch in epoch 0 with its own epoch and leader, even before it has applied any metadata

@@ -45,8 +45,8 @@ void print_store_permissions(const configs::ConfigMap& values) {
   if (settings->store.backend == Backend::gcs) needed = "storage.objects.list";
   if (settings->store.backend == Backend::azure) needed = "the permission to list blobs (l in a SAS)";
   fmt::print(
-      "Remote storage\n  warning  Highwater lists the store, which Aiven's plug-in never does. Grant {} before the "
-      "switch, or nothing is uploaded and the disks fill. The permissions were not tested\n",
+      "Remote storage\n  warning  Highwater lists the objects in the store, which Aiven's plug-in never does. Grant {} "
+      "before the switch to Highwater, or nothing is uploaded and the disks fill. The permissions were not tested\n",
       needed);
 }
 
@@ -133,7 +133,7 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
   fmt::print("To switch back to Apache Kafka\n");
   fmt::print("  kill -TERM PID    # highwater's process; wait until it exits with status 0\n");
   fmt::print("  highwater journal replay{}    # needed only after a crash\n", replayed);
-  fmt::print("  kafka-server-start.sh {}    # Apache's, of the release that ran before\n", start);
+  fmt::print("  kafka-server-start.sh {}    # Apache's script, from the release that ran before\n", start);
 }
 
 ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values) {

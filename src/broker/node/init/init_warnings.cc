@@ -18,7 +18,7 @@ namespace highwater::node {
 namespace {
 
 constexpr const char* finding_old_clients =
-    " Only Apache Kafka can list them: on 3.9, set each broker's kafka.request.logger to INFO, and look for "
+    " Only Apache Kafka can list such clients: on 3.9, set each broker's kafka.request.logger to INFO, and look for "
     "requestApiVersionDeprecated in its log. The guide's page \"Moving from Apache Kafka\" has the commands.";
 constexpr const char* missing_scripts =
     "Highwater lacks the scripts connect-plugin-path, kafka-jmx, kafka-mirror-maker, kafka-replica-verification, "
@@ -52,8 +52,8 @@ void print_takeover_warnings(const configs::ConfigMap& values, const std::vector
   if (const auto warning = old_clients_warning(facts.metadata_version))
     print("warning", *warning + finding_old_clients);
   if (facts.metadata_version == 0)
-    print("note", std::string("The cluster's version could not be read. Highwater refuses clients of the protocol "
-                              "versions that Kafka 4.0 removed.") +
+    print("note", std::string("The cluster's version could not be read. Highwater refuses clients that use the "
+                              "protocol versions that Kafka 4.0 removed.") +
                       finding_old_clients);
   const std::optional<std::string> running = options_of_running_node(facts.directories);
   const std::vector<std::string> of_jvm = jvm_warnings(running.value_or(java_options_of_environment()), values);

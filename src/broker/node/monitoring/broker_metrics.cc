@@ -159,15 +159,19 @@ void write_logs(const Snapshot& node, Report& out) {
   }
   out.counter("highwater_disk_handovers_total", "Replicas that left an ISR because their disk was unwritable.")
       .add(node.disk_handovers);
-  out.counter("highwater_disk_group_syncs_total", "Segments synced in groups because their disk had a backlog.")
+  out.counter("highwater_disk_group_syncs_total",
+              "Segments that were synced together with others because their disk had a backlog of syncs.")
       .add(node.group_syncs);
-  out.counter("highwater_journal_syncs_total", "Blocks written to the journals, each with one sync.")
+  out.counter("highwater_journal_syncs_total",
+              "Blocks written to the journals (the broker's write-ahead logs). Each block takes one sync.")
       .add(node.journal.blocks);
-  out.counter("highwater_journal_entries_total", "Partition writes that the journals made durable.")
+  out.counter("highwater_journal_entries_total",
+              "Partition writes made durable by the journals (the broker's write-ahead logs).")
       .add(node.journal.entries);
-  out.counter("highwater_journal_bytes_total", "Bytes written to the journals.").add(node.journal.bytes);
+  out.counter("highwater_journal_bytes_total", "Bytes written to the journals (the broker's write-ahead logs).")
+      .add(node.journal.bytes);
   out.counter("highwater_journal_overflows_total",
-              "Writes that synced their segment directly because the journal was full.")
+              "Writes that synced their segment directly because the journal (the broker's write-ahead log) was full.")
       .add(node.journal.overflows);
   out.counter("highwater_log_set_asides_total",
               "Times that a follower saved committed records to a file because its leader lacked them.")

@@ -88,7 +88,9 @@ void write_reserve(const ReserveSample& reserve, metrics::TextWriter& out) {
   const metrics::Labels labels{{"path", reserve.path}};
   out.gauge("highwater_log_dir_usable_bytes", "Free space above the disk reserve; 0 while producers are refused.")
       .add(labels, reserve.usable_bytes);
-  out.gauge("highwater_log_dir_reserve_file_bytes", "Size of the disk reserve file.").add(labels, reserve.file_bytes);
+  out.gauge("highwater_log_dir_reserve_file_bytes",
+            "Size of the file that reserves disk space for use when the disk is full.")
+      .add(labels, reserve.file_bytes);
   if (reserve.time_until_full.has_value())
     out.gauge("highwater_log_dir_time_until_full_seconds",
               "Estimated time until the disk is full and writes are rejected.")
@@ -185,7 +187,7 @@ class HttpEndpoint final : public Endpoint {
     out.gauge("highwater_node_info", "The node's id and version.")
         .add({{"node", std::to_string(settings_.node_id)}, {"version", HIGHWATER_VERSION}}, 1);
     if (settings_.is_broker)
-      out.gauge("kafka_server_kafkaserver_brokerstate", "1: starting, 3: running, 7: shutting down.")
+      out.gauge("kafka_server_kafkaserver_brokerstate", "The broker state. 1: starting, 3: running, 7: shutting down.")
           .add(static_cast<int>(state));
     return {200, std::string(metrics::content_type), out.text(), {}};
   }

@@ -67,11 +67,12 @@ struct LagWriter {
   const OffsetHistories& histories;
   Report& out;
   metrics::Family& offset = out.gauge("kafka_consumergroup_current_offset", "The committed offset.");
-  metrics::Family& offset_sum =
-      out.gauge("kafka_consumergroup_current_offset_sum", "Sum of the committed offsets of a topic's partitions.");
+  metrics::Family& offset_sum = out.gauge("kafka_consumergroup_current_offset_sum",
+                                          "A group's committed offsets, summed over a topic's partitions.");
   metrics::Family& lag = out.gauge("kafka_consumergroup_lag", "The high watermark minus the committed offset.");
   metrics::Family& lag_sum =
-      out.gauge("kafka_consumergroup_lag_sum", "Sum of the lags of a topic's partitions, if all of them are known.");
+      out.gauge("kafka_consumergroup_lag_sum",
+                "A group's lag, summed over a topic's partitions; reported only if every partition's lag is known.");
   metrics::Family& age = out.gauge("highwater_consumergroup_lag_seconds",
                                    "Estimated time since the oldest uncommitted record was written.");
   std::size_t unknown = 0;
@@ -117,7 +118,8 @@ void write_group_metrics(const Snapshot& node, OffsetHistories& histories, Insta
     members.add(labels, group.members);
     for (const GroupSample::Topic& topic : group.topics) lags.add(labels, topic);
   }
-  out.gauge("highwater_consumergroup_unknown_lags", "Committed offsets for which no leader returned a high watermark.")
+  out.gauge("highwater_consumergroup_unknown_lags",
+            "Committed offsets whose lag is unknown because no leader returned a high watermark.")
       .add(lags.unknown);
   out.gauge("highwater_consumergroups_omitted", "Groups omitted because a scrape reached its size limit.")
       .add(node.omitted_groups);

@@ -31,7 +31,9 @@ void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out
     if (use.limit != 0)
       out.gauge("highwater_memory_budget_bytes", "A component's share of the memory budget.").add(labels, use.limit);
     if (part == "listings" || part == "scans")
-      out.counter("highwater_memory_waits_total", "Listings and scans that waited for memory.").add(labels, use.waits);
+      out.counter("highwater_memory_waits_total",
+                  "Times that a request had to wait for memory to build a listing or to scan a log.")
+          .add(labels, use.waits);
   }
   write_allocator(out);
 }

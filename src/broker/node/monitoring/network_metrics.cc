@@ -18,7 +18,8 @@ void write_request_times(std::string_view request, const server::RequestTimes& t
                     labels, times.local);
   out.add_quantiles(prefix + "remotetimems", "Time waiting for disks, replicas or new records; sampled.", labels,
                     times.remote);
-  out.add_quantiles(prefix + "responsequeuetimems", "Time waiting for earlier responses; sampled.", labels,
+  out.add_quantiles(prefix + "responsequeuetimems",
+                    "Time that a response waits for earlier responses to be sent; sampled.", labels,
                     times.response_queue);
   out.add_quantiles(prefix + "responsesendtimems", "Time to write the response to the socket; sampled.", labels,
                     times.send);

@@ -16,10 +16,11 @@ void write_liveness_metrics(const engine::LivenessMetrics& liveness, Report& out
     out.gauge("highwater_peer_silence_limit_seconds",
               "Time without a response after which the peer is considered unresponsive.")
         .add(labels, static_cast<double>(peer.limit.us()) / 1e6);
-    out.gauge("highwater_peer_round_trip_seconds", "Smoothed round trip time of probes.")
+    out.gauge("highwater_peer_round_trip_seconds", "Smoothed round trip time of liveness probes to the peer.")
         .add(labels, static_cast<double>(peer.round_trip.us()) / 1e6);
   }
-  out.gauge("highwater_leader_lease_expired", "1 while this broker may have been replaced as leader.")
+  out.gauge("highwater_leader_lease_expired",
+            "1 while this broker's leader lease has expired, so other brokers may have taken over its partitions.")
       .add(liveness.holds_lease ? 0 : 1);
   out.counter("highwater_peer_silences_total", "Times that this node found a peer unresponsive.")
       .add(liveness.silences);
@@ -36,7 +37,8 @@ void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out) {
   out.gauge(raft + "current_state", "The node's role in the metadata quorum.")
       .add({{"current_state", quorum.state}}, 1);
   out.gauge(raft + "current_leader", "The leader of the quorum, or -1.").add(quorum.leader);
-  out.gauge(raft + "current_vote", "The node's vote in this epoch, or -1.").add(quorum.vote);
+  out.gauge(raft + "current_vote", "The id of the node that this node voted for in this epoch, or -1.")
+      .add(quorum.vote);
   out.gauge(raft + "current_epoch", "The epoch of the quorum.").add(quorum.epoch);
   out.gauge(raft + "high_watermark", "The high watermark of the metadata log.").add(quorum.high_watermark);
   out.gauge(raft + "log_end_offset", "The end offset of the metadata log.").add(quorum.log_end);
@@ -48,7 +50,8 @@ void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out) {
     out.gauge(raft + "commit_latency_avg", "Milliseconds from append to commit.")
         .add(1000 * commits.sum_seconds() / static_cast<double>(commits.count()));
   if (quorum.last_election)
-    out.gauge(raft + "election_latency_max", "Milliseconds of the last election in which the node was a candidate.")
+    out.gauge(raft + "election_latency_max",
+              "Duration in milliseconds of the last election in which the node was a candidate.")
         .add(quorum.last_election->ms());
 
   const std::string channel = out.name("kafka_server_raftchannelmetrics_", "kafka_server_raft_channel_metrics_");

@@ -13,9 +13,12 @@ void write_repair_metrics(const std::vector<engine::RepairCounters>& cores, Repo
   };
   std::uint64_t passes = cores.empty() ? 0 : UINT64_MAX;
   for (const RepairCounters& core : cores) passes = std::min(passes, core.scrub_passes);
-  out.counter("highwater_scrub_bytes_total", "Bytes that the scrubber has checked.")
+  out.counter("highwater_scrub_bytes_total",
+              "Bytes that the scrubber (the background check for damaged logs) has checked.")
       .add(sum(&RepairCounters::scrubbed_bytes));
-  out.counter("highwater_scrub_passes_total", "Passes of the scrubber over all logs.").add(passes);
+  out.counter("highwater_scrub_passes_total",
+              "Passes of the scrubber (the background check for damaged logs) over all logs.")
+      .add(passes);
   out.counter("highwater_log_damage_found_total", "Segments that were found damaged.")
       .add(sum(&RepairCounters::damage_found));
   out.counter("highwater_log_repairs_total", "Times that a segment was repaired from other replicas.")

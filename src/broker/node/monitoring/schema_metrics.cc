@@ -11,7 +11,7 @@ void write_schema_metrics(const SchemaSample& schemas, Report& out) {
   out.counter("highwater_schema_lookups_total", "Lookups in the Schema Registry.").add(schemas.lookups);
   out.counter("highwater_schema_lookup_failures_total", "Lookups that the Schema Registry did not answer.")
       .add(schemas.failed_lookups);
-  out.gauge("highwater_schema_cache_entries", "Cached results of lookups.").add(schemas.cache_entries);
+  out.gauge("highwater_schema_cache_entries", "Cached results of Schema Registry lookups.").add(schemas.cache_entries);
 }
 
 }  // namespace highwater::node::monitoring

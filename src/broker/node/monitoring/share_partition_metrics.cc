@@ -9,7 +9,7 @@ namespace {
 
 void write_share_traffic(const engine::ShareTraffic& traffic, Report& out) {
   const std::string prefix = "kafka_server_brokertopicmetrics_";
-  out.meter(prefix + "totalsharefetchrequests", "Share fetches of partitions.").add(traffic.fetches);
+  out.meter(prefix + "totalsharefetchrequests", "Share fetch requests, counted per partition.").add(traffic.fetches);
   out.meter(prefix + "failedsharefetchrequests", "Failed share fetches.").add(traffic.failed_fetches);
   out.meter(prefix + "totalshareacknowledgementrequests", "Acknowledgements for partitions.")
       .add(traffic.acknowledgements);
@@ -19,11 +19,13 @@ void write_share_traffic(const engine::ShareTraffic& traffic, Report& out) {
 
 void write_dead_letter_counters(const engine::ShareCounters& counters, Report& out) {
   const std::string prefix = "kafka_server_sharegroupmetrics_deadletterqueue";
-  metrics::Family& records = out.meter(prefix + "recordcount", "Dead letters that were written.");
-  metrics::Family& produces = out.meter(prefix + "totalproducerequests", "Produce requests with dead letters.");
-  metrics::Family& failed = out.meter(prefix + "failedproducerequests", "Failed produce requests with dead letters.");
-  metrics::Family& missing = out.counter("highwater_share_dead_letters_without_copy_total",
-                                         "Dead letters whose record was deleted or too large to copy.");
+  metrics::Family& records = out.meter(prefix + "recordcount", "Records written to dead-letter topics.");
+  metrics::Family& produces = out.meter(prefix + "totalproducerequests", "Produce requests to dead-letter topics.");
+  metrics::Family& failed =
+      out.meter(prefix + "failedproducerequests", "Failed produce requests to dead-letter topics.");
+  metrics::Family& missing =
+      out.counter("highwater_share_dead_letters_without_copy_total",
+                  "Dead letters written without the original record, which was deleted or too large to copy.");
   for (const auto& [group, counted] : counters.dead_letters) {
     const metrics::Labels labels{{"group", group}};
     records.add(labels, counted.records);
@@ -53,9 +55,11 @@ void write_pending_dead_letters(const Snapshot& node, Report& out) {
 void write_share_partitions(const Snapshot& node, Report& out) {
   const std::string prefix = "kafka_server_sharepartitionmetrics_";
   metrics::Family& records =
-      out.gauge(prefix + "inflightmessagecount", "Offsets from the start offset to the last delivered record.");
-  metrics::Family& ranges = out.gauge(prefix + "inflightbatchcount", "Ranges in which in-flight offsets are tracked.");
-  metrics::Family& expired = out.meter(prefix + "acquisitionlocktimeout", "Records whose lock expired.");
+      out.gauge(prefix + "inflightmessagecount",
+                "Number of offsets from the share partition's start offset to the last delivered record.");
+  metrics::Family& ranges = out.gauge(prefix + "inflightbatchcount",
+                                      "Number of offset ranges in which a share partition tracks in-flight records.");
+  metrics::Family& expired = out.meter(prefix + "acquisitionlocktimeout", "Records whose acquisition lock expired.");
   for (const SharePartitionEntry& entry : node.share_partitions) {
     const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id);
     if (topic == nullptr) continue;
@@ -75,7 +79,8 @@ void write_share_partition_metrics(const Snapshot& node, Report& out) {
   write_dead_letter_counters(node.shares, out);
   write_pending_dead_letters(node, out);
   metrics::Family& acknowledged =
-      out.meter("kafka_server_sharegroupmetrics_recordacknowledgements", "Confirmed acknowledgements, in records.");
+      out.meter("kafka_server_sharegroupmetrics_recordacknowledgements",
+                "Records that share consumers have successfully acknowledged, by acknowledgement type.");
   std::size_t type = 0;
   for (const char* name : {"Accept", "Release", "Reject", "Renew"})
     acknowledged.add({{"ackType", name}}, node.shares.acknowledged_records.at(++type));

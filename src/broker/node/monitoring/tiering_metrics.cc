@@ -35,9 +35,10 @@ void write_kafka_metrics(const metadata::MetadataImage& image, const TieringSamp
        {out.meter(prefix + "deleterequests", "Attempts to delete a remote segment."), &Stats::delete_requests},
        {out.meter(prefix + "deleteerrors", "Failed deletions of remote segments."), &Stats::delete_errors},
        {out.gauge(prefix + "copylagbytes",
-                  "Bytes of closed segments that await upload, once the first of them is due."),
+                  "Bytes of closed segments that await upload; 0 until the oldest is due for upload."),
         &Stats::copy_lag_bytes},
-       {out.gauge(prefix + "copylagsegments", "Closed segments that await upload, once the first of them is due."),
+       {out.gauge(prefix + "copylagsegments",
+                  "Closed segments that await upload; 0 until the oldest is due for upload."),
         &Stats::copy_lag_segments},
        {out.gauge(prefix + "deletelagbytes", "Bytes of remote segments that await deletion."),
         &Stats::delete_lag_bytes},
@@ -58,7 +59,8 @@ void write_kafka_metrics(const metadata::MetadataImage& image, const TieringSamp
 
 void write_findings(const TieringSample& tiering, Report& out) {
   const std::string prefix = "highwater_remote_";
-  out.gauge(prefix + "missing_segments", "Remote segments of this broker's replicas that lack an object.")
+  out.gauge(prefix + "missing_segments",
+            "Remote segments of this broker's replicas with an object missing from the remote store.")
       .add(tiering.missing_segments);
   out.gauge(prefix + "foreign_segments",
             "Complete remote segments that are not recorded in the metadata, for partitions that this broker leads.")
@@ -68,18 +70,25 @@ void write_findings(const TieringSample& tiering, Report& out) {
   out.gauge(prefix + "replicas_keeping_segments",
             "Replicas whose local retention is blocked because their remote copies cannot be found.")
       .add(tiering.replicas_keeping_segments);
-  out.gauge(prefix + "marker_missing", "1 if this broker's remote store lacks the cluster's marker object.")
+  out.gauge(prefix + "marker_missing",
+            "1 if this broker's remote store lacks the marker object that identifies it as the cluster's store.")
       .add(tiering.counters.missing_markers);
-  out.gauge(prefix + "foreign_claims", "Ownership claims in the remote store that are not recorded in the metadata.")
+  out.gauge(prefix + "foreign_claims",
+            "Ownership claim objects in the remote store that this cluster has not recorded; another cluster may use "
+            "the store.")
       .add(tiering.counters.foreign_claims);
-  out.gauge(prefix + "kept_folders", "Directories of reassigned replicas that may have the last copy of records.")
+  out.gauge(prefix + "kept_folders",
+            "Directories of reassigned replicas that are kept because they may have the last copy of records.")
       .add(tiering.counters.kept_folders);
   out.gauge(prefix + "failing_saves", "Partitions whose settings or group offsets could not be saved for a restore.")
       .add(tiering.counters.failing_saves);
-  out.counter(prefix + "replaced_segments_total", "Incomplete remote segments whose records were still local.")
+  out.counter(
+         prefix + "replaced_segments_total",
+         "Remote segments that were found incomplete while their records were still local and could be uploaded again.")
       .add(tiering.counters.replaced_segments);
   out.counter(prefix + "second_writers_total",
-              "Times that deletions were stopped by unrecorded segments or ownership claims.")
+              "Times that deletions were suspended because the remote store had segments or ownership claims that this "
+              "cluster has not recorded.")
       .add(tiering.counters.second_writers);
   out.counter(prefix + "audits_total", "Comparisons of a replica's segment metadata with the remote store.")
       .add(tiering.counters.audits);
@@ -176,7 +185,7 @@ void write_tiering_metrics(const Snapshot& node, Report& out) {
       .add(tiering.counters.metadata_losses);
   out.counter(prefix + "restored_segments_total", "Remote segments whose lost metadata was written again.")
       .add(tiering.counters.restored_segments);
-  out.counter(prefix + "collected_segments_total", "Removed segments of deleted topics.")
+  out.counter(prefix + "collected_segments_total", "Remote segments that were removed because their topic was deleted.")
       .add(tiering.counters.collected_segments);
 }
 

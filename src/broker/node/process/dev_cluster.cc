@@ -259,8 +259,8 @@ class DevCluster {
         fmt::print("  metrics of node {}: {}/metrics\n", member.number, member.metrics_url);
     if (layout_.needs_growth())
       fmt::print(
-          "\nWarning: highwater grow has failed, so the cluster may stop when node 1 does. The next start tries "
-          "again.\n");
+          "\nWarning: `highwater grow` has failed, so the cluster may become unavailable if node 1 stops. The next "
+          "start tries again.\n");
     fmt::print("\nA killed node is restarted after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
     if (security_ != nullptr) fmt::print("{}", security_->instructions(servers));
     publish_addresses();

@@ -147,7 +147,8 @@ std::string DevSecurity::instructions(const std::string& bootstrap) const {
       "  echo hello | kcat -F '{1}/kcat.conf' -b {0} -P -t first\n"
       "  kcat -F '{1}/kcat.conf' -b {0} -C -t first -e\n"
       "  highwater topics --bootstrap-server {0} --command-config '{1}/client.properties' --list\n\n",
-      bootstrap, directory_, metrics_token_.empty() ? "" : "/metrics needs the bearer token in metrics.token there.\n");
+      bootstrap, directory_,
+      metrics_token_.empty() ? "" : "/metrics needs the bearer token in the file metrics.token in that directory.\n");
 }
 
 }  // namespace highwater::node

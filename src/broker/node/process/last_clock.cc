@@ -27,9 +27,9 @@ StartClock check_clock(const configs::BrokerSettings& settings, const Logger& lo
   const std::int64_t doubted_ms = wall.ms - record.believed.ms;
   if (doubted_ms > 0)
     log.warn(
-        "The wall clock is {} hours ahead of this node's last run. If it is wrong, correct it. If the node was stopped "
-        "that long, no action is needed: the expiry of records, committed offsets, producer ids and transactional ids "
-        "ignores the difference for {} minutes",
+        "The wall clock is {} hours ahead of this node's last run. If the clock is wrong, correct it. If the node was "
+        "stopped that long, no action is needed: the expiry of records, committed offsets, producer ids and "
+        "transactional ids ignores the difference for {} minutes",
         doubted_ms / 3'600'000, ExpiryClock::trial.ms() / 60'000);
   return {record, doubted_ms};
 }

@@ -120,7 +120,7 @@ class NodeProcess final : public program::SignalListener {
     }
     peer_names_->follow(*node_.components().publisher);
     if (const auto warning = old_clients_warning(node_.components().publisher->image()->metadata_version()))
-      log_.warn("{} `highwater status` names those that try.", *warning);
+      log_.warn("{} `highwater status` lists the clients that try to use them.", *warning);
     if (monitoring_ != nullptr) monitoring_->on_started(node_.components());
     reporter_.on_started(node_.components(), monitoring_);
     announce(manner);
