@@ -46,8 +46,8 @@ Result<void> check_replayed(io::Host& host, const std::string& directory, const 
   HW_ASSIGN(const bool is_running, is_in_use(host, directory));
   if (!is_running)
     return failure(
-        fmt::format("The node has crashed, and {} may hold records that its segments lack. Start it, or "
-                    "run: highwater journal replay -c {}",
+        fmt::format("The node has crashed, and {} may hold records that its segments lack. Start the node, or run: "
+                    "highwater journal replay -c {}",
                     journal, config));
   HW_ASSIGN(const auto entries, host.list(journal));
   if (!entries.has_value() || entries->empty()) return {};
@@ -112,7 +112,10 @@ void print_summary(const Manifest& manifest, const std::string& target, std::uin
   for (const StoredFile& file : manifest.files) total += file.size;
   fmt::print("Wrote {} to {}: {} files, {} copied, {} linked\n", describe(manifest), target, manifest.files.size(),
              size_text(total - linked), size_text(linked));
-  if (linked > 0) fmt::print("It shares files with the node. To survive the loss of this disk, copy it to another.\n");
+  if (linked > 0)
+    fmt::print(
+        "The backup shares files with the node through hard links. To protect it against the loss of this disk, copy "
+        "it to another disk.\n");
 }
 
 Result<void> take_backup(io::Host& host, const BackupArguments& arguments, const configs::BrokerSettings& settings) {

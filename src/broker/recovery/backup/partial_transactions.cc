@@ -71,7 +71,8 @@ Result<void> warn_of_partial_transactions(const StoredBackup& stored) {
       "in only some of its partitions.\n");
   HW_ASSIGN(const std::vector<std::string> untiered, find_untiered_topics(stored));
   if (!untiered.empty())
-    fmt::print("These topics were not tiered, and end at the backup: {}.\n", first_names(untiered));
+    fmt::print("These topics were not tiered, and end at the backup without any later records: {}.\n",
+               first_names(untiered));
   HW_ASSIGN(const OpenTransactions open, find_open_transactions(stored));
   std::vector<std::string> texts;
   for (const auto& [id, partitions] : open)

@@ -168,23 +168,25 @@ void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& se
   if (!plan.are_logs_suspect) {
     if (plan.metadata == RestorePlan::Metadata::keep)
       fmt::print(
-          "Of the controllers, first start the one with the newest backup and just enough others for a majority. "
+          "First start the controller with the newest backup and just enough other controllers for a majority. "
           "Otherwise topics that were created between the backups may be missing.\n");
-    fmt::print("Start the node. Restart the clients, since they may know records that it does not have.\n");
+    fmt::print(
+        "Start the node. Restart the clients, since they may have seen records that the restored node does not "
+        "have.\n");
     return;
   }
   if (plan.metadata == RestorePlan::Metadata::fetch_before_voting) {
     fmt::print("The node does not vote until it has the metadata log of the active controller.\n");
   } else if (settings.is_controller) {
-    fmt::print("It is the only controller: brokers with later metadata will stop instead of following it.\n");
+    fmt::print("This node is the only controller: brokers with later metadata will stop instead of following it.\n");
   }
   if (settings.is_broker)
     fmt::print(
-        "Its replicas do not lead until they have caught up. If some have no other replica, wait until "
-        "the rest are in sync, then stop it and run: highwater accept-loss -c {} --all\n",
+        "This node's replicas do not lead until they have caught up. If some partitions have no other replica, wait "
+        "until the rest are in sync, then stop the node and run: highwater accept-loss -c {} --all\n",
         config);
   fmt::print(
-      "If all nodes of the cluster are being restored, empty its directories and repeat this with "
+      "If all nodes of the cluster are being restored, empty this node's directories and repeat the restore with "
       "--whole-cluster.\n");
 }
 
@@ -238,8 +240,8 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.copies(), manifest, settings, arguments));
   if (arguments.is_dry_run) {
     fmt::print(
-        "This was a dry run of {}; nothing was changed. Other replicas may have later records; all others that came "
-        "after the backup are lost.\n",
+        "This was a dry run of {}; nothing was changed. A restore loses the records written after the backup, unless "
+        "other replicas have them.\n",
         describe(manifest));
     return {};
   }

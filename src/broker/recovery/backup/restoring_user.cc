@@ -49,8 +49,8 @@ Result<void> check_restoring_user(io::Host& host, const std::string& directory, 
                     backup_owner, directory));
   if (is_writable_for_others(directory))
     return failure(
-        fmt::format("The node ran as user id {}, who could not write what root restores. Run the restore as the "
-                    "node's user. If that is root now, first run: chmod go-w {}",
+        fmt::format("The node ran as user id {}, which cannot write to files that root restores. Run the restore as "
+                    "the node's user. If the node now runs as root, first run: chmod go-w {}",
                     backup_owner, directory));
   return {};
 }

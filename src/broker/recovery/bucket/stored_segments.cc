@@ -67,7 +67,9 @@ io::Task<io::ObjectResult<Manifest>> read_manifest(io::ObjectStore& store, std::
 io::Task<Result<Slice>> read_stored_index(RemoteStorage& storage, RemoteSegmentKey key, RemoteIndex index) {
   auto bytes = co_await storage.read_index(std::move(key), index);
   if (bytes) co_return std::move(*bytes);
-  co_return failure(bytes.error().text + (is_lost(bytes.error()) ? "; restore it, or move its segment away" : ""));
+  co_return failure(bytes.error().text + (is_lost(bytes.error())
+                                              ? "; restore the object, or move its segment's objects out of the bucket"
+                                              : ""));
 }
 
 std::unexpected<Failure> damaged_indexes(const RemoteStorage& storage, const RemoteSegmentKey& key,
@@ -109,7 +111,7 @@ io::Task<io::ObjectResult<DescribedSegment>> describe_segment(RemoteStorage& sto
   segment.epochs.assign(epochs.entries().begin(), epochs.entries().end());
   if (segment.epochs.empty() || segment.last_offset < segment.base_offset ||
       segment.last_offset >= configs::restored_number_max / 2)
-    co_return damaged_object(storage.store().name_of(manifest_key), "its offsets or leader epochs are impossible");
+    co_return damaged_object(storage.store().name_of(manifest_key), "its offsets or leader epochs are invalid");
   co_return described;
 }
 

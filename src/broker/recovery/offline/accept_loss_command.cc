@@ -132,8 +132,8 @@ class AcceptLoss {
         return false;
       if (log.is_damaged)
         fmt::print(
-            "{}: it is damaged, but not suspect. Specify the partition to discard the damaged records, or add "
-            "--backup\n",
+            "{}: it is damaged, but not suspect, so it was skipped. Specify the partition to discard the damaged "
+            "records, or add --backup to restore them\n",
             log.name);
       return true;
     });
@@ -273,7 +273,7 @@ class AcceptLoss {
                                     const std::vector<restore::Extent>& refilled) {
     restore::Copy copy = co_await read_copy(log, loss);
     copy.known_end = former_end;
-    if (!refilled.empty()) copy.name += " once it is refilled";
+    if (!refilled.empty()) copy.name += " after records are restored from the backup";
     const Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
     co_return co_await planner_.print(log.name, std::move(copy), end);
   }
@@ -341,7 +341,8 @@ class AcceptLoss {
           "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
           "commits or aborts it\n",
           name, txn.producer, txn.first);
-    if (loss.has_confirmed_end) fmt::print("{}: its last batch follows a gap, and keeps its offsets\n", name);
+    if (loss.has_confirmed_end)
+      fmt::print("{}: its last batch follows a gap in the offsets, and keeps its offsets\n", name);
   }
 
   io::Task<Result<void>> accept(Log log) {
@@ -376,7 +377,8 @@ class AcceptLoss {
       if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
         fmt::print(
             "{}: its previous end offset is unknown, so later offsets may be assigned again. A group that has "
-            "committed one would skip new records: reset it with kafka-consumer-groups before producers write\n",
+            "committed such an offset would skip new records: reset its offsets with kafka-consumer-groups before "
+            "producers write\n",
             log.name);
       if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
@@ -441,8 +443,9 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
   const bool is_metadata =
       std::ranges::find(arguments.partitions, metadata_partition_name) != arguments.partitions.end();
   if (is_metadata && (arguments.all || arguments.partitions.size() > 1))
-    return refuse_with(
-        fmt::format("Accept the loss of {} alone, before that of any partition", metadata_partition_name));
+    return refuse_with(fmt::format(
+        "Accept the loss of {} alone, in a separate command, before accepting the loss of any other partition",
+        metadata_partition_name));
   if (!is_metadata && arguments.other_copy.has_value())
     return refuse_with(fmt::format("--from applies only to {}", metadata_partition_name));
   if (is_metadata && !arguments.backups.empty())
@@ -450,8 +453,8 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(
-        fmt::format("Accepting the loss of {} needs the node's server.properties; docs/storage/recovery.md has one for "
-                    "highwater dev",
+        fmt::format("Accepting the loss of {} needs the node's server.properties; docs/storage/recovery.md has an "
+                    "example for highwater dev",
                     metadata_partition_name));
   const auto loaded = load_config(is_dev ? ConfigSources{dev_preset(arguments.config, 0), "", {}}
                                          : ConfigSources{{}, arguments.config, {}});

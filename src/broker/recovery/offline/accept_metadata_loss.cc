@@ -33,7 +33,7 @@ void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
   for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);
   if (prefix.later_topics.empty()) return;
   const bool is_cut = prefix.later_topics.size() == engine::SoundMetadata::later_topics_max;
-  fmt::print("They created {}these topics, whose directories the brokers will rename to -stray: {}\n",
+  fmt::print("The lost records created {}these topics, whose directories the brokers will rename to -stray: {}\n",
              is_cut ? "at least " : "", fmt::join(prefix.later_topics, ", "));
 }
 

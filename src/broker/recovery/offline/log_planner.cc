@@ -32,7 +32,8 @@ LogPlanner::LogPlanner(io::Reactor& reactor, const configs::ConfigMap& broker, S
 void LogPlanner::give_up_store(const std::string& cause) {
   storage_.reset();
   fmt::print(
-      "The plan omits the bucket, which cannot be read: {}. Tiered partitions reject writes until it can be read\n",
+      "The plan omits the bucket, which cannot be read: {}. Tiered partitions reject writes until the bucket can be "
+      "read\n",
       printable(cause));
 }
 
@@ -59,7 +60,7 @@ io::Task<Result<void>> LogPlanner::print(std::string folder, restore::Copy log, 
   if (!decided) co_return failure(fmt::format("{}: {}", folder, printable(decided.error().text)));
   std::vector<std::string> lines = restore::describe(decided->plan, decided->copies);
   if (decided->action == restore::Resumption::Action::adopt)
-    lines.back() += ", or after the markers that end its producers' transactions";
+    lines.back() += ", or after the markers that end the open transactions";
   for (const std::string& line : lines) fmt::print("{}: {}\n", folder, line);
   co_return Result<void>();
 }

@@ -44,10 +44,10 @@ Result<void> check_broker_user(const std::vector<std::string>& roots) {
   for (const std::string& root : roots) {
     const std::optional<uid_t> owner = broker_user_of(root);
     if (!owner.has_value() || *owner == ::geteuid()) continue;
-    return failure(fmt::format(
-        "The files in {0} belong to the user {1}, who could not use what {2} writes there; nothing was changed. Run "
-        "this command as that user: sudo -u '{1}' highwater ...",
-        root, user_name(*owner), user_name(::geteuid())));
+    return failure(
+        fmt::format("The files in {0} belong to the user {1}, who would not be able to use files that {2} writes "
+                    "there; nothing was changed. Run this command as that user: sudo -u '{1}' highwater ...",
+                    root, user_name(*owner), user_name(::geteuid())));
   }
   return {};
 }

@@ -18,7 +18,7 @@ Patch::Patch(const DamagedRange& range, Offset log_start, End end, std::uint64_t
 
 Result<void> Patch::check(const records::RawBatch& batch, Offset high_watermark, const BatchRules& rules) const {
   if (const auto fault = fault_of(batch, taken_end_, rules))
-    return failure(fmt::format("its batch at offset {} does not fit ({})", next_, text_of(*fault)));
+    return failure(fmt::format("its batch at offset {} is invalid ({})", next_, text_of(*fault)));
   const log::BatchFacts facts = log::facts_of(batch);
   // Batches of one leader epoch are the same on all replicas, committed or not.
   if (high_watermark < range_.past && (range_.epoch == no_epoch || facts.leader_epoch != range_.epoch))

@@ -29,7 +29,8 @@ engine::ShareError check_share_fetch(const ShareFetchRequest& request, const Sha
   engine::ShareError error = check_share_member(request.group_id, request.member_id, context);
   if (error.code != ErrorCode::none) return error;
   if (request.is_renew_ack && (request.max_bytes | request.min_bytes | request.max_records | request.max_wait_ms) != 0)
-    return {ErrorCode::invalid_request, "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0."};
+    return {ErrorCode::invalid_request,
+            "MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 when IsRenewAck is true."};
   if (request.share_acquire_mode != 0 && request.share_acquire_mode != 1)
     return {ErrorCode::invalid_request, "ShareAcquireMode must be 0 or 1."};
   if (request.share_session_epoch == share::opening_epoch && acknowledging.has_batches())

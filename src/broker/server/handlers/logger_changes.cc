@@ -90,9 +90,9 @@ ChangeVerdict change_loggers(const AskedChange& change, ChangeMode mode, const R
   for (const AskedChange::Key& key : change.keys)
     if (auto refusal = check(key, context.doors)) return std::move(*refusal);
   if (logs_too_many_clients(change, context.doors))
-    return refused(
-        ErrorCode::invalid_config,
-        fmt::format("At most {} clients can have a request logger. Delete some first.", RequestLog::clients_max));
+    return refused(ErrorCode::invalid_config,
+                   fmt::format("At most {} clients can have a request logger. Delete a request logger first.",
+                               RequestLog::clients_max));
   if (mode == ChangeMode::validate_only) return {};
   for (const AskedChange::Key& key : change.keys) {
     const bool sets = configs::alter_op(key.operation) == AlterOp::set;

@@ -46,7 +46,8 @@ void ShareAcknowledging::start(const engine::ShareCaller& caller, RequestContext
     result.code = check_share_partition(partition, context);
     if (result.code != ErrorCode::unknown_topic_id && !share::is_well_formed(batches, highest_)) {
       result = {ErrorCode::invalid_request,
-                "Acknowledgement batches must be in ascending order and have one known type, or one for each offset."};
+                "Acknowledgement batches must be in ascending order and have valid acknowledge types: one for the "
+                "whole batch, or one for each offset."};
     }
     if (result.code != ErrorCode::none || batches.empty()) continue;
     sent_.push_back(partition);

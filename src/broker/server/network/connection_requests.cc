@@ -32,7 +32,8 @@ void Connection::start_what_may_start() {
     if (must_stay_muted()) break;
     if (unsent_.bytes() >= unsent_bytes_max || in_flight_bytes_ >= in_flight_bytes_max) break;
     if (lacks_response_memory(next)) {
-      if (usage_ != nullptr) warn_of_limit("its requests wait, because unsent responses have used up their memory");
+      if (usage_ != nullptr)
+        warn_of_limit("its requests wait, because unsent responses have used up the memory available for responses");
       break;
     }
     Waiting request = std::move(waiting_.front());

@@ -276,7 +276,7 @@ void Server::shed_begun_requests() {
   std::ranges::sort(begun, {}, &Connection::frame_begun);
   for (Connection* connection : begun) {
     if (room_.memory.bytes_relaxed()) return;
-    connection->shed("requests use too much memory, and this connection's request is incomplete");
+    connection->shed("requests use too much memory on this node, and this connection's request is incomplete");
   }
 }
 
@@ -290,7 +290,7 @@ void Server::shed_stuck_answers() {
     if (room_.memory.answers_relaxed()) return;
     // Closing a reader of files would free next to nothing.
     if (connection->response_memory() < written_first_bytes) return;
-    connection->shed("responses use too much memory, and this client does not read its response");
+    connection->shed("responses use too much memory on this node, and this client does not read its response");
   }
 }
 
@@ -299,7 +299,8 @@ void Server::shed_stuck_listings() {
   for (const Seat& seat : seats_) {
     if (!room_.listings.has_waiters()) return;
     if (seat.connection->listing_memory() != 0 && seat.connection->is_stalled(reactor_.now()))
-      seat.connection->shed("other clients are waiting for the memory of a response that this client does not read");
+      seat.connection->shed(
+          "other clients are waiting for the memory held by a response that this client does not read");
   }
 }
 
