@@ -38,7 +38,7 @@ std::string DeadLetterSetup::problem() const {
                        api::topic_name_length_max);
   if (share_version && *share_version < share_version_with_dead_letters)
     return fmt::format(
-        "share.version is {}; when all nodes have Kafka 4.4's features, run kafka-features upgrade --feature "
+        "share.version is {}; once all nodes support the features of Kafka 4.4, run kafka-features upgrade --feature "
         "share.version={}",
         *share_version, share_version_with_dead_letters);
   if (prefix && !topic.starts_with(*prefix))

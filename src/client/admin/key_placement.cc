@@ -73,8 +73,8 @@ std::optional<std::int32_t> KeyPlacement::partition_of(std::string_view key) con
 
 std::string_view KeyPlacement::warning() const {
   if (guess_.may_be_one()) return {};
-  return "No known partitioner explains where this topic's keys are, so older records of a key may be in another "
-         "partition. To replace or delete them, name their partition.";
+  return "No known partitioner explains which partitions this topic's keys are in, so older records of a key may be in "
+         "another partition. To replace or delete those records, specify their partition explicitly.";
 }
 
 io::Task<KeyPlacement> sample_key_placement(Client client, std::string topic) {

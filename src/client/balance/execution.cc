@@ -35,9 +35,10 @@ std::unexpected<admin::Error> changed_by_others(const PartitionName& partition) 
 
 std::unexpected<admin::Error> no_room(const Move& move, const std::map<NodeId, std::int64_t>& rooms) {
   const NodeId broker = std::ranges::min(move.added(), {}, [&](NodeId id) { return rooms.at(id); });
-  return final_error(fmt::format(
-      "A disk of broker {} could exceed the usage limit with {} ({}), so no more partitions are moved; make a new plan",
-      broker, move.partition.text(), bytes_text(move.bytes)));
+  return final_error(
+      fmt::format("A disk of broker {} could exceed the usage limit if it received {} ({}), so no more partitions are "
+                  "moved; make a new plan",
+                  broker, move.partition.text(), bytes_text(move.bytes)));
 }
 
 }  // namespace

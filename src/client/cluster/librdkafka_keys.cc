@@ -32,22 +32,22 @@ constexpr KeyPair renamed_keys[] = {{"compression.codec", "compression.type"},
                                     {"ssl.key.pem", "ssl.keystore.key"}};
 
 constexpr KeyPair other_keys[] = {
-    {"api.version.request", "versions are always negotiated, so remove it"},
+    {"api.version.request", "versions are always negotiated, so remove this setting"},
     {"batch.num.messages", "use batch.size, in bytes"},
     {"compression.level", "use compression.gzip.level, compression.lz4.level or compression.zstd.level"},
-    {"debug", "this client writes no log, so remove it"},
+    {"debug", "this client writes no log, so remove this setting"},
     {"enable.auto.offset.store", "set enable.auto.commit=false, and commit what you have processed"},
-    {"enable.partition.eof", "there is no such event, but a consumer tells its lag"},
+    {"enable.partition.eof", "this client has no end-of-partition event; check the consumer's lag instead"},
     {"enable.ssl.certificate.verification", "certificates are always verified, so set ssl.truststore.location"},
-    {"log_level", "this client writes no log, so remove it"},
-    {"partitioner", "keys are placed as with its value murmur2_random, and no other is accepted"},
+    {"log_level", "this client writes no log, so remove this setting"},
+    {"partitioner", "only the value murmur2_random is accepted, which is how this client partitions keys"},
     {"queue.buffering.max.kbytes", "use buffer.memory, in bytes"},
     {"queue.buffering.max.messages", "use buffer.memory, in bytes"},
     {"queued.max.messages.kbytes", "use fetch.max.bytes"},
     {"queued.min.messages", "use fetch.max.bytes"},
     {"socket.keepalive.enable", "use connections.max.idle.ms, where -1 means never"},
     {"socket.timeout.ms", "use request.timeout.ms"},
-    {"statistics.interval.ms", "this client keeps no metrics, so remove it"},
+    {"statistics.interval.ms", "this client keeps no metrics, so remove this setting"},
     {"topic.metadata.refresh.interval.ms", "use metadata.max.age.ms"}};
 
 std::string setting_word(const Properties& settings, std::string_view key) {

@@ -222,7 +222,7 @@ io::Task<ConsumerResult<PartitionOffsets>> Consumer::offsets_for(GroupPartitions
       }
       const ClientError& error = refreshed ? offset.error() : refreshed.error();
       if (!is_retriable(classify(api::ApiKey::list_offsets, error)) || now() >= deadline)
-        co_return std::unexpected(ConsumerError::of(error, "Looking for an offset in " + to_text(partition)));
+        co_return std::unexpected(ConsumerError::of(error, "Looking up an offset in " + to_text(partition)));
     }
     if (!partitions.empty()) co_await back_off();
   }

@@ -149,7 +149,8 @@ void Consumer::handle_jump(const PositionJump& jump) {
   if (jump.cause == diverged) {
     error.kind = ConsumerError::Kind::truncated;
     error.text = fmt::format(
-        "The log of {} was truncated: it diverges at offset {} from what was read, and auto.offset.reset=none",
+        "The log of {} was truncated: it diverges at offset {} from the records that were already read, and "
+        "auto.offset.reset=none",
         to_text(partition), jump.offset);
   }
   buffer_.push_error(partition, std::move(error));

@@ -54,7 +54,7 @@ void check_creation(const Observation& seen, const StateTopic& topic, Health& he
   if (topic.name != api::group_offsets_topic && brokers < 3)
     settings += fmt::format(" and {}.min.isr=1", topic.key_prefix);
   const std::string remedy =
-      fmt::format("Start more brokers. Or set {} in each broker's file, and restart them.", settings);
+      fmt::format("Start more brokers, or set {} in each broker's properties file and restart the brokers.", settings);
   report(health, {was_refused ? Status::critical : advice_only, topic.code, summary, remedy},
          fmt::format("{} needs more replicas than there are brokers ({})", topic.name, brokers));
 }
@@ -93,8 +93,8 @@ void check_transaction(const Observation& seen, const OpenTransaction& open, Hea
   }
   // Never a problem: the user may just not see the id, and a record's timestamp may be old.
   const Rule rule{advice_only, "unknown_transaction", blocked_readers_text,
-                  "No coordinator lists this transaction. If you are authorized to describe all transactional ids, it "
-                  "is hanging and will never end. Only then abort it, which discards its records:"};
+                  "No coordinator lists this transaction. If you are authorized to describe all transactional ids, the "
+                  "transaction is hanging and will never end. Only in that case abort it, which discards its records:"};
   const BlockedPartition& blocked = open.partitions.front();
   add_command(report(health, rule, describe(open)), seen, "transactions",
               fmt::format("abort --topic={} --partition {} --start-offset {}", shell_word(blocked.partition.topic),

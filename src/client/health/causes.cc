@@ -24,8 +24,9 @@ CauseText text_of(Cause cause) {
       return {"log_dir_offline", "The log directory has failed", "Repair or replace the disk, and restart the broker."};
     case Cause::suspect_log:
       return {"suspect_log", "The log is damaged or has lost records",
-              "If another replica has the records, it recovers from that one. Otherwise stop the broker and run, "
-              "with --backup DIR if you have one: highwater accept-loss -c CONFIG TOPIC-N (or --all)"};
+              "If another replica has the records, the log is recovered from that replica. Otherwise stop the broker "
+              "and run this command, adding --backup DIR if you have a backup: highwater accept-loss -c CONFIG TOPIC-N "
+              "(or --all)"};
     case Cause::disk_stalled:
       return {"disk_stalled", "Writes to the disk are stalled", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
@@ -37,8 +38,8 @@ CauseText text_of(Cause cause) {
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
       return {"no_good_copy", "A segment is damaged, and no running replica has an intact copy",
-              "Start the other replicas, or stop the broker and run, with --backup DIR if you have one: highwater "
-              "accept-loss -c CONFIG TOPIC-N"};
+              "Start the other replicas, or stop the broker and run this command, adding --backup DIR if you have a "
+              "backup: highwater accept-loss -c CONFIG TOPIC-N"};
     case Cause::under_repair:
       return {"under_repair", "A segment is damaged and is being repaired",
               "If this persists, the broker's log says why the repair is postponed."};
@@ -54,11 +55,12 @@ CauseText text_of(Cause cause) {
               "The active controller's log says what it waits for. To accept a possible loss, run: "
               "kafka-leader-election --election-type unclean"};
     case Cause::remote_records_missing:
-      return {"remote_records_missing", "Records are missing from the remote store, or from the leader's view of it",
-              "The leader's log names the missing records. Check its remote storage settings and mounts, and restore "
-              "lost objects. If the topic was deleted after the backup that you have restored, its objects were "
-              "deleted too: restore them from the bucket's older versions, or delete the topic again. For lost "
-              "metadata or a lost disk, run: highwater tiered restore --take-over, and after a restore add --all"};
+      return {
+          "remote_records_missing", "Records are missing from the remote store, or the leader cannot find them there",
+          "The leader's log names the missing records. Check its remote storage settings and mounts, and restore lost "
+          "objects. If the topic was deleted after the backup that you have restored, its objects were deleted too: "
+          "restore them from the bucket's older versions, or delete the topic again. If metadata or a disk was lost, "
+          "run: highwater tiered restore --take-over (add --all if the cluster was restored from a backup)"};
     case Cause::remote_read_fails:
       return {"remote_read_fails", "The leader cannot read records in the remote store",
               "The leader's log names the object and the cause. Copy archived objects back to a readable storage "
@@ -80,9 +82,9 @@ CauseText text_of(Cause cause) {
     case Cause::second_writer:
       return {"second_writer",
               "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
-              "Stop the copy of this cluster that uses the store, and remove the claims and segments that the broker's "
-              "log names. After a loss of metadata or a restore, run instead: highwater tiered restore --take-over, "
-              "and after a restore add --all"};
+              "Stop the copy of this cluster that uses the store, and remove the claim objects and segments that the "
+              "broker's log names. If instead this cluster has lost metadata or was restored from a backup, run: "
+              "highwater tiered restore --take-over (add --all after a restore from a backup)"};
     case Cause::store_failing:
       return {"store_failing",
               "Requests to the remote store keep failing: disks fill up, or data that a restore needs is not saved",

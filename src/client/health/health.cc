@@ -27,7 +27,8 @@ constexpr Rule replicas_damaged{Status::degraded, "replicas_damaged", "Followers
                                 "They recover from the other replicas. If this persists, read their brokers' logs."};
 constexpr Rule logs_unchecked{Status::degraded, "logs_unchecked",
                               "Logs that their broker has not checked since its start",
-                              "Wait: it opens them in the background, and at once when a client needs one."};
+                              "No action is needed. The broker opens the logs in the background, and opens a log "
+                              "immediately when a client needs it."};
 constexpr Rule tiering_faults{Status::degraded, "tiered_storage", "Replicas with a tiered storage error"};
 constexpr Rule dead_letters_stuck{
     Status::degraded, "dead_letters_stuck",
@@ -43,17 +44,18 @@ constexpr Rule voters_missing{
     Status::degraded, "controllers_not_voting",
     "Controllers that are not voters, so the failure of one voter stops the cluster",
     "On each of them, run: highwater metadata-quorum --bootstrap-server HOST:9092 --command-config NODE.properties "
-    "add-controller. If one was removed on purpose, stop it or take controller out of its process.roles."};
+    "add-controller. If one was removed on purpose, stop it or remove 'controller' from its process.roles."};
 constexpr Rule voters_not_added{voters_missing.severity, voters_missing.code, voters_missing.summary,
-                                "If one was removed on purpose, stop it or take controller out of its process.roles. "
-                                "Otherwise run add-controller on each, or:"};
-constexpr Rule voters_replaced{
-    Status::degraded, voters_behind.code, "Controllers that run on a new disk, and so are not voters",
-    "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it. "
-    "Run add-controller on the controller's host, with its file as NODE.properties:"};
-constexpr Rule combined_voters_replaced{
-    voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
-    "If the former voter still has its disk, stop the duplicate and start that one. Otherwise replace it:"};
+                                "If one was removed on purpose, stop it or remove 'controller' from its process.roles. "
+                                "Otherwise run highwater metadata-quorum add-controller on each controller, or run:"};
+constexpr Rule voters_replaced{Status::degraded, voters_behind.code,
+                               "Controllers that run on a new disk, and so are not voters",
+                               "If the former voter still has its disk, stop the new node with the same id and start "
+                               "the former voter. Otherwise replace the former voter with these commands. Run "
+                               "add-controller on the controller's host, with its properties file as NODE.properties:"};
+constexpr Rule combined_voters_replaced{voters_replaced.severity, voters_replaced.code, voters_replaced.summary,
+                                        "If the former voter still has its disk, stop the new node with the same id "
+                                        "and start the former voter. Otherwise replace the former voter:"};
 constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id",
                                  "Controllers whose node.id is also used by another node",
                                  "Stop the newer node, and give it an id of its own. The voter itself is running."};
@@ -63,10 +65,10 @@ constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log direc
                                 "Check the disks."};
 constexpr Rule disks_full{Status::degraded, "disks_almost_full", "Log directories that are at least 90 % full",
                           "To keep all records, add space, move partitions, or fix the uploads of tiered topics. "
-                          "Otherwise delete a topic or records, or lower a retention."};
-constexpr Rule restore_unfinished{
-    Status::degraded, "restore_unfinished", "Topics whose restore has not finished",
-    "Unless it is still running, repeat highwater tiered restore or highwater topic restore with the same options."};
+                          "Otherwise delete a topic or records, or lower a topic's retention."};
+constexpr Rule restore_unfinished{Status::degraded, "restore_unfinished", "Topics whose restore has not finished",
+                                  "Unless the restore is still running, repeat highwater tiered restore or highwater "
+                                  "topic restore with the same options."};
 constexpr Rule tls_stores_refused{
     Status::degraded, "tls_stores_refused", "Listeners that rejected new TLS stores, so their node may fail to restart",
     "The node's log says why. Correct the key store or trust store, or restore the previous one."};
@@ -258,8 +260,7 @@ void report_full(const admin::DescribedDirectory& directory, const Directories& 
   }
   const std::string remedy = fmt::format(
       "The partitions take only {:.0f} of the {:.0f} MiB in use, so remove other files first. A backup on this disk "
-      "keeps "
-      "deleted segments through its hard links. On the broker's host, list what holds the space:",
+      "keeps deleted segments through its hard links. On the broker's host, list what uses the space:",
       logs / mebibyte, used / mebibyte);
   // du counts a file where it meets it first, so a backup is left with what only it holds.
   report(health, {disks_full.severity, disks_full.code, disks_full.summary, remedy}, name)
@@ -338,8 +339,8 @@ void note_fencings(const Observation& seen, Health& health) {
   }
   health.notes.push_back(fmt::format(
       "A broker is fenced when it crashes, pauses or cannot reach the controller. Read its log from that time, and "
-      "check its host's memory, CPU limit and network. To give it its partitions back now, run: highwater "
-      "leader-election {} --election-type preferred --all-topic-partitions",
+      "check its host's memory, CPU limit and network. To make it the leader of its preferred partitions again now, "
+      "run: highwater leader-election {} --election-type preferred --all-topic-partitions",
       seen.options.connection));
 }
 

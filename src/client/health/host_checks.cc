@@ -17,8 +17,9 @@ constexpr std::int64_t clock_difference_max_ms = 5000;
 constexpr Rule few_open_files{
     advice_only, "open_file_limit", "Brokers with a limit of fewer than 100000 open files",
     "Raise the hard limit (LimitNOFILE in systemd, --ulimit nofile in Docker), and restart them."};
-constexpr Rule little_memory{advice_only, "memory_limit", "Brokers with less than 1 GiB of memory",
-                             "Give them more, and restart them. The page cache counts against a container's limit."};
+constexpr Rule little_memory{
+    advice_only, "memory_limit", "Brokers with less than 1 GiB of memory",
+    "Give the brokers more memory, and restart them. The page cache counts against a container's limit."};
 constexpr Rule volatile_storage{advice_only, "file_system",
                                 "Log directories that are lost with their container or at a reboot",
                                 "Put log.dirs on a persistent volume with XFS or ext4."};
@@ -28,7 +29,7 @@ constexpr Rule unusual_storage{
 constexpr Rule long_syncs{advice_only, "sync_time", "Log directories whose syncs take 50 ms or more",
                           "Each acknowledgement waits for a sync. Use faster disks, or raise their IOPS."};
 constexpr Rule clocks_differ{advice_only, "clocks_differ", "The brokers' clocks differ",
-                             "Synchronize them with NTP. Retention and the timeouts of transactions depend on them."};
+                             "Synchronize the clocks with NTP. Retention and transaction timeouts depend on them."};
 
 void check_storage(NodeId broker, const admin::DescribedDirectory& directory, Health& health) {
   constexpr std::array<std::string_view, 3> volatile_types{"tmpfs", "ramfs", "overlay"};

@@ -20,7 +20,7 @@ void check_hidden(const Observation& seen, NodeId broker, const admin::ConfigEnt
   const auto file = std::ranges::find(entry.synonyms, api::ConfigSource::file, &admin::ConfigEntry::Synonym::source);
   if (!stored || file == entry.synonyms.end() || !file->value || file->value == stored) return;
   const std::string subject =
-      fmt::format("{} is {}, but {} in the file of broker {}", entry.name, *stored,
+      fmt::format("{} is {}, but {} in the properties file of broker {}", entry.name, *stored,
                   file->name == entry.name ? *file->value : file->name + '=' + *file->value, broker);
   // The cluster stores this key by itself at its first start. Any other value was stored by an operator.
   if (entry.name == min_isr_key && whole_number<int>(*file->value) > whole_number<int>(*stored)) {
@@ -89,7 +89,7 @@ void check_differences(const Observation& seen, Health& health) {
 
 void check_new_topics(const Observation& seen, Health& health) {
   constexpr Rule rule{advice_only, "new_topics_unreplicated", "Settings that give new topics one replica",
-                      "Set them to 3 in each node's file, and restart one node at a time."};
+                      "Set them to 3 in each node's properties file, and restart one node at a time."};
   constexpr std::array keys{"default.replication.factor", "offsets.topic.replication.factor",
                             "transaction.state.log.replication.factor",
                             "share.coordinator.state.topic.replication.factor"};
@@ -110,7 +110,7 @@ void check_topic(const Observation& seen, const admin::TopicDescription& topic, 
   };
   if (number_of(entries, min_isr_key) == 1U && !topic.partitions.empty() &&
       topic.partitions.front().replicas.size() >= 3)
-    advise({advice_only, "min_isr_one", "Topics on which one replica may acknowledge acks=all",
+    advise({advice_only, "min_isr_one", "Topics on which acks=all writes may be acknowledged by only one replica",
             "Require two in-sync replicas:"},
            *find_setting(entries, min_isr_key), "2");
   if (const auto* unclean = find_setting(entries, "unclean.leader.election.enable");

@@ -119,7 +119,7 @@ void check_survival(const Observation& seen, Health& health) {
     if (node.rack && !node.rack->empty()) racks.names[node.id] = "rack " + *node.rack;
   result.has_racks = !racks.names.empty();
   constexpr Rule rack_missing{advice_only, "rack_missing", "Brokers without broker.rack, while others have one",
-                              "Set it in their files, and restart them."};
+                              "Set broker.rack in their properties files, and restart them."};
   for (const admin::Node& node : seen.cluster.nodes)
     if (result.has_racks && !racks.names.contains(node.id)) report(health, rack_missing, std::to_string(node.id));
   if (result.survives_node_loss == false) {

@@ -143,7 +143,7 @@ class ProducerBody {
 Result<void> ProducerBody::send(const Record& record, OnDelivery done) {
   if (!options_.transactions.id.empty() && !in_transaction_)
     return error_of(Error::Kind::config,
-                    "With a transactional.id, records need a transaction: call begin_transaction()");
+                    "With a transactional.id, records must be sent in a transaction: call begin_transaction()");
   // Other threads could delay the end forever. Delivery callbacks may add records until all are delivered.
   if (ending_ && !is_loop()) return error_of(Error::Kind::config, transaction_ending);
   std::array<records::Header, headers_on_the_stack> few;
@@ -161,9 +161,9 @@ void ProducerBody::send_all(std::span<const Record> records, BadRecord policy, s
   auto call = std::make_shared<BulkSend>(records, policy, std::move(done));
   if (records.empty()) return call->report({});
   if (!options_.transactions.id.empty())
-    return call->report(error_of(Error::Kind::config, "send_all() is not for transactions: use send()"));
+    return call->report(error_of(Error::Kind::config, "send_all() cannot be used in transactions: use send()"));
   if (!std::ranges::all_of(records, [&](const Record& record) { return record.topic == records.front().topic; }))
-    return call->report(error_of(Error::Kind::config, "send_all() takes the records of one topic"));
+    return call->report(error_of(Error::Kind::config, "All records passed to send_all() must be for one topic"));
   loop_->post([this, call = std::move(call)] {
     if (core_ == nullptr) return;
     if (bulk_ == nullptr)
@@ -222,7 +222,7 @@ Result<void> ProducerBody::wait_for_topic(std::string_view topic) {
                            {"WRITE", topic});
   if (!found && found.error().code == api::wire_code(api::ErrorCode::topic_authorization_failed) &&
       loop_->cluster().options().auto_create == client::ClusterOptions::Creation::allowed)
-    found.error().text += ", and CREATE if it does not exist";
+    found.error().text += ", and CREATE if the topic does not exist";
   return found;
 }
 
@@ -282,7 +282,7 @@ Result<void> ProducerBody::begin_transaction() {
 
 Result<void> ProducerBody::send_offsets(const CommittedOffsets& offsets, const Membership& reader) {
   if (const Result<void> checked = check_transactions(); !checked) return checked;
-  if (reader.group.empty()) return error_of(Error::Kind::config, "The offsets belong to no group: set group.id");
+  if (reader.group.empty()) return error_of(Error::Kind::config, "The offsets have no consumer group: set group.id");
   client::MemberIdentity who{.member_id = reader.member, .generation = reader.generation, .instance_id = {}};
   if (!reader.instance.empty()) who.instance_id = reader.instance;
   std::map<client::GroupPartition, client::OffsetToCommit> wanted;

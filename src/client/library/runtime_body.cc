@@ -27,11 +27,11 @@ std::unexpected<Error> no_thread_left() {
 
 Result<void> check_options(const RuntimeOptions& options) {
   if (options.event_loops > event_loops_max)
-    return error_of(Error::Kind::config, fmt::format("A runtime has at most {} event_loops", event_loops_max));
+    return error_of(Error::Kind::config, fmt::format("A runtime's event_loops must be at most {}", event_loops_max));
   if (options.max_threads == 0 || options.max_threads > pool_threads_max)
-    return error_of(Error::Kind::config, fmt::format("A runtime's max_threads is from 1 to {}", pool_threads_max));
+    return error_of(Error::Kind::config, fmt::format("A runtime's max_threads must be from 1 to {}", pool_threads_max));
   if (options.active_threads > options.max_threads)
-    return error_of(Error::Kind::config, "A runtime's active_threads is at most its max_threads");
+    return error_of(Error::Kind::config, "A runtime's active_threads must be at most its max_threads");
   return {};
 }
 

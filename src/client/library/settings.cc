@@ -42,7 +42,7 @@ std::string sentence_about(const WrongSetting& wrong) {
     case Why::needs_all_acks:
       return told + " needs acks=all";
     case Why::too_many_in_flight:
-      return told + ": at most 5 with enable.idempotence=true";
+      return told + ": must be at most 5 with enable.idempotence=true";
     case Why::needs_idempotence:
       return told + " needs enable.idempotence=true";
   }
@@ -117,7 +117,8 @@ client::ClusterOptions read_cluster(Reader& reader) {
       reader.refuse(fmt::format("bootstrap.servers={}: '{}' is not host:port", servers, one));
     }
   }
-  if (cluster.bootstrap.empty()) reader.refuse("bootstrap.servers is missing: host:port of one or more brokers");
+  if (cluster.bootstrap.empty())
+    reader.refuse("bootstrap.servers is missing: set it to the host:port of one or more brokers");
   cluster.channel.client_id.clear();
   if (!reader.list("bootstrap.controllers").empty())
     std::fputs("highwater client: The setting bootstrap.controllers has no effect: the library uses brokers\n", stderr);

@@ -51,8 +51,8 @@ std::string impossible_topic_warning(const admin::AclTarget& target) {
   const bool is_dots = target.name == "." || target.name == "..";
   if (api::topic_name_problem(target.name).empty() || (is_prefix && is_dots)) return {};
   return fmt::format("no topic can {} '{}'{}", is_prefix ? "begin with" : "have the name", target.name,
-                     target.name.contains('*') ? "; * is a wildcard only as a whole literal name, so use the "
-                                                 "pattern type prefixed without it"
+                     target.name.contains('*') ? "; '*' is a wildcard only as a whole literal name. To match a prefix, "
+                                                 "remove the '*' and use the pattern type 'prefixed'"
                                                : "");
 }
 
@@ -114,14 +114,16 @@ class Explainer {
     const admin::PrincipalFacts* const entry = entry_of(user);
     if (entry == nullptr) return explanation;
     if (entry->state == DirectoryState::absent || entry->state == DirectoryState::disabled)
-      explanation.notes.push_back(fmt::format("{} cannot log in through the directory: {}.", user,
+      explanation.notes.push_back(fmt::format("{} cannot log in through the LDAP directory: {}.", user,
                                               entry->state == DirectoryState::absent
-                                                  ? "it has no such entry"
+                                                  ? "the user has no entry there"
                                                   : "the account is disabled or outside the search filter"));
-    if (entry->state == DirectoryState::unavailable) explanation.notes.emplace_back("The directory is unavailable.");
+    if (entry->state == DirectoryState::unavailable)
+      explanation.notes.emplace_back("The LDAP directory is unavailable.");
     if (entry->has_scram_credential && !membership.certain.empty())
       explanation.notes.emplace_back(
-          "A login by SCRAM has these groups only if highwater.ldap.groups.for names its mechanism.");
+          "A user who logs in with SCRAM has these groups only if highwater.ldap.groups.for lists that SCRAM "
+          "mechanism.");
     return explanation;
   }
 
@@ -384,7 +386,7 @@ std::vector<std::string> warnings(const admin::AclBindings& acls, const std::opt
       if (text.empty() && access && is_group(rule.principal) && !access->policy.groups_from_tokens) {
         const auto entry = access->principals.find(rule.principal);
         if (entry != access->principals.end() && entry->second.state == DirectoryState::absent)
-          text = "the directory has no such group";
+          text = "the LDAP directory has no such group";
       }
       if (!text.empty()) texts.insert(fmt::format("ACL of {}: {}", rule.principal, text));
     }

@@ -54,8 +54,9 @@ io::Task<ConsumerResult<std::size_t>> ShareConsumer::poll(ShareSink& sink, Insta
     for (const auto& [partition, deliveries] : delivered_)
       for (const auto& [offset, delivery] : deliveries)
         if (!delivery.type)
-          co_return share_misuse(fmt::format(
-              "Acknowledge every record before the next poll; offset {} of {} is missing", offset, partition.text()));
+          co_return share_misuse(
+              fmt::format("Acknowledge every record before the next poll; offset {} of {} is not acknowledged", offset,
+                          partition.text()));
   member_->expect_poll_by(Instant::never());
   ConsumerResult<std::size_t> count = 0;
   for (;;) {
@@ -135,8 +136,9 @@ ConsumerResult<void> ShareConsumer::acknowledge(const GroupPartition& partition,
       return {};
     }
   }
-  return share_misuse(fmt::format("Offset {} of {} is not from the last poll, or its acknowledgement is committed",
-                                  offset, partition.text()));
+  return share_misuse(
+      fmt::format("Offset {} of {} is not from the last poll, or its acknowledgement is already committed", offset,
+                  partition.text()));
 }
 
 ShareConsumer::Commits ShareConsumer::queue_commits(std::optional<AcknowledgeType> otherwise) {

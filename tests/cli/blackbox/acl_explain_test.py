@@ -50,7 +50,7 @@ class WithGroups(scene.GroupTest):
 
         self.assertEqual(self.run_tool(*check).returncode, 0)
         added = self.run_tool("acls", "--add", "--deny-principal", "Group:Payments", "--topic", "team")
-        self.assertEqual((added.returncode, added.stderr), (0, "Warning: ACL of Group:Payments: the directory has no such group\n"))
+        self.assertEqual((added.returncode, added.stderr), (0, "Warning: ACL of Group:Payments: the LDAP directory has no such group\n"))
         until(PATIENCE, "the warning", lambda: "Group:Payments" in self.run_tool(*check).stdout)
         self.run_tool("acls", "--add", "--deny-principal", "User:eve", "--topic", "pay.*")
         until(PATIENCE, "the warning", lambda: "no topic can have the name 'pay.*'" in self.run_tool(*check).stdout)

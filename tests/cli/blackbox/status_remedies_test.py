@@ -104,7 +104,7 @@ class RemediesTest(NodeTest):
         self.restart_with({"min.insync.replicas": 2})
         self.node.process.wait_for("min.insync.replicas in this node's configuration has no effect")
         hidden = self.wait_for({"setting_hidden"})["setting_hidden"]
-        self.assertEqual(hidden["examples"], ["min.insync.replicas is 1, but 2 in the file of broker 1"])
+        self.assertEqual(hidden["examples"], ["min.insync.replicas is 1, but 2 in the properties file of broker 1"])
         self.apply(hidden)
         self.wait_for(())
 

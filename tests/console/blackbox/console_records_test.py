@@ -217,7 +217,7 @@ class Records(unittest.TestCase):
         self.post("/users/import", "\n".join(json.dumps({"key": key, "value": None}) for key in homes).encode())
         self.assertEqual({(record["key"]["text"], record["partition"]) for record in self.records("users")}, set(homes.items()))
         self.post("/users/records", {"key": "u1", "value": "stray", "partition": (homes["u1"] + 1) % 6})
-        self.assertIn("name their partition", self.post("/users/records", {"key": "u1", "value": None})["warning"])
+        self.assertIn("specify their partition", self.post("/users/records", {"key": "u1", "value": None})["warning"])
 
     def test_an_import_uses_the_topics_schemas_and_writes_nothing_from_a_bad_file(self) -> None:
         self.create("parcels")
