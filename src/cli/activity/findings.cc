@@ -95,7 +95,7 @@ void find_flood(const Report& report, const ClientEntry& entry, Findings& findin
   findings.push_back({"flood",
                       fmt::format("{} sends {:.0f} requests and {:.1f} MB a second, mostly {}.", client_text(key),
                                   requests, bytes / 1e6, largest_key(client.requests)),
-                      fmt::format("If that is not intended, stop the client, or limit it with the quota {}.",
+                      fmt::format("If that is not intended, stop the client, or limit it with the {} quota.",
                                   by_requests ? "request_percentage" : "producer_byte_rate")});
 }
 
@@ -104,7 +104,7 @@ void find_refusals(const Report& report, const ClientEntry& entry, Findings& fin
   if (client.counters.rejected_writes > 0) {
     const std::string topic = largest_key(client.topics, &Traffic::rejected_writes);
     findings.push_back({"rejected writes",
-                        fmt::format("{} had {} of its batches{} rejected. Its most frequent error is {}.",
+                        fmt::format("{} had {} of its batches{} rejected. The client's most frequent error is {}.",
                                     client_text(key), client.counters.rejected_writes,
                                     topic.empty() ? "" : " for topic " + topic, largest_key(client.errors)),
                         "The log of the partition's leader has the reason."});
@@ -114,7 +114,7 @@ void find_refusals(const Report& report, const ClientEntry& entry, Findings& fin
     findings.push_back(
         {"throttled",
          fmt::format("{} was delayed by a quota for {} ms.", client_text(key), client.counters.throttled_ms),
-         "Raise its quota if it needs more."});
+         "Raise the client's quota if it needs more throughput."});
 }
 
 // Administrative tools and the services try what they may lack the right for, and go on without it.
@@ -207,14 +207,14 @@ void find_unstable_groups(const Report& report, Findings& findings) {
            fmt::format("group '{}' cannot become stable: its members, subscriptions and assignments exceed "
                        "max.message.bytes of __consumer_offsets.",
                        group),
-           "Use fewer members or topics. Or raise that limit, for example: highwater configs --alter --topic "
+           "Use fewer members or topics, or raise max.message.bytes, for example: highwater configs --alter --topic "
            "__consumer_offsets --add-config max.message.bytes=10485760"});
     } else if (all.completed == 0 && rounds[group] >= failed_rebalances_min) {
       findings.push_back(
           {"unstable group",
            fmt::format("group '{}' does not become stable: each rebalance is interrupted by the next.", group),
            "Its coordinator logs each reason after 'Preparing to rebalance group'. Look for members that restart or "
-           "change their subscriptions, and for a leader that fails to assign."});
+           "change their subscriptions, and for a group leader that fails to assign the partitions."});
     }
   }
 }
@@ -257,15 +257,15 @@ void find_slow_phases(const Report& report, Findings& findings) {
   for (const auto& [node, delays] : followers)
     findings.push_back({"slow follower",
                         fmt::format("writes wait {} for broker {} to replicate them.", delay_text(delays), node),
-                        "Check that broker's disk, processor and network."});
+                        "Check that broker's disk, CPU and network."});
   for (const auto& [node, delays] : brokers)
     findings.push_back({"slow broker", fmt::format("broker {} takes {} to process a write.", node, delay_text(delays)),
-                        "Check its processor and its log."});
+                        "Check that broker's CPU load and its log."});
   for (const auto& [key, delays] : links)
     findings.push_back(
         {"slow network",
          fmt::format("{} takes {} to send a request or read a response.", client_text(key), delay_text(delays)),
-         "Check that client's network and processor."});
+         "Check that client's network and CPU load."});
 }
 
 void find_hot_partitions(const Report& report, const PartitionCounts& counts, Findings& findings) {
@@ -286,13 +286,13 @@ void find_hot_partitions(const Report& report, const PartitionCounts& counts, Fi
     const std::uint64_t others_mean = (total - traffic.bytes_in) / (count->second - 1);
     if (traffic.bytes_in / hot_factor < others_mean || traffic.bytes_in < total / hot_factor) continue;
     const ClientKey* const writer = writers[partition].client;
-    findings.push_back(
-        {"hot partition",
-         fmt::format("{}-{} gets {} % of the bytes written to the topic's {} partitions{}.", partition.topic,
-                     partition.index, traffic.bytes_in * 100 / total, count->second,
-                     writer != nullptr ? ", the most from " + client_text(*writer) : ""),
-         fmt::format("Look for a frequent key: highwater consume {} --partition {} --last 20 --end -o json",
-                     partition.topic, partition.index)});
+    findings.push_back({"hot partition",
+                        fmt::format("{}-{} gets {} % of the bytes written to the topic's {} partitions{}.",
+                                    partition.topic, partition.index, traffic.bytes_in * 100 / total, count->second,
+                                    writer != nullptr ? ", the most from " + client_text(*writer) : ""),
+                        fmt::format("To see whether many records have the same key, run: highwater consume {} "
+                                    "--partition {} --last 20 --end -o json",
+                                    partition.topic, partition.index)});
   }
 }
 

@@ -31,8 +31,9 @@ constexpr std::array balance_rules = {
     ArgumentRule{"--drain", "", Takes::text, Need::none, "Move all replicas off these brokers (comma-separated ids)."},
     ArgumentRule{"--cancel", "", Takes::nothing, Need::none,
                  "Cancel the moves that balancing has started, and remove their throttle."},
-    ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
-                 "Bytes per second that a broker copies, in addition to new writes (default: 52428800)."},
+    ArgumentRule{
+        "--throttle", "", Takes::long_integer, Need::none,
+        "Replication throttle per broker, in bytes per second on top of the rate of new writes (default: 52428800)."},
     ArgumentRule{"--max-disk-percent", "", Takes::integer, Need::none,
                  "Maximum disk usage of a broker, in percent (default: 90)."},
     ArgumentRule{"--dead-broker-seconds", "", Takes::integer, Need::none,
@@ -141,7 +142,7 @@ void name_unavailable(const balance::Replicas& unavailable, balance::Replicas& n
     if (!balance::names(named, id))
       complain(
           "Waiting for broker {0}, which is down or whose new replicas are offline. To continue without it, interrupt "
-          "this and run it again with --drain {0} --execute.\n",
+          "this command and run it again with --drain {0} --execute.\n",
           id);
   named = unavailable;
 }
@@ -173,8 +174,9 @@ Outcome<void> wait_for_running_moves(Session& session, const BalanceOptions& opt
   const auto configs = session.call("describeConfigs", balance::read_throttles(session.admin(), {}));
   if (!configs) return std::unexpected(configs.error());
   if (balance::marks_in(configs->cluster).empty())
-    return terse(fmt::format("{} is being reassigned. Wait for that or cancel it; nothing was moved.",
-                             running->front().move.partition.text()));
+    return terse(
+        fmt::format("{} is being reassigned. Wait for the reassignment to finish, or cancel it; nothing was moved.",
+                    running->front().move.partition.text()));
   complain("Waiting for the reassignments in progress{}: {}.\n",
            options.has_throttle ? "" : ", which keep their throttle", running->size());
   const auto claimed =
@@ -242,8 +244,8 @@ class ProgressLines {
     print(progress);
     if (is_stalled && progress.unavailable.empty())
       complain(
-          "No progress for {} s; highwater status shows whether a broker is down. If the writes have grown, interrupt "
-          "this and run it with a higher --throttle.\n",
+          "No progress for {} s; highwater status shows whether a broker is down. If the write rate has increased, "
+          "interrupt this command and run it with a higher --throttle.\n",
           (now - changed_).ms() / 1000);
     printed_ = now;
     last_ = progress;
@@ -288,10 +290,10 @@ Outcome<void> check_brokers_are_up(Session& session, const balance::Plan& plan) 
   };
   for (const auto& [broker, before, after] : plan.brokers)
     if (after.replicas > 0 && (!broker.is_up || !is_up(broker.id)))
-      return terse(fmt::format(
-          "The cluster is not balanced, because broker {0} was down. Run this again when it is back, or empty it with "
-          "--drain {0} --execute.",
-          broker.id));
+      return terse(
+          fmt::format("The cluster is not balanced, because broker {0} was down. Run this command again when the "
+                      "broker is back, or move its replicas away with --drain {0} --execute.",
+                      broker.id));
   // It may have been drained and stopped for good.
   for (const admin::Node& node : cluster->nodes)
     if (node.is_fenced) complain("Broker {} is down, so it got no replicas.\n", node.id);

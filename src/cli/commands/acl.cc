@@ -27,12 +27,13 @@ constexpr std::array explain_rules = {
     ArgumentRule{"--group", "", Takes::text, Need::at_most_one_of, "A consumer, share or streams group."},
     ArgumentRule{"--transactional-id", "", Takes::text, Need::at_most_one_of, "A transactional ID."},
     ArgumentRule{"--cluster", "", Takes::nothing, Need::at_most_one_of, "The cluster."},
-    ArgumentRule{"--user", "", Takes::text, Need::none, "A user name (default: every principal that a rule names)."},
+    ArgumentRule{"--user", "", Takes::text, Need::none,
+                 "A user name (default: every principal that appears in an ACL)."},
     ArgumentRule{"--operation", "", Takes::text, Need::none,
                  "An operation, such as Read or DescribeConfigs (default: all operations)."},
-    ArgumentRule{
-        "--member-of", "", Takes::text, Need::none,
-        "The user's groups, comma-separated; '\\,' is a comma in a name (default: the groups in the LDAP directory)."},
+    ArgumentRule{"--member-of", "", Takes::text, Need::none,
+                 "The user's groups, comma-separated; write a comma within a name as '\\,' (default: the groups in the "
+                 "LDAP directory)."},
     ArgumentRule{"--host", "", Takes::text, Need::none, "The client's IP address (default: any)."},
     usage::connect_rule,
     usage::sql_rule,
@@ -140,11 +141,12 @@ int run_acl(std::span<const std::string> words) {
                   "Delete the ACLs that match all options.\n"
                   "highwater acl delete --user alice --topic orders",
                   acl_delete_rules()},
-      CommandRule{"explain",
-                  "Show who may use a resource, and by which rule. With --user and --operation, the exit status is 0 "
-                  "only if it is allowed. With --user alone, show all that the user may do and owns.\n"
-                  "highwater acl explain --user alice --topic orders",
-                  explain_rules},
+      CommandRule{
+          "explain",
+          "Show who may use a resource, and by which rule. With --user and --operation, the exit status is 0 only if "
+          "it is allowed. With only --user, show the user's permissions and the objects that the user owns.\n"
+          "highwater acl explain --user alice --topic orders",
+          explain_rules},
       CommandRule{"check",
                   "List the ACLs that can match no user or no topic. The exit status is 1 if there are any.\n"
                   "highwater acl check",

@@ -39,9 +39,10 @@ constexpr auto acl_rules_with(Further... further) {
 }
 constexpr auto acl_filter_rules = acl_rules_with();
 constexpr auto acl_creation_rules = acl_rules_with(
-    ArgumentRule{"--producer", "", Takes::nothing, Need::none, "The operations that a producer to --topic needs."},
+    ArgumentRule{"--producer", "", Takes::nothing, Need::none,
+                 "Select the operations that are needed to produce to --topic."},
     ArgumentRule{"--consumer", "", Takes::nothing, Need::none,
-                 "The operations that a consumer of --topic in --group needs."});
+                 "Select the operations that are needed to consume from --topic as a member of --group."});
 constexpr auto acl_deletion_rules =
     acl_rules_with(ArgumentRule{"--deny", "", Takes::nothing, Need::none, "Delete Deny ACLs instead of Allow ACLs."},
                    ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Show the ACLs without deleting them."},
@@ -124,7 +125,8 @@ Outcome<void> check_new_rules(const Arguments& arguments) {
   if ((produces || consumes) == arguments.has("--operation"))
     return terse("Give either --operation, or --producer or --consumer.");
   if (!produces && !consumes) return {};
-  if (arguments.command() == "deny") return terse("To deny, name each operation with --operation.");
+  if (arguments.command() == "deny")
+    return terse("--producer and --consumer cannot be denied: name each operation with --operation.");
   if (!arguments.has("--topic") || consumes != arguments.has("--group") || arguments.has("--cluster") ||
       (!produces && arguments.has("--transactional-id")))
     return terse("--producer takes --topic and optionally --transactional-id; --consumer takes --topic and --group.");
@@ -168,7 +170,9 @@ Outcome<void> delete_acl_rules(const Arguments& arguments) {
   const AclPermission permission = arguments.has("--deny") ? AclPermission::deny : AclPermission::allow;
   keep_rules(found, [&](const AclRule& rule) { return rule.permission == permission; });
   if (found.empty())
-    return terse("No ACL matches, so nothing was deleted. See highwater acl list; some need --prefixed or --deny.");
+    return terse(
+        "No ACL matches, so nothing was deleted. See highwater acl list. To delete prefixed ACLs, add --prefixed; to "
+        "delete Deny ACLs, add --deny.");
   print_acl_rows(found, target.output);
   if (arguments.has("--dry-run")) return {};
   HW_TRY(ask_or_warn(arguments, "This deletes the listed ACLs."));

@@ -37,10 +37,11 @@ constexpr std::array option_rules = {
                  "Also print keys, with this separator between key and value."},
     ArgumentRule{"--partition", "-p", Takes::integer, Need::none, "Read only this partition. May be repeated."},
     ArgumentRule{"--offset", "", Takes::long_integer, Need::at_most_one_of, "Start at this offset of the partition."},
-    ArgumentRule{"--since", "", Takes::text, Need::at_most_one_of,
-                 "Start at a time, such as 2026-01-31T09:00 (UTC without a zone), or at an age, such as 15m."},
+    ArgumentRule{
+        "--since", "", Takes::text, Need::at_most_one_of,
+        "Start at a time, such as 2026-01-31T09:00 (UTC unless a zone is given), or a duration ago, such as 15m."},
     ArgumentRule{"--last", "-l", Takes::long_integer, Need::at_most_one_of,
-                 "Start with this many of the last records of each partition."},
+                 "Start this many records before the end of each partition."},
     ArgumentRule{"--new", "-n", Takes::nothing, Need::at_most_one_of, "Print only new records."},
     ArgumentRule{"--end", "-e", Takes::nothing, Need::none,
                  "Stop at the current end of the topic, or when the group has reached it."},
@@ -200,8 +201,8 @@ class Reader final : private client::RecordSink {
         plan_.partitions.erase(partition);
         if (!plan_.subscribes) start_reading(partition);
       } else if (!is_retriable(classify(api::ApiKey::list_offsets, end.error()))) {
-        co_return std::unexpected(
-            consumer_refusal(client::ConsumerError::of(end.error(), "Looking for the end of " + to_text(partition))));
+        co_return std::unexpected(consumer_refusal(
+            client::ConsumerError::of(end.error(), "Looking up the end offset of " + to_text(partition))));
       }
     }
     co_return Outcome<void>{};

@@ -54,7 +54,7 @@ Outcome<ResetPlan> new_offsets(Session& session, const Arguments& arguments, con
   const std::string to = arguments.text("--to").value_or("");
   std::string scenario;
   if (const auto shift = arguments.long_integer("--shift-by")) {
-    if (group.type == "Share") return terse("A share group takes --to or --since.");
+    if (group.type == "Share") return terse("A share group can be reset only with --to or --since.");
     scenario = fmt::format("--shift-by={}", std::min<std::int64_t>(*shift, INT64_MAX / 2));  // the sum must fit
   } else if (to == "earliest" || to == "latest") {
     scenario = "--to-" + to;

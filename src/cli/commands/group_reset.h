@@ -10,10 +10,12 @@
 namespace highwater::tools {
 
 inline constexpr std::array group_reset_rules = {
-    ArgumentRule{"group", "", Takes::text, Need::required, "The group ID. With --topic, it may be a new one."},
+    ArgumentRule{"group", "", Takes::text, Need::required,
+                 "The group ID. With --topic, the group does not need to exist yet."},
     ArgumentRule{"--to", "", Takes::text, Need::one_of, "The new position: earliest, latest or an offset."},
-    ArgumentRule{"--since", "", Takes::text, Need::one_of,
-                 "Reset to a time, such as 2026-01-31T09:00 (UTC without a zone), or to an age, such as 15m."},
+    ArgumentRule{
+        "--since", "", Takes::text, Need::one_of,
+        "Reset to a time, such as 2026-01-31T09:00 (UTC unless a zone is given), or to a duration ago, such as 15m."},
     ArgumentRule{"--shift-by", "", Takes::long_integer, Need::one_of,
                  "Shift the offsets by this number; a negative number moves them back."},
     ArgumentRule{"--topic", "-t", Takes::text, Need::none,

@@ -34,13 +34,16 @@ constexpr std::array option_rules = {
     ArgumentRule{"--tombstones", "-Z", Takes::nothing, Need::none,
                  "With --keys: write an empty value as null, which deletes the key in a compacted topic."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none,
-                 "Each line is JSON: encode it by the schema of the subject TOPIC-value, and keys by TOPIC-key."},
+                 "Each line is JSON: encode values with the schema of the subject TOPIC-value, and keys with that of "
+                 "TOPIC-key."},
     ArgumentRule{"--schema-version", "", Takes::integer, Need::none, "Version of the value schema (default: latest)."},
-    ArgumentRule{"--message", "", Takes::text, Need::none, "Protobuf message of the value (default: the first)."},
+    ArgumentRule{"--message", "", Takes::text, Need::none,
+                 "Protobuf message type of the value (default: the first in the schema)."},
     ArgumentRule{"--segment", "", Takes::text, Need::none,
-                 "Write the committed records of this segment or set-aside file instead."},
+                 "Instead of standard input, write the committed records of this log segment, or of a file of records "
+                 "that a broker has set aside."},
     ArgumentRule{"--partition", "-p", Takes::integer, Need::none,
-                 "Partition for all records (default: chosen by key)."},
+                 "Partition for all records (default: chosen by each record's key)."},
     registry_rule,
     server_rule,
     config_rule,
@@ -287,7 +290,7 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
 
 Outcome<int> work_from_segment(const Arguments& arguments, const std::string& path) {
   if (arguments.has("--keys") || arguments.has("--schema") || arguments.has("--header"))
-    return terse("--segment writes records as they are: leave out --keys, --header and --schema");
+    return terse("--segment writes records unchanged, and cannot be combined with --keys, --header and --schema");
   const Outcome<MappedFile> file = MappedFile::open(path);
   if (!file) return terse(fmt::format("Cannot read '{}'", shown(path)));
   Outcome<SegmentMessages> segment = SegmentMessages::open(file->bytes());

@@ -172,7 +172,7 @@ Outcome<void> delete_profile(const std::string& name) {
   if (::unlink(path.c_str()) != 0)
     return terse(fmt::format("'{}' cannot be deleted: {}", shown(path), std::strerror(errno)));
   if (saved_current_profile().value_or("") != name) return {};
-  complain("It was the current profile. Commands now use {}.\n", local_servers);
+  complain("The deleted profile was the current profile. Commands now use {}.\n", local_servers);
   return save_current_profile(no_profile);
 }
 

@@ -63,8 +63,8 @@ Outcome<LogRanges> ask_log_ranges(Session& session, const PartitionNames& partit
   LogRanges ranges;
   for (const auto& [partition, end] : ends) {
     if (!end)
-      return std::unexpected(
-          consumer_refusal(client::ConsumerError::of(end.error(), "Looking for the end of " + to_text(partition))));
+      return std::unexpected(consumer_refusal(
+          client::ConsumerError::of(end.error(), "Looking up the end offset of " + to_text(partition))));
     ranges[partition] = {firsts.at(partition), *end};
   }
   return ranges;

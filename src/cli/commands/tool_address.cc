@@ -56,7 +56,7 @@ Outcome<std::vector<std::string>> with_address(std::string_view verb, std::span<
   HW_ASSIGN(const ClusterChoice choice, choose_cluster(*arguments));
   std::optional<std::string> file = arguments->text("--command-config");
   if (std::error_code problem; file && !std::filesystem::is_regular_file(*file, problem))
-    return terse("With a pipe as --command-config, this tool needs --bootstrap-server.");
+    return terse("This tool needs --bootstrap-server when --command-config is a pipe.");
   if (!choice.profile.empty()) {
     if (file) return terse("This tool takes either --profile or --command-config.");
     HW_ASSIGN(file, profile_path(choice.profile));

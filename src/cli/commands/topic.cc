@@ -269,7 +269,7 @@ Refusal not_made(Session& session, const NewTopic& topic, Refusal said) {
   const Outcome<Catalog> catalog = ask_brokers(session);
   const std::size_t brokers = catalog ? catalog->brokers.size() : 0;
   if (brokers == 0 || static_cast<std::size_t>(replicas) <= brokers) return said;
-  return terse(fmt::format("{} replicas need {} brokers, and this cluster has {}: use --replicas {} or fewer", replicas,
+  return terse(fmt::format("{} replicas need {} brokers, but this cluster has {}: use --replicas {} or fewer", replicas,
                            replicas, brokers, brokers))
       .error();
 }
@@ -353,7 +353,7 @@ Outcome<void> alter(const Target& target, const Arguments& arguments, const std:
   const ConfigResource topic{ConfigKind::topic, name};
   HW_ASSIGN(std::vector<std::string> risks, risks_of(session, topic, changes));
   if (wanted > present)
-    risks.emplace_back("Keys will move to other partitions, and partitions cannot be removed again.");
+    risks.emplace_back("Keys will map to other partitions, and partitions cannot be removed again.");
   if (!risks.empty()) HW_TRY(ask_or_warn(arguments, fmt::format("{}", fmt::join(risks, " "))));
   if (!changes.empty()) HW_TRY(change_resource(session, topic, changes));
   if (wanted > present) {

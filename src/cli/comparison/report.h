@@ -16,9 +16,9 @@ namespace highwater::tools::comparison {
 
 inline constexpr ArgumentRule topic_rule{"--topic", "-t", Takes::text, Need::none, "Only this topic; can be repeated."};
 inline constexpr ArgumentRule content_rule{"--content", "", Takes::nothing, Need::none,
-                                           "Also read the copy and check its content."};
+                                           "Also download the remote segments and check their content."};
 inline constexpr ArgumentRule rate_rule{"--rate", "", Takes::long_integer, Need::none,
-                                        "Bytes per second that --content reads (default: 33554432)."};
+                                        "Maximum read rate of --content, in bytes per second (default: 33554432)."};
 
 // Spaces out reads. Time in which nothing was read is not made up for.
 class RateLimit {

@@ -57,8 +57,8 @@ Outcome<void> create_private_file(const std::string& path, ByteView content) {
   if (file >= 0 && ::close(file) != 0) error = errno;
   if (error == 0) return {};
   if (file >= 0) ::unlink(path.c_str());
-  return terse(
-      printable(fmt::format("'{}' cannot be created: {}. Name another with --file.", path, std::strerror(error))));
+  return terse(printable(
+      fmt::format("'{}' cannot be created: {}. Specify another path with --file.", path, std::strerror(error))));
 }
 
 void print_bundle(const Bundle& bundle, const std::string& path, Output output) {
@@ -69,8 +69,8 @@ void print_bundle(const Bundle& bundle, const std::string& path, Output output) 
     return write_out(json.dump() + '\n');
   }
   for (const std::string& line : bundle.missing()) say("Missing: {}\n", line);
-  say("Wrote {} with {} files. It names hosts, users, clients, topics and groups.\n", printable(path),
-      bundle.files().size());
+  say("Wrote {} with {} files. The archive contains the names of hosts, users, clients, topics and groups.\n",
+      printable(path), bundle.files().size());
 }
 
 Outcome<void> write_bundle(const Arguments& arguments) {

@@ -20,7 +20,7 @@ bool is_positional(const ArgumentRule& rule) { return !rule.name.starts_with('-'
 
 constexpr ArgumentRule implied_profile_rule{
     "--profile", "", Takes::text, Need::none,
-    "The profile to use, or none (default: HIGHWATER_PROFILE, or the current profile)."};
+    "The profile to use, or 'none' (default: HIGHWATER_PROFILE, or the current profile)."};
 constexpr ArgumentRule implied_json_rule{"--json", "", Takes::nothing, Need::none, "The same as --output json."};
 
 // The options that Highwater's own commands have without declaring them. They cannot be abbreviated, so they never make

@@ -47,14 +47,14 @@ Outcome<bool> profile_applies(const ClusterRequest& request) {
   const std::string_view outside = option_outside_profile(request);
   if (request.is_profile_explicit) {
     if (outside.empty()) return true;
-    return terse(
-        fmt::format("{} names an address that is not in profile '{}': leave out one of the two.", outside, name));
+    return terse(fmt::format(
+        "{} names an address that is not in profile '{}': leave out either that option or --profile.", outside, name));
   }
   if (!request.file) return outside.empty();
   if (request.servers || request.url || names_an_address(*request.file)) return false;
   return terse(
-      fmt::format("The file of --command-config names no cluster. Add --profile {} for the current profile, or "
-                  "--profile {} for {}.",
+      fmt::format("The file of --command-config names no cluster. Add --profile {} to use the current profile, or "
+                  "--profile {} to connect to {}.",
                   name, no_profile, local_servers));
 }
 
@@ -121,7 +121,8 @@ Outcome<std::vector<std::string>> ClusterChoice::urls(const ServiceKind& service
   if (is_profile_explicit || std::ranges::all_of(of_variable, is_listed))
     return is_profile_explicit || of_variable.empty() ? client.urls(service) : of_variable;
   return terse(
-      fmt::format("{} names a {} that is not in the current profile. Choose with --profile {} or --profile {}.",
+      fmt::format("{} names a {} that is not in the current profile. Choose with --profile {} (use the profile) or "
+                  "--profile {} (use the variable).",
                   service.variable, service.title, profile, no_profile));
 }
 

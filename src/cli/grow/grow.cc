@@ -27,16 +27,18 @@ constexpr std::array grow_rules = {
     ArgumentRule{"--execute", "", Takes::nothing, Need::none,
                  "Execute the plan. Without this option, nothing is changed."},
     ArgumentRule{"--internal-only", "", Takes::nothing, Need::none,
-                 "Add only the voters and the replicas of the internal topics of brokers and services."},
+                 "Add the voters, but add replicas only to the internal topics of brokers and services."},
     ArgumentRule{"--replicas", "", Takes::integer, Need::none,
                  "Minimum number of replicas of each partition (default: 3)."},
     ArgumentRule{"--min-in-sync", "", Takes::integer, Need::none,
                  "Raise min.insync.replicas to this value (default: 2, or 1 with fewer than three replicas)."},
-    ArgumentRule{"--throttle", "", Takes::long_integer, Need::none,
-                 "Bytes per second that a broker copies, in addition to new writes (default: 52428800)."}};
+    ArgumentRule{
+        "--throttle", "", Takes::long_integer, Need::none,
+        "Replication throttle per broker, in bytes per second on top of the rate of new writes (default: 52428800)."}};
 constexpr ProgramRule grow_program{"highwater grow",
-                                   "Adds the voters and replicas that a single node lacks after two others have joined "
-                                   "it.\nhighwater grow -b kafka1:9092 --execute",
+                                   "Expands a single-node cluster after two more nodes have joined it, by adding "
+                                   "controller voters and partition replicas.\n"
+                                   "highwater grow -b kafka1:9092 --execute",
                                    grow_rules,
                                    {}};
 

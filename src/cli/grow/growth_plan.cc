@@ -56,7 +56,7 @@ void plan_voters(const GrowthEvidence& evidence, GrowthPlan& plan) {
   if (voters.size() + plan.voters.size() < wanted_voters) {
     plan.voters.clear();  // two voters would both be needed, which is worse than one
     plan.warnings.push_back(fmt::format(
-        "The quorum keeps {} of {} voters, so the loss of one stops the cluster. Run three nodes with "
+        "The quorum keeps {} of {} voters, so the loss of one voter stops the cluster. Run three nodes with "
         "process.roles=broker,controller, or add dedicated controllers with highwater metadata-quorum add-controller.",
         voters.size(), wanted_voters));
   }
@@ -75,8 +75,8 @@ std::string plan_copies(const balance::Cluster& cluster, const GrowthGoal& goal,
   }
   if (candidates.size() < goal.replicas)
     return fmt::format(
-        "{} replicas need as many running brokers that are not cordoned, but the cluster has {}. Start the other nodes "
-        "first.",
+        "{} replicas need the same number of running brokers that are not cordoned, but the cluster has {}. Start the "
+        "other nodes first.",
         goal.replicas, candidates.size());
   for (const balance::Partition& partition : cluster.partitions) additions.count_existing(partition.replicas);
   for (const balance::Partition& partition : cluster.partitions) {
@@ -105,7 +105,8 @@ void plan_min_in_sync(const GrowthEvidence& evidence, const GrowthGoal& goal, Gr
     if (api::holds_platform_state(topic)) {
       plan.low_min_in_sync[topic] = value;
     } else if (!goal.is_internal_only) {
-      plan.warnings.push_back(fmt::format("Topic {} keeps its own {}={}.", topic, min_in_sync_key, value));
+      plan.warnings.push_back(fmt::format("Topic {} keeps its own {}={}, which overrides the cluster default.", topic,
+                                          min_in_sync_key, value));
     }
   }
   for (const balance::Partition& partition : evidence.cluster.partitions) {
@@ -132,9 +133,10 @@ void warn_of_files(const GrowthEvidence& evidence, const GrowthGoal& goal, Growt
     for (const auto& [key, value] : wanted)
       if (count_setting(broker, key) < value) lines.push_back(fmt::format("{}={}", key, value));
     if (!lines.empty())
-      plan.warnings.push_back(fmt::format(
-          "For topics that are created later, add these settings to the properties file of node {} and restart it: {}",
-          id, fmt::join(lines, ", ")));
+      plan.warnings.push_back(
+          fmt::format("So that topics created later are replicated too, add these settings to the properties file of "
+                      "node {} and restart it: {}",
+                      id, fmt::join(lines, ", ")));
   }
 }
 

@@ -52,7 +52,7 @@ void add_log_options(CLI::App& app, program::LogOptions& log, const std::string&
   using Levels = std::map<std::string, LogLevel>;
   add_choice(app, "--log-format", log.format,
              Formats{{"kafka", program::LogFormat::kafka}, {"json", program::LogFormat::json}},
-             "kafka (default) or json")
+             "Log format: kafka or json (default: kafka)")
       ->option_text("kafka|json");
   add_choice(app, "--log-level", log.threshold,
              Levels{{"trace", LogLevel::trace},
@@ -82,8 +82,8 @@ void add_dev(CLI::App& app, DevOptions& options, Verb& verb) {
                   "localhost")
       ->option_text("ADDRESS");
   dev->add_flag("--secure", options.secure,
-                "Require TLS and a login; creates a CA, an admin user and client files in DIR-security");
-  dev->add_flag("--tiered", options.tiered, "Enable tiered storage, with the objects in DIR-remote");
+                "Require TLS and a login; creates a CA, an admin user and client files in the directory DIR-security");
+  dev->add_flag("--tiered", options.tiered, "Enable tiered storage, with the directory DIR-remote as the remote store");
   dev->add_option("--override", options.overrides, "Set a configuration key; can be repeated")
       ->option_text("KEY=VALUE")
       ->allow_extra_args(false);
@@ -204,10 +204,10 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
   accept->add_option("-c,--config", arguments.config, "The node's server.properties, or the data directory of `dev`")
       ->option_text("FILE")
       ->required();
-  accept->add_flag("--all", arguments.all, "All partitions that are marked as suspect");
-  accept->add_flag(
-      "--dry-run", arguments.is_dry_run,
-      "Only print the source of each range of records and what is lost, or how much of the metadata log is intact");
+  accept->add_flag("--all", arguments.all, "All partitions that are marked as suspect (damaged or missing records)");
+  accept->add_flag("--dry-run", arguments.is_dry_run,
+                   "Change nothing; print where each offset range would be recovered from and which are lost, or how "
+                   "much of the metadata log is intact");
   accept
       ->add_option("--backup", arguments.backups,
                    "First recover the lost records that this backup contains; can be repeated")
@@ -219,10 +219,11 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
 }
 
 void add_journal(CLI::App& app, JournalReplayArguments& arguments, Verb& verb) {
-  CLI::App* journal = app.add_subcommand("journal", "Replay the journal of a stopped node");
+  CLI::App* journal = app.add_subcommand("journal", "Replay the journal (write-ahead log) of a stopped node");
   journal->require_subcommand(1);
-  CLI::App* replay = journal->add_subcommand(
-      "replay", "Complete the segments after a crash and remove the journal, so that Apache Kafka can start");
+  CLI::App* replay = journal->add_subcommand("replay",
+                                             "After a crash, write the journal's records to the log segments and "
+                                             "remove the journal, so that Apache Kafka can use the directories");
   replay->add_option("DIR", arguments.directories, "Log directories, instead of those in the configuration");
   replay->add_option("-c,--config", arguments.config, "The node's server.properties")->option_text("FILE");
   replay->callback([&] { verb = [&arguments] { return run_journal_replay(arguments); }; });
@@ -247,10 +248,11 @@ void add_restore(CLI::App& app, RestoreArguments& arguments, Verb& verb) {
   restore->add_flag(
       "--whole-cluster", arguments.is_whole_cluster,
       "All nodes are being restored from backups, so this node may lead partitions with its restored logs");
-  restore->add_flag("--own-remote-storage", arguments.owns_remote_storage,
-                    "The node may delete objects of tiered topics: no other cluster uses its remote storage");
+  restore->add_flag(
+      "--own-remote-storage", arguments.owns_remote_storage,
+      "Allow the node to delete remote objects of tiered topics; use only if no other cluster uses its remote storage");
   restore->add_flag("--dry-run", arguments.is_dry_run,
-                    "Only print the source of each range of records, and what is lost");
+                    "Change nothing; print where each offset range would be restored from, and which are lost");
   restore->callback([&] { verb = [&arguments] { return run_restore(arguments, open_remote_store); }; });
 }
 

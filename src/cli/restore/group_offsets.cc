@@ -184,7 +184,8 @@ Result<FoundGroups> find_group_offsets(const Sources& sources, const OriginalTop
       for (const auto& [index, entry] : entries) keep_later(found[group][index], entry);
   }
   if (found.empty() && starts.empty())
-    findings.notes.emplace_back("no copy has group offsets, so consumers start according to their auto.offset.reset");
+    findings.notes.emplace_back(
+        "no backup or remote store has group offsets, so consumers start according to their auto.offset.reset");
   return FoundGroups{std::move(found), std::move(starts)};
 }
 

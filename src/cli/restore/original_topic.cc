@@ -60,8 +60,8 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
   if (copy.known_end > found.noted_end)
     note += fmt::format(
-        ". The backup does not show where the log ended, so offsets from {} on may be lost too; unless another copy "
-        "has the end of the log, use --skip-offsets to prevent their reuse",
+        ". The backup does not show where the log ended, so offsets from {} on may be lost too; unless another backup "
+        "or the remote store has the end of the log, use --skip-offsets so that new records do not reuse those offsets",
         copy.known_end);
   findings.notes.push_back(std::move(note));
   return found;
@@ -70,7 +70,7 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
 std::string place_in_bucket(const Sources& sources) {
   const bool may_lack_slash = !sources.prefix.empty() && !sources.prefix.ends_with('/');
   return sources.bucket->store().name_of(sources.prefix) +
-         (may_lack_slash ? " (a prefix includes its final slash)" : "");
+         (may_lack_slash ? " (the prefix may need a trailing slash)" : "");
 }
 
 std::unexpected<Failure> no_such_topic(const Sources& sources, const std::string& name, std::optional<Uuid> id) {
@@ -122,7 +122,7 @@ Result<void> describe_from_bucket(const tiered::SavedTopic& topic, OriginalTopic
     original.settings = {{"remote.storage.enable", "true"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
     original.findings.losses.emplace_back(
         "the bucket has no settings for the topic, which may have been deleted. The restored topic gets no retention "
-        "limit, and no partitions above the highest that has segments");
+        "limit, and its last partition is the last one that has segments in the bucket");
     return {};
   }
   const engine::SavedPartition& saved = *topic.description;
@@ -171,7 +171,7 @@ Result<engine::SavedPartition> read_saved_ends(const Sources& sources, const Ori
   if (saved && saved->has_value()) return std::move(**saved);
   if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
   findings.losses.push_back("it is unknown which offsets were uploaded, because " +
-                            (saved ? "the bucket lacks its saved state" : saved.error().text));
+                            (saved ? "the bucket lacks the partition's saved state" : saved.error().text));
   return engine::SavedPartition();
 }
 

@@ -234,10 +234,10 @@ Result<void> PartitionHistory::compare_copies() const {
       HW_ASSIGN(const auto a, mark_at(first, shared.offset));
       HW_ASSIGN(const auto b, mark_at(second, shared.offset));
       if (a.has_value() && b.has_value() && engine::are_rival_batches(*a, *b, shared.offset))
-        return failure(fmt::format(
-            "{} and {} have different records at offset {}, so two clusters have written them. Leave out one of these "
-            "copies",
-            first.name, second.name, shared.offset));
+        return failure(
+            fmt::format("{} and {} have different records at offset {}, so two clusters have written them. Restore "
+                        "from only one of these two sources",
+                        first.name, second.name, shared.offset));
     }
   return {};
 }

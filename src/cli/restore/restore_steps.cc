@@ -61,8 +61,8 @@ class TopicCopy {
     HW_TRY(read_copies());
     if (mode_ == Mode::resume && existing_->mirror != lock_)
       return failure(
-          "its restore was interrupted, and the options or the backups have changed since. Use the same ones, or "
-          "delete the topic and run the command again");
+          "its restore was interrupted, and the options or the backups have changed since. Use the same options and "
+          "backups as before, or delete the topic and run the command again");
     if (existing_.has_value()) HW_TRY(compare_with_existing());
     if (mode_ == Mode::create || mode_ == Mode::resume) HW_TRY(plan_groups());
     if (mode_ == Mode::create || mode_ == Mode::resume) plan_lineage();
@@ -87,7 +87,8 @@ class TopicCopy {
       return failure(
           fmt::format("it has {} partitions, and at most {} can be restored", original_.partitions, partitions_max));
     if (!options_.partitions.empty() && *options_.partitions.rbegin() >= original_.partitions)
-      return failure(fmt::format("its last partition is {}", original_.partitions - 1));
+      return failure(
+          fmt::format("--partition is out of range: the topic's last partition is {}", original_.partitions - 1));
     return {};
   }
 
@@ -109,7 +110,9 @@ class TopicCopy {
     mode_ = existing_->id == original_.id ? Mode::extend : is_locked ? Mode::resume : Mode::compare;
     if (existing_->partitions < original_.partitions) return failure(name_is_taken());
     if (mode_ == Mode::extend && (options_.replication_factor.has_value() || !options_.settings.empty()))
-      return failure("the topic exists, and keeps its settings. Leave out --replication-factor and --set, or add --to");
+      return failure(
+          "the topic already exists, and a restore does not change its settings. Leave out --replication-factor and "
+          "--set, or restore under another name with --to");
     return {};
   }
 
@@ -147,8 +150,8 @@ class TopicCopy {
     const auto change = std::ranges::adjacent_find(pieces, std::ranges::not_equal_to(), &restore::Piece::copy);
     if (original_.compaction() == Compaction::possible && change != pieces.end())
       partition.findings.notes.emplace_back(
-          "deleted keys may come back, because an older copy may have records whose tombstones a newer one has "
-          "compacted away. To avoid that, give only one copy");
+          "deleted keys may come back, because the records come from several sources, and an older source may have "
+          "records whose tombstones were compacted away in a newer one. To avoid that, restore from only one source");
     return partition.history.compare_copies();
   }
 
@@ -186,8 +189,8 @@ class TopicCopy {
     };
     HW_ASSIGN(const bool is_whole, partition.history.read(from, pass, [](Interruption) {}));
     if (is_whole) return {};
-    return failure(fmt::format("a copy of {}-{} was changed or removed while the command ran", original_.name,
-                               partition.name.index));
+    return failure(fmt::format("a backup or remote segment of {}-{} was changed or removed while the command ran",
+                               original_.name, partition.name.index));
   }
 
   LivePartition live(const PartitionWork& partition) const { return {session_, partition.name, existing_->id}; }
@@ -218,8 +221,8 @@ class TopicCopy {
     if (mode_ != Mode::extend) return failure(std::string(cause));
     if (cause.ends_with('.')) cause.remove_suffix(1);
     return failure(
-        fmt::format("{}. If no replica is intact, stop a broker that has one, and run `highwater accept-loss` with "
-                    "--backup. Or restore under another name with --to",
+        fmt::format("{}. If no replica is intact, stop a broker that hosts the partition, and run `highwater "
+                    "accept-loss` with --backup. Alternatively, restore under another name with --to",
                     cause));
   }
 
@@ -253,20 +256,20 @@ class TopicCopy {
     if (const std::optional<Offset> offset = comparison.difference()) {
       if (mode_ == Mode::compare) return failure(name_is_taken());
       if (mode_ == Mode::resume)
-        return failure(fmt::format(
-            "its restore was interrupted, and the copies now have other records at offset {} of {}. Delete the topic, "
-            "and run the command again",
-            *offset, name));
-      refusal_ = fmt::format("{} does not have the copy's record at offset {}, and a restore only appends. {}", name,
-                             *offset, new_name_advice);
+        return failure(
+            fmt::format("its restore was interrupted, and the backups or the remote store now have different records "
+                        "at offset {} of {}. Delete the topic, and run the command again",
+                        *offset, name));
+      refusal_ = fmt::format("{} differs from the backup or remote store at offset {}, and a restore only appends. {}",
+                             name, *offset, new_name_advice);
       // A run was interrupted before it saw that a producer had come first.
       if (!existing_->mirror.empty() && !options_.is_dry_run) HW_TRY(set_lock(session_, options_.target, std::nullopt));
     }
     if (mode_ != Mode::extend || refusal_.has_value()) return {};
     if (comparison.absent_records() > 0)
       partition.findings.notes.push_back(
-          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not restored; "
-                      "--to copies them to another topic",
+          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not restored; to "
+                      "get them, restore under another name with --to",
                       comparison.absent_records()));
     if (comparison.lacks_beginning()) {
       lacks_beginning_ = true;
@@ -276,8 +279,9 @@ class TopicCopy {
     if (!partition.is_written) return {};
     HW_ASSIGN(const bool is_open, comparison.has_open_transaction());
     if (is_open)
-      refusal_ = fmt::format("{} ends in an open transaction, which would hide the records after it. {}", name,
-                             new_name_advice);
+      refusal_ = fmt::format(
+          "{} ends in an open transaction, which would hide the restored records from read_committed consumers. {}",
+          name, new_name_advice);
     return {};
   }
 
@@ -329,8 +333,8 @@ class TopicCopy {
     if (!active.empty())
       refusal_ = fmt::format(
           "these groups have members, which would start according to their auto.offset.reset: {}. Stop them, or add "
-          "--skip-active-groups. Highwater's sink connectors may keep running, since they continue at their own "
-          "positions",
+          "--skip-active-groups to leave their offsets unset. Highwater's sink connectors may keep running, since they "
+          "store their own positions",
           fmt::join(active, ", "));
     return {};
   }
@@ -354,13 +358,16 @@ class TopicCopy {
       for (const restore::Gap& gap : partition.history.plan().gaps)
         if (gap.cause == restore::Gap::Cause::lost && gap.end > partition.live_end &&
             gap.begin < partition.selection.end())
-          losses.push_back(fmt::format("{}: no copy has offsets {} to {}", name, gap.begin, gap.end - 1));
+          losses.push_back(
+              fmt::format("{}: no backup or remote segment has offsets {} to {}", name, gap.begin, gap.end - 1));
       if (const Offset torn = partition.selection.last_torn(); torn >= partition.live_end)
-        losses.push_back(
-            fmt::format("{}: the marker of the transaction at offset {} may be missing from all copies", name, torn));
+        losses.push_back(fmt::format(
+            "{}: the marker of the transaction at offset {} may be missing from all backups and remote segments", name,
+            torn));
     }
     if (!losses.empty())
-      refusal_ = fmt::format("{}. Add other copies, or restore the rest with --accept-loss", losses.front());
+      refusal_ =
+          fmt::format("{}. Add other backups with --backup, or restore the rest with --accept-loss", losses.front());
   }
 
   configs::ConfigMap target_settings() const {
@@ -475,9 +482,10 @@ class TopicCopy {
       return partition.selection.first_timestamp() >= 0 && partition.selection.first_timestamp() < limit;
     };
     if (retention_ms >= 0 && std::ranges::any_of(partitions_, has_expired))
-      notes.push_back(fmt::format(
-          "some records are older than its retention of {} ms, and expire at once. --set retention.ms=-1 keeps them",
-          retention_ms));
+      notes.push_back(
+          fmt::format("some records are older than the topic's retention of {} ms, and expire at once. To keep them, "
+                      "add --set retention.ms=-1",
+                      retention_ms));
   }
 
   PartitionReport report_of(const PartitionWork& partition) const {
@@ -494,7 +502,7 @@ class TopicCopy {
     if (selection.end() != INT64_MAX)
       notes.push_back(fmt::format("offsets from {} on are left out because of --until", selection.end()));
     if (mode_ == Mode::extend && partition.is_written)
-      notes.push_back(fmt::format("the log keeps its records below offset {}", partition.live_end));
+      notes.push_back(fmt::format("the existing records below offset {} are kept", partition.live_end));
     for (const std::vector<std::string>* lines :
          {&partition.history.damage(), &partition.findings.losses, &partition.findings.notes})
       notes.insert(notes.end(), lines->begin(), lines->end());
@@ -502,9 +510,10 @@ class TopicCopy {
       notes.push_back(node::backup::wrong_offsets_note(segment));
     const std::span undecided(selection.undecided());
     for (const auto& transaction : undecided.first(std::min(undecided.size(), undecided_notes_max)))
-      notes.push_back(fmt::format(
-          "the transaction of producer {} from offset {} on, with {} records, is left out: no copy has its outcome",
-          transaction.id.first, transaction.first, transaction.records));
+      notes.push_back(
+          fmt::format("the transaction of producer {} from offset {} on, with {} records, is left out: no backup or "
+                      "remote segment has its commit or abort marker",
+                      transaction.id.first, transaction.first, transaction.records));
     if (undecided.size() > undecided_notes_max)
       notes.push_back(
           fmt::format("{} more transactions are left out for the same reason", undecided.size() - undecided_notes_max));

@@ -90,8 +90,8 @@ Outcome<std::unique_ptr<tools::RecordCodec>> open_schema_codec(const tools::Argu
     auto value = find_version(*registry, topic + "-value", version.value_or(serde::latest_version));
     if (!value) return std::unexpected(value.error());
     if (!*value)
-      return terse(fmt::format("Subject '{}-value' has no {}: see `highwater schema register`.", topic,
-                               version ? fmt::format("version {}", *version) : "schema"));
+      return terse(fmt::format("Subject '{}-value' has no {}. To register a schema, see `highwater schema register`.",
+                               topic, version ? fmt::format("version {}", *version) : "schema"));
     if (arguments.has("--message") && (*value)->schema->format() != serde::Format::protobuf)
       return terse(fmt::format("--message needs a Protobuf schema, but '{}-value' has another format.", topic));
     schemas.value = std::move(*value);

@@ -66,9 +66,9 @@ class RegistryDecoder final : public tools::SchemaDecoder {
     const auto identifier = serde::take_schema_identifier(rest);
     if (!identifier)
       return serialization_exception(
-          is_key ? "Unknown magic byte! The key names no schema. For text, add --property "
+          is_key ? "Unknown magic byte! The key has no schema ID. To print keys as text, add --property "
                    "key.deserializer=org.apache.kafka.common.serialization.StringDeserializer"
-                 : "Unknown magic byte! The value names no schema; --skip-message-on-error skips such records");
+                 : "Unknown magic byte! The value has no schema ID; --skip-message-on-error skips such records");
     const auto id = serde::schema_id_of(*identifier);
     Decoded decoded{{}, id ? std::to_string(*id) : serde::guid_text(*identifier)};
     auto json = to_json({topic, is_key ? serde::RecordPart::key : serde::RecordPart::value}, bytes, header, rest);

@@ -139,7 +139,7 @@ class PartWriter {
   Outcome<void> choose_subject() {
     const std::string record = message_.empty() && given_ ? given_->name() : message_;
     if (record.empty() && options_.strategy != serde::SubjectStrategy::topic)
-      return config_exception(name_ + ".subject.name.strategy needs a schema with a name");
+      return config_exception(name_ + ".subject.name.strategy needs a schema that has a record name");
     subject_ = subject_name(options_.strategy, shared_.topic, options_.part, record);
     // Another version of the file may begin with another message.
     if (shared_.format == Format::protobuf) message_ = record;
@@ -183,7 +183,7 @@ class PartWriter {
     }
     std::string payload;
     if (const auto written = schema.from_json(json, payload, serde::JsonStyle::standard, message_); !written)
-      return serialization_exception(fmt::format("the {} does not fit its schema", name_), written.error());
+      return serialization_exception(fmt::format("the {} does not match its schema", name_), written.error());
     if (serde::omits_length(schema)) serde::remove_length(payload, 0);
     return payload;
   }

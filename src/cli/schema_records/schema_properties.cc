@@ -45,7 +45,8 @@ tools::Outcome<void> find_console_registry(const std::string& servers, const Pro
   const std::string served = served_cluster_id(local, tools::registry_service).value_or("");
   if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
   return config_exception(fmt::format(
-      "The registry at {} serves another cluster than {}. Name one with --property {}=URL.", local.url, servers, key));
+      "The registry at {} serves another cluster than {}. Specify the right registry with --property {}=URL.",
+      local.url, servers, key));
 }
 
 void SchemaProperties::warn_of_unread() const {

@@ -212,8 +212,8 @@ Result<const ConnectCluster*> ConnectClusters::place(const std::string& connecto
   for (const ConnectCluster& other : all)
     if (other.runs(connector) && (holder == nullptr || holder->is_apache != other.is_apache))
       return failure(
-          fmt::format("Connector {} runs on cluster {}, and must not run twice. Name that cluster, or stop it there "
-                      "and move its offsets too.",
+          fmt::format("Connector {} runs on cluster {}, and must not run twice. Select that cluster, or stop the "
+                      "connector there and move its offsets to the new cluster.",
                       connector, other.name));
   if (holder != nullptr) return holder;
   HW_ASSIGN(const auto candidates, named(cluster));

@@ -147,7 +147,7 @@ Result<void> check_variable(const Endpoint& named, const tools::ServiceKind& ser
                             const tools::ClusterChoice& choice, const tools::Arguments& arguments) {
   const std::string served = served_cluster_id(named, service).value_or("");
   if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
-  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} of {} serves another cluster than {}.",
+  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} named by {} serves another cluster than {}.",
                                                                 service.title, service.variable, choice.servers));
   if (!agreed) return failure(agreed.error().text);
   return {};

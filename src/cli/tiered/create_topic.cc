@@ -82,7 +82,7 @@ class TopicRestore {
     if (producers_.has_transactions && !options_.accepts_partial_transactions)
       return failure(
           "it has transactions. Partitions are uploaded separately, so the last transactions may be restored in only "
-          "some of their partitions, or without the records for which they committed offsets. To accept that, add "
+          "some of their partitions, or without the input records whose offsets they committed. To accept that, add "
           "--accept-partial-transactions");
     note_expiry();
     plan_lineage();
@@ -119,8 +119,8 @@ class TopicRestore {
     HW_TRY(bucket_.sizes_at({options_.prefix, engine::partition_folder(original_.name, {original_.id, 0})}));
     if (!original_.description.has_value() && !options_.accepts_loss)
       return failure(
-          fmt::format("{}. The topic may have been deleted, or be from Apache Kafka or an earlier release. With "
-                      "--accept-loss, it is restored from the available segments",
+          fmt::format("{}. The topic may have been deleted, or written by Apache Kafka or an earlier Highwater "
+                      "release. To restore it from the available segments, add --accept-loss",
                       original_.damage.empty() ? "the store has no settings for this topic" : original_.damage));
     for (std::int32_t index = 0; index < original_.partitions; ++index) {
       PartitionPlan& partition =
@@ -130,11 +130,12 @@ class TopicRestore {
     }
     if (!original_.description.has_value())
       partitions_.front().report.notes.emplace_back(
-          "the store has no settings for this topic, so it gets no retention limit, default values for other settings, "
-          "and no partitions above the highest that has segments");
+          "the store has no settings for this topic, so it gets no retention limit and default values for other "
+          "settings. Its last partition is the last one that has segments in the store");
     if (last_epoch_ >= configs::restored_epoch_max - skipped_epochs ||
         producers_.next_id >= configs::restored_number_max - skipped_producer_ids)
-      return failure("its leader epochs or producer ids are too high to be continued");
+      return failure(
+          "its leader epochs or producer ids are too close to the maximum for the restored topic to use higher ones");
     std::uint32_t checksum = 0;
     for (PartitionPlan& partition : partitions_) {
       const SegmentChain& log = partition.log;
@@ -233,12 +234,14 @@ class TopicRestore {
       return segment.last_offset < history.start;
     });
     if (deleted > 0)
-      report.notes.push_back(fmt::format("{} segments are left out, because the original's log started at offset {}",
-                                         deleted, history.start));
+      report.notes.push_back(
+          fmt::format("{} segments are left out, because the original partition's log started at offset {}", deleted,
+                      history.start));
     if (!history.diverged.empty())
-      report.notes.push_back(fmt::format(
-          "{} segments have records that a later leader did not have, as after an unclean election; these are left out",
-          history.diverged.size()));
+      report.notes.push_back(
+          fmt::format("{} segments have records that a later leader did not have, as after an unclean election; those "
+                      "records are left out",
+                      history.diverged.size()));
     return {};
   }
 
@@ -256,18 +259,20 @@ class TopicRestore {
     Offset& next_offset = partition.history.next_offset;
     next_offset = last.end = std::max({last.end, next_offset, log.end + options_.skipped_offsets});
     if (last.end - last.begin > INT32_MAX)
-      return failure(fmt::format(
-          "{}: the gap from offset {} on cannot be filled. Move the segments that precede it out of the store",
-          partition.report.name.text(), last.begin));
+      return failure(
+          fmt::format("{}: the range of unused offsets from {} on is too large. To restore the rest, move the segments "
+                      "that precede that range out of the store",
+                      partition.report.name.text(), last.begin));
     if (last.begin < last.end) add_filler(partition, std::move(last));
     return {};
   }
 
   static void add_filler(PartitionPlan& partition, Filler filler) {
     for (const auto& [producer, entry] : filler.aborted)
-      partition.report.notes.push_back(fmt::format(
-          "the transaction of producer {} from offset {} on is aborted, because the store lacks its outcome", producer,
-          entry.txn_first_offset));
+      partition.report.notes.push_back(
+          fmt::format("the transaction of producer {} from offset {} on is aborted, because the store lacks its commit "
+                      "or abort marker",
+                      producer, entry.txn_first_offset));
     partition.fillers.push_back(std::move(filler));
   }
 
@@ -358,8 +363,8 @@ class TopicRestore {
     if (unfinished.restoring->plan_checksum == topic_.plan_checksum && unfinished.partitions == original_.partitions)
       return {};
     return failure(
-        "its restore was interrupted, and the options or the original's objects have changed since. Give the same "
-        "options; or delete the topic, which leaves those objects alone, and run the command again");
+        "its restore was interrupted, and the options or the original topic's objects have changed since. Use the same "
+        "options as before, or delete the topic and run the command again; deleting it does not delete those objects");
   }
 
   Result<void> fill() {
@@ -440,8 +445,8 @@ class TopicRestore {
       partition->report.notes.push_back(loss);
       if (options_.accepts_loss) continue;
       return failure(
-          fmt::format("{}: {}. The brokers need the original cluster's key pairs and permission to read its objects. "
-                      "If an object is damaged, restore it or add --accept-loss",
+          fmt::format("{}: {}. The brokers need the original cluster's encryption key pairs and permission to read its "
+                      "objects. If an object is damaged, restore it or add --accept-loss",
                       partition->report.name.text(), loss));
     }
     return {};
@@ -456,8 +461,9 @@ class TopicRestore {
       for (const PartitionName& name : names) {
         const Offset wanted = partitions_[static_cast<std::size_t>(name.index)].local_start();
         if (const auto end = ends[broker].find(name); end == ends[broker].end() || end->second < wanted)
-          return fmt::format("Broker {} has no log of {} that reaches offset {}; it must be running this release",
-                             broker, name.text(), wanted);
+          return fmt::format(
+              "Broker {} has no log of {} that reaches offset {}; check that the broker runs this release of Highwater",
+              broker, name.text(), wanted);
       }
     return {};
   }

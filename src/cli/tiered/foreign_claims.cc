@@ -41,8 +41,8 @@ Result<void> remove_claim(const Command& command, const std::string& key, std::s
 Result<void> adopt_claims(Session& session, const std::set<std::string>& keys) {
   if (keys.empty()) return {};
   complain(
-      "The claim objects cannot be deleted from the bucket, so this cluster adopts them. A running copy of the cluster "
-      "may not have been detected.\n");
+      "The claim objects, which show that a cluster uses the bucket, cannot be deleted, so this cluster adopts them as "
+      "its own. If a copy of this cluster is still running, it may not have been detected.\n");
   std::vector<Uuid> ids;
   for (const std::string& key : keys) ids.push_back(*claim_in(key));
   RecordedSegments recorded(session);
@@ -84,10 +84,11 @@ Result<FoundClaims> find_claims(Session& session, Bucket& bucket) {
 
 Result<void> check_marker(Bucket& bucket, const FoundClaims& claims) {
   if (!claims.missing_marker.has_value()) return {};
-  return failure(fmt::format(
-      "The marker object {} is missing, so the brokers use another store or prefix, or their store was emptied. "
-      "Specify their settings with -c, and the original cluster's prefix, if it differs, with --from-prefix",
-      bucket.store().name_of(*claims.missing_marker)));
+  return failure(
+      fmt::format("The marker object {} is missing, so the brokers use another store or prefix than this command, or "
+                  "their store was emptied. Specify their settings with -c, and the original cluster's prefix, if it "
+                  "differs, with --from-prefix",
+                  bucket.store().name_of(*claims.missing_marker)));
 }
 
 Result<void> wait_for_marker(Session& session, Bucket& bucket) {
@@ -97,7 +98,8 @@ Result<void> wait_for_marker(Session& session, Bucket& bucket) {
     if (claims.is_marker_recorded) return check_marker(bucket, claims);
     if (!attempts.again())
       return failure(
-          "The brokers have not written the marker object to the remote store; see their logs for the cause");
+          "The brokers have not written the marker object, which identifies the cluster's remote store; see their logs "
+          "for the cause");
   }
 }
 
@@ -112,15 +114,17 @@ Result<void> remove_foreign_claims(const Command& command, const FoundClaims& cl
   std::set<std::string> locked;
   for (const std::string& key : claims.foreign) HW_TRY(remove_claim(command, key, locked));
   const Duration wait = std::clamp(command.task_interval * 4, shortest_reply_wait, longest_reply_wait);
-  complain("Waiting {} s for a running copy of this cluster to renew its claim.\n", wait.ms() / 1000);
+  complain(
+      "Waiting {} s to see whether a running copy of this cluster writes its claim object to the remote store again.\n",
+      wait.ms() / 1000);
   command.session.wait(reactor.sleep_until(reactor.now() + wait));
   HW_ASSIGN(FoundClaims later, find_claims(command.session, command.bucket));
   HW_TRY(remove_claim(command, stand_in, locked));
   std::erase_if(later.foreign, [&](const std::string& key) { return key == stand_in || locked.contains(key); });
   if (later.foreign.empty()) return adopt_claims(command.session, locked);
-  return failure(
-      fmt::format("Nothing is taken over, because a copy of this cluster is running: it has just written {}.",
-                  command.bucket.store().name_of(later.foreign.front())));
+  return failure(fmt::format(
+      "The remote store is not taken over, because a copy of this cluster is running: it has just written {}.",
+      command.bucket.store().name_of(later.foreign.front())));
 }
 
 }  // namespace highwater::tools::tiered

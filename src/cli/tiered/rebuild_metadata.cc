@@ -62,19 +62,20 @@ class PartitionRebuild {
         continue;
       }
       has_rival = report.is_incomplete = true;
-      report.notes.push_back(fmt::format(
-          "{} is not recorded, because {} has other records at its offsets. Another cluster has written there, or an "
-          "unclean election has removed them; move the objects that do not belong to this cluster out of the store",
-          bucket_.storage().object_name(key_of(name_, all[i]), SegmentObject::log),
-          doubtful.contains(i) ? "another segment" : "the leader"));
+      report.notes.push_back(
+          fmt::format("{} is not added to the remote log metadata, because {} has different records at the same "
+                      "offsets. Either another cluster wrote the segment, or an unclean election removed its records; "
+                      "move the objects that do not belong to this cluster out of the store",
+                      bucket_.storage().object_name(key_of(name_, all[i]), SegmentObject::log),
+                      doubtful.contains(i) ? "another segment" : "the leader"));
     }
     const auto is_ahead = [this](const tiering::RemoteSegment& one) { return continues_log(one); };
     if ((has_rival || !takes_over_) && std::erase_if(lost, is_ahead) > 0) {
       report.is_incomplete = true;
       report.notes.push_back(
-          has_rival ? "the segments after the end of the log are not recorded either"
+          has_rival ? "the segments after the end of the log are not added to the remote log metadata either"
                     : fmt::format("the bucket has records after offset {}, where the log ends. If they belong to this "
-                                  "cluster, and no copy of it is running, --take-over restores them",
+                                  "cluster, and no copy of the cluster is running, add --take-over to restore them",
                                   log_.end));
     }
     // Apache Kafka's lookup misses offsets of a segment if one that it contains is recorded after it.
@@ -136,8 +137,8 @@ Result<void> drop_absent(const Command& command, const tiering::NamedPartition& 
       if (has_loss)
         report.notes.push_back(
             fmt::format("{}. If the topic was deleted after a backup that you have restored, its objects were deleted "
-                        "too. Unless the bucket has older versions of them, delete the topic again; a later topic of "
-                        "that name can then be restored",
+                        "too. Unless the bucket has older versions of them, delete the topic again; if a newer topic "
+                        "of that name is in the bucket, you can then restore it",
                         checked.error().text));
     }
     if (!is_doubtful || !has_loss) present.push_back(std::move(segment));

@@ -121,9 +121,9 @@ class Restore {
         continue;
       }
       if (!options_.takes_over) {
-        complain("{}\n",
-                 printable(fmt::format("The bucket has later settings of topic '{}': {}. --take-over applies them.",
-                                       name, newer.text())));
+        complain("{}\n", printable(fmt::format(
+                             "The bucket has later settings of topic '{}': {}. To apply them, add --take-over.", name,
+                             newer.text())));
         has_failed_ = has_failed_ || newer.costs_records();
         continue;
       }
@@ -153,10 +153,10 @@ class Restore {
     if (claims.foreign.empty()) return {};
     if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
     complain("{}\n",
-             printable(fmt::format(
-                 "The brokers delete no remote objects, because the claim object {} is not in this cluster's metadata. "
-                 "If no copy of this cluster needs the store, run the command again with --take-over.",
-                 command_.bucket.store().name_of(claims.foreign.front()))));
+             printable(fmt::format("The brokers delete no remote objects, because the claim object {} is not in this "
+                                   "cluster's metadata, which suggests that another cluster uses the store. If no copy "
+                                   "of this cluster needs the store, run the command again with --take-over.",
+                                   command_.bucket.store().name_of(claims.foreign.front()))));
     has_failed_ = true;
     return {};
   }
@@ -212,7 +212,7 @@ class Restore {
     std::string text;
     if (const auto cluster = command_.arguments.text("--from-cluster"))
       text = fmt::format(" from the cluster '{}'", *cluster);
-    if (!options_.prefix.empty() && !options_.prefix.ends_with('/')) text += "; a prefix includes its final slash";
+    if (!options_.prefix.empty() && !options_.prefix.ends_with('/')) text += "; the prefix may need a trailing slash";
     return text;
   }
 
@@ -220,8 +220,9 @@ class Restore {
     if (live.restoring.has_value()) {
       const auto original = saved_.find(live.restoring->original);
       if (original != saved_.end() && original->second.name == name) return created_.push_back(&original->second);
-      return refuse(name, fmt::format("its restore was interrupted, and {} does not have its original {}", place(),
-                                      live.restoring->original.to_text()));
+      return refuse(name,
+                    fmt::format("its restore was interrupted, and {} does not have the original topic with the id {}",
+                                place(), live.restoring->original.to_text()));
     }
     if (live.is_tiered) rebuilt_.emplace(name, live);
     if (others.empty()) return;
@@ -249,8 +250,9 @@ class Restore {
     std::size_t untiered = 0;
     for (const auto& [name, live] : live_)
       if (!live.is_tiered && !name.starts_with("__") && ++untiered <= named_topics_max) names.push_back(name);
-    const std::string behind = fmt::format(" These topics are not tiered, and got no later records: {}{}.",
-                                           fmt::join(names, ", "), names.size() < untiered ? " and others" : "");
+    const std::string behind =
+        fmt::format(" These topics are not tiered, so their records after the backup were not restored: {}{}.",
+                    fmt::join(names, ", "), names.size() < untiered ? " and others" : "");
     complain(
         "If the cluster was restored from a backup, a transaction that ended after it may be in only some of its "
         "partitions.{}\n",
@@ -295,11 +297,10 @@ class Restore {
     HW_TRY(recorded.catch_up());
     for (const SavedTopic* topic : others)
       if (recorded.at({topic->id, 0}).ever_recorded.empty())
-        refuse(
-            topic->name,
-            fmt::format("the store has another topic of that name, which the cluster has never known: {}. Delete the "
-                        "cluster's topic and add --all, or use `highwater topic restore` with --topic-id and --to",
-                        describe_candidate(*topic)));
+        refuse(topic->name, fmt::format("the store has another topic of that name, which is not in the cluster's "
+                                        "metadata: {}. To restore that topic, delete the cluster's topic and add "
+                                        "--all, or use `highwater topic restore` with --topic-id and --to",
+                                        describe_candidate(*topic)));
     return {};
   }
 
@@ -322,7 +323,7 @@ class Restore {
     }
     complain("{}\n",
              printable(fmt::format(
-                 "The store has {} topics that this cluster lacks: {}{}. --topic or --all creates them.",
+                 "The store has {} topics that this cluster lacks: {}{}. To create them, add --topic or --all.",
                  lacking_.size(), fmt::join(names, ", "), names.size() < lacking_.size() ? " and others" : "")));
     has_failed_ = has_failed_ || (are_meant && std::ranges::none_of(rebuilt, has_recorded));
   }
@@ -339,9 +340,11 @@ class Restore {
                                       "--from-cluster",
                                       fmt::join(texts, ", ")));
     if (all.size() > 1)
-      complain("{}\n",
-               printable(fmt::format("The store has several topics '{}': {}. The one with settings is restored.", name,
-                                     fmt::join(texts, ", "))));
+      complain(
+          "{}\n",
+          printable(fmt::format(
+              "The store has several topics named '{}': {}. The one whose settings are saved in the store is restored.",
+              name, fmt::join(texts, ", "))));
     created_.push_back(topics.front());
   }
 
@@ -370,8 +373,8 @@ class Restore {
     if (command_.output == Output::table && !lines.empty()) write_out('\n' + lines);
     if (has_created_)
       complain(
-          "Not restored, because the store does not have them: later records, topics that were not tiered, ACLs, users "
-          "and quotas.\n");
+          "Not restored, because the store does not have them: records that were not uploaded, topics that were not "
+          "tiered, ACLs, users and quotas.\n");
     if (has_created_ && options_.skipped_offsets > 0)
       complain(
           "New records begin {} offsets after the restored ones. A group shows this gap as lag until it commits an "

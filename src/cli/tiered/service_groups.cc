@@ -10,12 +10,12 @@ namespace highwater::tools::tiered {
 namespace {
 
 constexpr std::string_view restored_sink_note =
-    "Highwater's sinks continue at their own positions, even if those are later than the groups' offsets. S3, HDFS and "
-    "Elasticsearch sinks and Iceberg sinks with upserts fail with an error that gives the recovery steps. For database "
-    "copies, run `highwater connector verify --repair`";
+    "Highwater's sinks continue at their own positions, even if those are later than the restored group offsets. S3, "
+    "HDFS and Elasticsearch sinks and Iceberg sinks with upserts fail with an error that gives the recovery steps. For "
+    "database tables that a connector keeps as copies, run `highwater connector verify --repair`";
 constexpr std::string_view restored_query_note =
-    "Highwater's queries and streams applications continue at their own positions. Their results still include "
-    "records that are not restored";
+    "Highwater's queries and streams applications continue at their own positions. Their results still include the "
+    "effects of records that were not restored";
 
 }  // namespace
 
@@ -27,7 +27,7 @@ std::optional<std::string> lineage_after(api::Lineage::Original original, const 
   std::optional<std::string> value = lineage.text();
   if (!value.has_value())
     notes.emplace_back(
-        "the topic has too many partitions to store where their restored records end, so sinks and queries treat it as "
+        "the topic has too many partitions to record the restored end offset of each, so sinks and queries treat it as "
         "a recreated topic, and may process those records again");
   return value;
 }

@@ -17,8 +17,9 @@ Result<void> check_owner(const Command& command, const std::string& key, const R
   const std::string text = owner->value_or(topic.topic_id.to_text());
   const auto is_owner = [&text](const auto& original) { return original.first.second.to_text() == text; };
   if (text == topic.topic_id.to_text() || std::ranges::any_of(topic.originals, is_owner)) return {};
-  return failure(fmt::format("another restored topic owns them. If its cluster no longer exists, remove {}",
-                             command.bucket.store().name_of(key)));
+  return failure(
+      fmt::format("another restored topic owns them. If that topic's cluster no longer exists, remove the object {}",
+                  command.bucket.store().name_of(key)));
 }
 
 Result<void> check_stopped(const Command& command, const std::string& prefix, const TopicPartition& original,
@@ -26,10 +27,10 @@ Result<void> check_stopped(const Command& command, const std::string& prefix, co
   const auto saved = command.session.wait(read_saved_partition(command.bucket, prefix, original));
   if (!saved) return failure(saved.error().text);
   if (!saved->has_value() || (*saved)->uploaded_end <= restored_end) return {};
-  return failure(
-      fmt::format("the original cluster has uploaded offsets {} to {} of partition {}, which this topic lacks, so it "
-                  "may be running. If it no longer exists and those records are not needed, add --accept-loss",
-                  restored_end, (*saved)->uploaded_end - 1, original.index));
+  return failure(fmt::format(
+      "the original cluster has uploaded offsets {} to {} of partition {}, which this topic lacks, so that cluster may "
+      "still be running. If it no longer exists and those records are not needed, add --accept-loss",
+      restored_end, (*saved)->uploaded_end - 1, original.index));
 }
 
 Result<void> take_originals(const Command& command, const RestoreOptions& options, RestoredPartitions& topic) {
@@ -61,7 +62,7 @@ void take_over(const Command& command, const RestoreOptions& options, RestoredPa
   if (done.has_value()) return;
   RestoredPartition& first = topic.partitions.front();
   first.is_incomplete = true;
-  first.notes.push_back("the original's objects are not taken over: " + done.error().text);
+  first.notes.push_back("the original topic's objects are not taken over: " + done.error().text);
 }
 
 void note_original(Bucket& bucket, const tiering::NamedPartition& partition, const tiering::RemoteSegment& segment,

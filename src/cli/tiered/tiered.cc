@@ -39,8 +39,9 @@ constexpr std::array restore_rules = {
     override_rule,
     comparison::topic_rule,
     ArgumentRule{"--topic-id", "", Takes::text, Need::none, "Only the topic that had this id; can be repeated."},
-    ArgumentRule{"--all", "", Takes::nothing, Need::none,
-                 "Create the missing topics although the cluster already has tiered ones."},
+    ArgumentRule{
+        "--all", "", Takes::nothing, Need::none,
+        "Create the topics that exist only in the remote store, even if the cluster already has tiered topics."},
     ArgumentRule{"--from-cluster", "", Takes::text, Need::none,
                  "Create only topics that were saved by the cluster with this ID."},
     ArgumentRule{"--from-prefix", "", Takes::text, Need::none,
@@ -51,12 +52,12 @@ constexpr std::array restore_rules = {
     ArgumentRule{"--skip-offsets", "", Takes::long_integer, Need::none,
                  "The number of offsets to leave unused after the restored records (default: 1000000000)."},
     ArgumentRule{"--accept-partial-transactions", "", Takes::nothing, Need::none,
-                 "Create a topic although its last transactions may be restored only in part."},
+                 "Create a topic even if its last transactions may be restored only in part."},
     ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none,
                  "Restore a topic even if some of its objects are missing or damaged."},
     ArgumentRule{"--take-over", "", Takes::nothing, Need::none,
-                 "Let this cluster delete shared objects. The original cluster and all copies of it must be "
-                 "permanently shut down."},
+                 "Let this cluster delete the remote objects that it shares with the original cluster. The original "
+                 "cluster and all copies of it must be permanently shut down."},
     ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Only print what would be restored."},
     server_rule,
     config_rule,

@@ -96,7 +96,8 @@ Result<std::vector<tiering::NamedPartition>> find_absent_topics(const Command& c
   for (const Uuid& id : ids) {
     const auto saved = command.session.wait(read_saved_partition(bucket, bucket.prefix(), {id, 0}));
     if (!saved && saved.error().cause == io::ObjectError::Cause::denied) {
-      complain("Warning: topics that only the store has were not checked: {}\n", printable(saved.error().text));
+      complain("Warning: topics that exist only in the remote store were not checked: {}\n",
+               printable(saved.error().text));
       break;
     }
     if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
@@ -202,13 +203,12 @@ class Verification {
           .add(
               Verdict::different,
               has_namesake
-                  ? fmt::format("the store has segments of another topic of this name, which the cluster has never "
-                                "known, as after a restore "
-                                "from an older state. `highwater topic restore --topic-id {} --to NAME` brings it back",
+                  ? fmt::format("the store has segments of another topic of this name, which is not in the cluster's "
+                                "metadata, for example after a restore from an older backup. To restore that topic, "
+                                "run `highwater topic restore --topic-id {} --to NAME`",
                                 id.topic_id.to_text())
-                  : "the store has its segments, but the cluster has no such partition, as after a restore from an "
-                    "older "
-                    "state. `highwater tiered restore --take-over --all` brings it back");
+                  : "the store has its segments, but the cluster has no such partition, for example after a restore "
+                    "from an older backup. To restore the partition, run `highwater tiered restore --take-over --all`");
     }
     if (store.has_value())
       if (comparison::Part claims = examine_claims(); claims.verdict != Verdict::equal)
@@ -241,9 +241,10 @@ class Verification {
                                                bucket_.store().name_of(*marker)));
     for (const std::string& key : claims->foreign)
       part.add(Verdict::different,
-               fmt::format("the claim {} is not in {}: either a copy of this cluster uses the store, or its record is "
-                           "lost, which `highwater tiered restore --take-over` repairs",
-                           bucket_.store().name_of(key), tiering::metadata_topic));
+               fmt::format(
+                   "the claim object {} is not in {}: either a copy of this cluster uses the store, or the metadata "
+                   "record of the object is lost. To repair a lost record, run `highwater tiered restore --take-over`",
+                   bucket_.store().name_of(key), tiering::metadata_topic));
     return part;
   }
 
@@ -270,7 +271,7 @@ class Verification {
     if (rate_.has_value()) return {};
     const bool opens_all = !bucket_.format().active_key_pair.empty();
     const std::size_t count = opens_all ? complete.size() : std::min(complete.size(), sampled_manifests_max);
-    return bucket_.for_each(count, "Checking the keys of " + partition.part.name, [&](std::size_t i) {
+    return bucket_.for_each(count, "Checking the encryption keys of " + partition.part.name, [&](std::size_t i) {
       return check_key(partition, *complete[count > 1 ? i * (complete.size() - 1) / (count - 1) : 0]);
     });
   }
@@ -288,7 +289,7 @@ class Verification {
     if (error.cause != Cause::denied && (error.cause != Cause::no_key || !bucket_.format().key_pairs.empty())) {
       partition.findings.push_back(finding_of(segment, error));
     } else if (!std::exchange(has_skipped_keys_, true)) {
-      complain("Warning: the segments' keys were not checked: {}\n", printable(error.text));
+      complain("Warning: the segments' encryption keys were not checked: {}\n", printable(error.text));
     }
   }
 
@@ -426,8 +427,9 @@ class Verification {
       if (range.access == Access::missing || range.access == Access::not_in_log)
         partition.part.add(Verdict::different,
                            fmt::format("offsets {} to {} {}", range.begin, range.end - 1,
-                                       range.access == Access::missing ? "are neither local nor in a recorded segment"
-                                                                       : access_text(range.access)));
+                                       range.access == Access::missing
+                                           ? "are neither local nor in a segment listed in the remote log metadata"
+                                           : access_text(range.access)));
   }
 
   void conclude(Examined& partition, const Result<LiveLog>& log) {
@@ -469,8 +471,8 @@ class Verification {
     for (const engine::RemoteSegmentKey& key : partition.unrecorded)
       if (!recorded.ever_recorded.contains(key.id) && key.start_offset >= deleted_end)
         part.add(Verdict::different,
-                 fmt::format("{} is not in {}: either its record is lost, which `highwater tiered restore` repairs, or "
-                             "another cluster writes there",
+                 fmt::format("{} is not in {}: either its metadata record is lost, which `highwater tiered restore` "
+                             "repairs, or another cluster writes to the same store and prefix",
                              bucket_.storage().object_name(key, SegmentObject::manifest), tiering::metadata_topic));
   }
 

@@ -90,7 +90,7 @@ Dependent guess_worker_topics(const TopicNames& topics) {
     for (const auto& [word, names] : by_word)
       for (const std::string& topic : names)
         if (by_word.size() == 3 || lower_case(topic).contains("connect"))
-          worker.topics.insert({topic, Role::needs, "possibly its state topic, judging by the name"});
+          worker.topics.insert({topic, Role::needs, "possibly an internal topic of Connect, judging by the name"});
   return worker;
 }
 

@@ -132,9 +132,9 @@ void mark_duplicates(const std::string& cluster_id, std::vector<Answer>& answers
   }
   for (Dependent* connector : theirs)
     if (ours.contains(connector->name))
-      connector->trouble = {
-          "duplicated", "It runs on both Highwater's and Apache's workers",
-          "Stop one. After a migration, run: highwater connector stop " + client::health::shell_word(connector->name)};
+      connector->trouble = {"duplicated", "It runs on both Highwater's and Apache's workers",
+                            "Stop one of the two connectors. After a migration, run: highwater connector stop " +
+                                client::health::shell_word(connector->name)};
 }
 
 }  // namespace

@@ -99,7 +99,8 @@ std::optional<std::string> ReplicaComparison::compare(std::span<const Held> repl
   }
   if (!differences.empty()) return fmt::format("{}", fmt::join(differences, "; "));
   if (unexplained_.size() <= unexplained_max) return std::nullopt;
-  return fmt::format("more than {} keys are compacted on some replicas only; try again later", unexplained_max);
+  return fmt::format("more than {} keys are compacted on some replicas only, too many to compare; try again later",
+                     unexplained_max);
 }
 
 std::optional<std::string> ReplicaComparison::unexplained() const {

@@ -29,7 +29,8 @@ void ReplicaStream::read_local_part(Offset local_start) {
 }
 
 std::unexpected<Failure> ReplicaStream::damage(Offset offset) const {
-  if (part_ != Part::remote) return failure(fmt::format("broker {} is damaged at offset {}", broker_, offset));
+  if (part_ != Part::remote)
+    return failure(fmt::format("the replica on broker {} is damaged at offset {}", broker_, offset));
   return failure(fmt::format("the remote segment with offset {} is damaged; the log of broker {} names the object",
                              offset, broker_));
 }

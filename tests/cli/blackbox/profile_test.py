@@ -28,7 +28,7 @@ class Profiles(DocTest):
         self.assertIn("=127.0.0.1:3", self.shell("highwater profile create test -b 127.0.0.1:3 --replace; highwater profile show"))
         self.assertIn("=127.0.0.1:1", self.shell("HIGHWATER_PROFILE=staging highwater profile show"))
         self.assertIn("Did you mean 'staging'?", self.shell("highwater profile use stagign", 1))
-        self.assertIn("It was the current profile", self.shell("highwater profile delete test"))
+        self.assertIn("The deleted profile was the current profile", self.shell("highwater profile delete test"))
         self.assertEqual(self.listed(), {"staging": False})
 
     def test_secrets_are_private_and_references_stay(self):

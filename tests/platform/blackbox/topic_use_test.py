@@ -115,7 +115,7 @@ class Teams(unittest.TestCase):
         named = ("--connect", worker.url.replace("://", "://ann:secret@"))
         until(PATIENCE, "the mirror", lambda: users_of(source, "open.copied", *named, **as_ann) == ["mirror ? reads"])
         self.assertEqual(use_of(source, "open.free", *named, **as_ann)["verdict"], "unused")
-        self.assertRegex(use_of(source, "closed.copied", *named, **as_ann)["reason"], "^a mirror on another cluster may read it")
+        self.assertRegex(use_of(source, "closed.copied", *named, **as_ann)["reason"], "^a mirror on another cluster may read the topic")
 
 
 class WithoutLogin(unittest.TestCase):

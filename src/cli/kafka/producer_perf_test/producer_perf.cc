@@ -35,8 +35,8 @@ constexpr std::array option_rules = {
     ArgumentRule{"--command-config", "", Takes::text, Need::none, "A producer properties file."},
     ArgumentRule{"--print-metrics", "", Takes::nothing, Need::none, "Has no effect: this producer has no metrics."},
     ArgumentRule{"--transactional-id", "", Takes::text, Need::none,
-                 "Write in transactions with this ID. With only --transaction-duration-ms, the ID is "
-                 "performance-producer- and a random suffix."},
+                 "Write in transactions with this ID. If only --transaction-duration-ms is given, the ID is "
+                 "'performance-producer-' followed by a random suffix."},
     ArgumentRule{"--transaction-duration-ms", "", Takes::long_integer, Need::none,
                  "Write in transactions, and commit each after this many ms (default: 3000)."},
     ArgumentRule{"--warmup-records", "", Takes::long_integer, Need::none,

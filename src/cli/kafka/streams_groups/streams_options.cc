@@ -48,7 +48,7 @@ constexpr std::array streams_rules = {
                "With --describe: the state of the group. With --list: also show states, or list only groups in the "
                "given states."},
     OptionRule{"topology", Takes::nothing, "",
-               "With --describe: the processors, if the brokers store their description."},
+               "With --describe: the processor topology, if the brokers store its description."},
     OptionRule{"verbose", Takes::nothing, "", "With --describe: more columns."},
 };
 

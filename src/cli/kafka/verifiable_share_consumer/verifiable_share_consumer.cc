@@ -30,12 +30,13 @@ constexpr std::array option_rules = {
                  "Exit after this many acknowledgements (default: -1, no limit)."},
     ArgumentRule{"--verbose", "", Takes::nothing, Need::none, "Print a line for each record."},
     ArgumentRule{"--acknowledgement-mode", "", Takes::text, Need::none,
-                 "auto commits with the next poll; sync and async commit after each poll (default: auto)."},
+                 "When acknowledgements are committed: auto, with the next poll; sync or async, after each poll "
+                 "(default: auto)."},
     ArgumentRule{"--ack-pattern", "", Takes::text, Need::none,
-                 "A list of accept, release, reject and renew, which repeats over the offsets. A renewed record gets "
-                 "the next entry when it returns."},
+                 "A list of acknowledgement types (accept, release, reject, renew), applied cyclically by offset. A "
+                 "renewed record gets the next type when it is polled again."},
     ArgumentRule{"--offset-reset-strategy", "", Takes::text, Need::none,
-                 "earliest or latest: sets the group's share.auto.offset.reset."},
+                 "Set the group's share.auto.offset.reset: earliest or latest."},
     ArgumentRule{"--command-config", "", Takes::text, Need::none, "A consumer properties file."},
 };
 constexpr ProgramRule program_rule{"verifiable-share-consumer",

@@ -162,7 +162,8 @@ void UseMap::add_reports(Evidence& evidence) {
                           has_local_report ? "Also name" : "Name", evidence.settings[service]));
     if (withheld.empty()) continue;
     add_gap(
-        "a mirror on another cluster may read it. To check, you need DESCRIBE on a topic of that name in that cluster");
+        "a mirror on another cluster may read the topic. To check, you need DESCRIBE on a topic of that name in that "
+        "cluster");
     gaps_.back().topics = std::move(withheld);
   }
 }

@@ -175,7 +175,7 @@ class FromBackups(RestoreTest):
         damage.flip([(str(Path(self.back_up(), "dir-0", "orders-0", f"{6:020}.log")), 800, 0)])
         self.delete_topic()
         Path(older, "dir-0", "orders-0", f"{0:020}.log").unlink()
-        self.not_restored("no copy has offsets 7 to 7", "--backup", self.backup)
+        self.not_restored("no backup or remote segment has offsets 7 to 7", "--backup", self.backup)
         self.assertEqual(self.restore("--backup", self.backup, "--accept-loss", "--to", "rest"), [("restored", 0, 19)])
         self.assertEqual(list(shown(self.log(0, "rest"))), records(range(7), range(8, 20)))
         self.restore("--backup", self.backup, "--backup", older, "--to", "whole")
@@ -189,7 +189,7 @@ class FromBackups(RestoreTest):
         self.assertEqual(self.node.stop(), 0)
         self.node = self.start(str(Path(self.folder, "other")))
         self.not_restored("backups of only one cluster", "--backup", older, "--backup", self.back_up("other"))
-        self.not_restored("no copy has offsets 0 to 5", "--backup", older)
+        self.not_restored("no backup or remote segment has offsets 0 to 5", "--backup", older)
         self.assertEqual(self.restore("--backup", older, "--accept-loss"), [("restored", 6, 9)])
 
     def test_an_old_backup_that_has_lost_its_end_names_the_file_and_the_offsets_that_it_knows(self) -> None:
@@ -201,7 +201,7 @@ class FromBackups(RestoreTest):
         file = Path(self.backup, "dir-0", "orders-0", f"{0:020}.log")
         os.truncate(file, file.stat().st_size // 9)
         self.delete_topic()
-        self.not_restored("no copy has offsets 1 to 8", "--backup", self.backup)
+        self.not_restored("no backup or remote segment has offsets 1 to 8", "--backup", self.backup)
         self.assertEqual(self.restore("--backup", self.backup, "--accept-loss"), [("restored", 0, 0)])
         self.assertRegex(" ".join(self.rows[0]["notes"]), f"{file} is missing, cut short or damaged.*offsets from 9 on may be lost too")
         self.assertEqual(self.log().offset(LATEST), 9)
@@ -214,7 +214,7 @@ class FromBackups(RestoreTest):
         for path in Path(later, "dir-0").glob("re*-offset-checkpoint"):
             path.unlink()
         os.truncate(max(Path(later, "dir-0", "orders-0").glob("*.log")), 10)
-        self.not_restored(" to 11. Add other copies", "--backup", later, "--to", "read")
+        self.not_restored(" to 11. Add other backups", "--backup", later, "--to", "read")
 
     def test_a_partition_of_a_live_topic_is_only_appended_to(self) -> None:
         self.log().create(SMALL_SEGMENTS, [[1]] * 2)
@@ -231,7 +231,7 @@ class FromBackups(RestoreTest):
         shutil.move(self.data + ".early", self.data)
         self.node.start()
         self.write(1, 1, int(time.time() * 1000) - HOUR_MS)
-        self.not_restored("orders-1 does not have the copy's record at offset 4", "--backup", self.backup)
+        self.not_restored("orders-1 differs from the backup or remote store at offset 4", "--backup", self.backup)
         self.assertEqual(self.restore("--backup", self.backup, "--partition", "0"), [("restored", 0, 13)])
         self.write(1)
         self.write(1, 1)
@@ -338,7 +338,7 @@ class DamagedBackups(RestoreTest):
                     self.assertEqual(lost(), [f"offsets {base + (size or 0) // self.batch} to {last} are lost"])
                 file.write_bytes(sound)
         shutil.rmtree(self.segments[0].parent)
-        self.not_restored("no copy has offsets 0 to 16", "--backup", self.backup, "--dry-run")
+        self.not_restored("no backup or remote segment has offsets 0 to 16", "--backup", self.backup, "--dry-run")
         self.restore("--backup", self.backup, "--accept-loss")
         self.assertEqual(self.log(3).offset(LATEST), 17)
 
@@ -352,7 +352,7 @@ class DamagedBackups(RestoreTest):
                 self.segments[2].write_bytes(sound)
                 damage.flip([(str(self.segments[2]), offset % 6 * self.batch + fields[field], 7)])
                 with self.subTest(has_end=has_end, offset=offset, field=field):
-                    self.not_restored(f"no copy has offsets {offset} to {offset}.", "--backup", self.backup, "--to", "rest", "--dry-run")
+                    self.not_restored(f"no backup or remote segment has offsets {offset} to {offset}.", "--backup", self.backup, "--to", "rest", "--dry-run")
                     name = f"{field}-{offset}-{has_end}"
                     self.restore("--backup", self.backup, "--accept-loss", "--to", name)
                     self.assertEqual(list(shown(self.log(3, name))), records(range(offset), range(offset + 1, 17)))
@@ -499,7 +499,7 @@ class DamagedBackups(RestoreTest):
             self.assertEqual(run("backup", "--verify", later).returncode, 1)
         self.node.start()
         self.delete_topic()
-        self.not_restored("no copy has offsets 16 to 16", "--backup", later)
+        self.not_restored("no backup or remote segment has offsets 16 to 16", "--backup", later)
         self.restore("--backup", later, "--backup", self.backup)
         self.assert_records_at_their_offsets(range(17))
 
@@ -579,8 +579,8 @@ class FromBackupsAndBucket(RestoreTest):
         until(PATIENCE, "the saved state", lambda: any(saved["uploadedEndOffset"] >= 24 for saved in saved_objects(self.root, "topics")))
         self.log().configure({"local.retention.bytes": -2, "remote.log.copy.disable": "true"})
         options = ("--backup", self.backup, "--to", "copy", "--set", "remote.storage.enable=false")
-        self.not_restored("no copy has offsets 0 to 11", *options)
-        self.not_restored("includes its final slash", *options, "-c", self.node.config, "--from-prefix", "old")
+        self.not_restored("no backup or remote segment has offsets 0 to 11", *options)
+        self.not_restored("may need a trailing slash", *options, "-c", self.node.config, "--from-prefix", "old")
         ((result, first, last),) = self.restore(*options, "-c", self.node.config)
         self.assertEqual((result, first), ("restored", 0))
         self.assertIn(last, (23, 25))  # local retention may have closed the last segment

@@ -77,7 +77,7 @@ class CommonMistakes(NodeTest):
 
     def test_more_replicas_than_nodes(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
-        self.refused(self.told(place, "topic", "create", "orders", "-r", "3"), 1, "3 replicas need 3 brokers, and this cluster has 1")
+        self.refused(self.told(place, "topic", "create", "orders", "-r", "3"), 1, "3 replicas need 3 brokers, but this cluster has 1")
 
     def test_a_topic_that_is_not_there(self) -> None:
         place = f"127.0.0.1:{self.dev('--override', 'auto.create.topics.enable=false').port}"

@@ -105,12 +105,12 @@ class OneNode(OneNodeTest):
         self.written.clear()
         self.write(8)
         self.wait_saved(TOPIC, 6)
-        self.assertNotIn("never known", tool("verify") + tool("restore"))
+        self.assertNotIn("which is not in the cluster's metadata", tool("verify") + tool("restore"))
         self.lose_disk()
         self.restore()
         self.node.start()
         for words in (["restore", "--take-over"], ["verify"]):
-            self.assertIn("which the cluster has never known", tool(*words))
+            self.assertIn("which is not in the cluster's metadata", tool(*words))
 
     def test_what_may_hold_only_a_part_of_a_transaction_is_named(self) -> None:
         Partition(self.node.port, "plain", 0).create({"remote.storage.enable": "false"})
@@ -123,7 +123,7 @@ class OneNode(OneNodeTest):
         for options in (["--dry-run"], []):
             self.assertRegex(self.restore(*options), r"end at the backup: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
         self.node.start()
-        self.assertIn("got no later records: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
+        self.assertIn("after the backup were not restored: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
 
     def restore_without(self, base: int) -> dict[Path, bytes]:
         """Returns the objects of that segment, the newest."""
@@ -257,7 +257,7 @@ class OneNode(OneNodeTest):
         with Connection(self.node.port) as client:
             self.assertNotEqual(client.produce(TOPIC, 0, [b"refused"])[0], 0)
         process.wait_for("rejects writes")
-        self.assertIn("--take-over restores them", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
+        self.assertIn("add --take-over to restore them", tiered(BINARY, "restore", self.node.config, self.node.port).stdout)
         take_over(self.node)
         self.assertEqual(append(self.log), 30)
         self.assertEqual(self.log.values(), [*self.written[:30], b"new"])
