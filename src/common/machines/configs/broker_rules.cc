@@ -203,7 +203,8 @@ constexpr Refused refused_classes[] = {
      "without it, every client would have full access regardless of ACLs"},
     {"create.topic.policy.class.name", "cannot load policy classes", "topics that the policy forbids could be created"},
     {"alter.config.policy.class.name", "cannot load policy classes", "changes that the policy forbids could be made"},
-    {"client.quota.callback.class", "cannot load callback classes", "its quotas would not be enforced"},
+    {"client.quota.callback.class", "cannot load callback classes",
+     "the quotas that the class computes would not be enforced"},
     {"principal.builder.class", "cannot load Java classes",
      "users would get different principal names than the class assigns"},
 };

@@ -74,7 +74,9 @@ constexpr ConfigKey group_rows[] = {
     {"group.share.delivery.count.limit", int32, "5", "2..10", medium, read_only, built,
      "Maximum number of delivery attempts for a record in a share group."},
     {"group.share.dlq.manager.class.name", string, "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", "",
-     medium, read_only, built, "Dead letters are disabled if this is empty or Kafka's NoOpShareGroupDLQManager.",
+     medium, read_only, built,
+     "Class of the dead-letter queue manager for share groups. An empty value or Kafka's NoOpShareGroupDLQManager "
+     "disables dead-letter queues.",
      internal},
     {"group.share.heartbeat.interval.ms", int32, "5000", "1..", medium, read_only, built,
      "Heartbeat interval for members of share groups."},
@@ -151,8 +153,8 @@ constexpr ConfigKey group_rows[] = {
     {"group.streams.num.standby.replicas", int32, "0", "0..", medium, read_only, built,
      "Standby replicas per task of a streams group."},
     {"group.streams.num.warmup.replicas", int32, "2", "0..", medium, read_only, built,
-     "Maximum number of warm-up tasks of a streams group. A stateful task waits for its state before it moves only if "
-     "this is set for the broker or the group.",
+     "Maximum number of warm-up tasks of a streams group. Warm-up tasks, which restore a task's state before the task "
+     "moves, are used only if this key is set explicitly for the broker or the group.",
      internal},
     {"group.streams.rack.aware.assignment.tags", list, "", "", low, read_only, built,
      "Client tags across which the active and standby copies of a task are spread, where possible."},
@@ -228,8 +230,8 @@ constexpr ConfigKey group_rows[] = {
     {"transaction.state.log.segment.bytes", int32, "104857600", "1..", high, read_only, built,
      "Segment size of `__transaction_state`."},
     {"transaction.two.phase.commit.enable", boolean, "false", "", low, read_only, built,
-     "Whether clients may begin transactions without a timeout (KIP-939). The request for that needs "
-     "`unstable.api.versions.enable`."},
+     "Whether clients may begin transactions without a timeout (KIP-939). This also requires "
+     "`unstable.api.versions.enable=true`."},
     {"transactional.id.expiration.ms", int32, "604800000", "1..", high, read_only, built,
      "Time after which an inactive transactional id expires."},
 };

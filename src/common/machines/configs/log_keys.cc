@@ -27,7 +27,7 @@ constexpr ConfigKey log_rows[] = {
     {"compression.zstd.level", int32, "3", "-131072..22", medium, cluster_wide, built,
      "Compression level when the broker compresses with zstd."},
     {"cordoned.log.dirs", list, "", "", medium, per_broker, built,
-     "Log directories that get no new replicas; `*` is all of them."},
+     "Log directories that get no new replicas; `*` means all directories."},
     {"delete.topic.enable", boolean, "true", "", high, read_only, built, "Whether topics can be deleted."},
     {"log.cleaner.backoff.ms", int64, "15000", "0..", medium, cluster_wide, built,
      "How long the log cleaner sleeps when there is no log to compact."},
@@ -63,7 +63,8 @@ constexpr ConfigKey log_rows[] = {
     {"log.flush.offset.checkpoint.interval.ms", int32, "60000", "0..", high, read_only, built,
      "How often the recovery points are checkpointed."},
     {"log.flush.scheduler.interval.ms", int64, "9223372036854775807", "", high, read_only, built,
-     "Default of `flush.ms` if `log.flush.interval.ms` is not set. Each log has its own timer."},
+     "Default value of the topic setting `flush.ms` if `log.flush.interval.ms` is not set. There is no shared flush "
+     "scheduler: each log has its own timer."},
     {"log.flush.start.offset.checkpoint.interval.ms", int32, "60000", "0..", high, read_only, built,
      "How often the log start offsets are checkpointed."},
     {"log.index.interval.bytes", int32, "4096", "0..", medium, cluster_wide, built,
@@ -77,7 +78,7 @@ constexpr ConfigKey log_rows[] = {
     {"log.message.timestamp.before.max.ms", int64, "9223372036854775807", "0..", medium, cluster_wide, built,
      "How far behind the broker's clock the timestamp of a record may be."},
     {"log.message.timestamp.type", string, "CreateTime", "CreateTime|LogAppendTime", medium, cluster_wide, built,
-     "Whether records carry the producer's time or the broker's."},
+     "Whether record timestamps are set by the producer (`CreateTime`) or by the broker (`LogAppendTime`)."},
     {"log.preallocate", boolean, "false", "", medium, cluster_wide, without_effect, "Default of `preallocate`."},
     {"log.retention.bytes", int64, "-1", "", high, cluster_wide, built,
      "Maximum size of a partition before old segments are deleted; -1 means no limit."},
@@ -122,11 +123,11 @@ constexpr ConfigKey log_rows[] = {
     {"replica.fetch.backoff.ms", int32, "1000", "0..", medium, read_only, built,
      "Backoff of a follower after a failed fetch."},
     {"replica.fetch.max.bytes", int32, "1048576", "0..", medium, read_only, built,
-     "Maximum bytes per partition in a follower's fetch; a larger batch is still sent whole. If not set, it is 8 MiB "
-     "when the leader does not support fetching ahead of the follower's sync, such as Apache Kafka, and up to 8 MiB on "
-     "a high-latency link."},
+     "Maximum bytes per partition in a follower's fetch; a larger batch is still sent whole. If this key is not set, "
+     "the limit is raised to at most 8 MiB on a high-latency link, and to 8 MiB if the follower must sync to disk "
+     "before each fetch, as with an Apache Kafka leader."},
     {"replica.fetch.min.bytes", int32, "1", "", high, read_only, built,
-     "Minimum bytes in a fetch response to a follower. Above 1, fetches are not pipelined."},
+     "Minimum bytes in a fetch response to a follower. A value above 1 disables pipelined fetches."},
     {"replica.fetch.response.max.bytes", int32, "10485760", "0..", medium, read_only, built,
      "Maximum bytes in one fetch response to a follower, or in all its pipelined fetches together."},
     {"replica.fetch.wait.max.ms", int32, "500", "", high, read_only, built,

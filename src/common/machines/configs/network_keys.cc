@@ -42,7 +42,7 @@ constexpr ConfigKey network_rows[] = {
      "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", "", low, per_broker, built,
      "Security protocol of each listener name, NAME:PROTOCOL separated by commas."},
     {"listeners", list, "PLAINTEXT://:9092", "+", high, per_broker, built,
-     "Addresses that the node listens on, NAME://host:port separated by commas; an empty host is every interface."},
+     "Addresses that the node listens on, NAME://host:port separated by commas; an empty host means all interfaces."},
     {"max.connection.creation.rate", int32, "2147483647", "0..", medium, cluster_wide, built,
      "Maximum number of new connections per second on this broker."},
     {"max.connections", int32, "2147483647", "0..", medium, cluster_wide, built,
@@ -79,8 +79,8 @@ constexpr ConfigKey network_rows[] = {
     {"socket.connection.setup.timeout.max.ms", int64, "30000", "", medium, read_only, built,
      "Maximum timeout for connecting to another node, reached after repeated timeouts."},
     {"socket.connection.setup.timeout.ms", int64, "10000", "", medium, read_only, built,
-     "Initial timeout for connecting to another node, doubled after each timeout. If neither it nor its maximum is "
-     "set, a node retries after 2 s."},
+     "Initial timeout for connecting to another node, doubled after each timeout. If neither this key nor "
+     "`socket.connection.setup.timeout.max.ms` is set, the timeout is 2 s."},
     {"socket.listen.backlog.size", int32, "50", "1..", medium, read_only, built,
      "Length of the queue of connections that are not accepted yet."},
     {"socket.receive.buffer.bytes", int32, "102400", "", high, read_only, built,

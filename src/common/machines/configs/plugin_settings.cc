@@ -139,8 +139,8 @@ Result<void, KeyFailure> read_url(std::string_view url, TieringSettings& setting
   std::string_view path = take_until(url, '?');
   store.bucket = take_until(path, '/');
   if (!is_bucket_name(store.bucket))
-    return invalid(
-        fmt::format("{}:// must be followed by the bucket's name alone; name a server with ?endpoint=URL", scheme));
+    return invalid(fmt::format(
+        "{}:// must be followed by the bucket's name alone; to specify a server, add ?endpoint=URL", scheme));
   settings.format.key_prefix = std::string(path) + (path.empty() || path.ends_with('/') ? "" : "/");
   while (!url.empty()) {
     std::string_view value = take_until(url, '&');
@@ -152,7 +152,9 @@ Result<void, KeyFailure> read_url(std::string_view url, TieringSettings& setting
     } else if (name == "endpoint" && is_http_url(value) && !value.contains('@') && !value.contains('?')) {
       store.endpoint = value;
     } else {
-      return invalid("its parameters are endpoint=http[s]://HOST:PORT, region=NAME for s3 and account=NAME for azblob");
+      return invalid(
+          "the only supported URL parameters are endpoint=http[s]://HOST:PORT, region=NAME for s3 and account=NAME for "
+          "azblob");
     }
   }
   store.region_key = store.endpoint_key = remote_url_key;
@@ -233,7 +235,7 @@ void read_s3(PluginKeys& keys, ObjectStoreSettings& store) {
   store.is_path_style = keys.flag("storage.s3.path.style.access.enabled");
   store.storage_class = keys.text("storage.s3.storage.class");
   if (store.storage_class == "GLACIER" || store.storage_class == "DEEP_ARCHIVE")
-    keys.refuse("storage.s3.storage.class", "objects of this class cannot be read until they are restored");
+    keys.refuse("storage.s3.storage.class", "objects of this storage class cannot be read until they are restored");
   store.part_bytes =
       keys.number("storage.s3.multipart.upload.part.size", "5242880..2147483639").value_or(store.part_bytes);
   store.attempt_timeout = keys.duration("storage.s3.api.call.attempt.timeout", "1..");
@@ -269,7 +271,7 @@ void read_azure(PluginKeys& keys, ObjectStoreSettings& store) {
       keys.one_of({connection_key, fmt::format("storage.azure.{}", other)});
     if (!store.account.empty() || !store.endpoint.empty())
       keys.fail(remote_url_key,
-                fmt::format("With {}, {} takes no parameters", keys.name(connection_key), remote_url_key));
+                fmt::format("When {} is set, {} takes no parameters", keys.name(connection_key), remote_url_key));
     store.credentials_key = store.endpoint_key = keys.name(connection_key);
     return;
   }
@@ -328,7 +330,7 @@ void read_format(PluginKeys& keys, TieringSettings& settings) {
     keys.refuse("segment.format", "Highwater supports only the format kafka");
   if (format.key_prefix.empty()) format.key_prefix = keys.text("key.prefix");
   if (settings.store.backend == Backend::directory && !is_plain_prefix(format.key_prefix))
-    keys.refuse("key.prefix", "in a directory it must be a relative path without . or ..");
+    keys.refuse("key.prefix", "with file system storage, the prefix must be a relative path without . or ..");
   format.masks_key_prefix = keys.flag("key.prefix.mask").value_or(false);
   format.chunk_bytes =
       static_cast<std::int32_t>(keys.number("chunk.size", "1..1073741823").value_or(format.chunk_bytes));
@@ -338,7 +340,8 @@ void read_format(PluginKeys& keys, TieringSettings& settings) {
     keys.refuse("compression.heuristic.enabled", fmt::format("it needs {}=true", keys.name("compression.enabled")));
   read_encryption(keys, format);
   if ((format.compresses || !format.key_pairs.empty()) && format.chunk_bytes > encoded_chunk_bytes_max)
-    keys.refuse("chunk.size", fmt::format("with compression or encryption, at most {}", encoded_chunk_bytes_max));
+    keys.refuse("chunk.size",
+                fmt::format("with compression or encryption, the value must be at most {}", encoded_chunk_bytes_max));
   for (const std::string& field : parse_list(
            keys.text("custom.metadata.fields.include", ValueType::list, "REMOTE_SIZE|OBJECT_PREFIX|OBJECT_KEY"))) {
     format.stores_remote_size |= field == "REMOTE_SIZE";
@@ -395,8 +398,10 @@ Result<void, KeyFailure> check_classes(const ConfigReader& config) {
                                   storage, aiven_manager)});
   if (config.text(metadata_key) != find_config(Scope::broker, metadata_key)->default_text)
     return key_failure(
-        metadata_key, {fmt::format("{} is set to {}, but Highwater keeps remote segments only in __remote_log_metadata",
-                                   metadata_key, config.text(metadata_key))});
+        metadata_key,
+        {fmt::format(
+            "{} is set to {}, but Highwater keeps the metadata of remote segments only in __remote_log_metadata",
+            metadata_key, config.text(metadata_key))});
   return {};
 }
 
@@ -439,19 +444,19 @@ constexpr std::pair<std::string_view, std::string_view> unused_reasons[] = {
     {"legacy.md5.plugin.enabled", "uploads always have Content-MD5"},
     {"fetch.chunk.cache.", "chunks are cached in memory, with a bounded size and without threads of their own"},
     {".cache.", "indexes and manifests share one bounded cache in memory"},
-    {"metrics.", "the plug-in's own metrics do not exist"},
+    {"metrics.", "Highwater does not provide the plug-in's metrics"},
     {"encryption.", "encryption.enabled is not true, or encryption.key.pairs does not list the pair"},
     {"overwrite.enabled", "no object is written twice"},
-    {"client.", "the topic is reached over the inter-broker listener, with its credentials"},
-    {"remote.log.metadata.producer.", "the topic is reached over the inter-broker listener"},
-    {"remote.log.metadata.consumer.", "the topic is reached over the inter-broker listener"},
-    {"storage.", "this store does not use it"},
+    {"client.", "__remote_log_metadata is accessed over the inter-broker listener, with that listener's credentials"},
+    {"remote.log.metadata.producer.", "__remote_log_metadata is accessed over the inter-broker listener"},
+    {"remote.log.metadata.consumer.", "__remote_log_metadata is accessed over the inter-broker listener"},
+    {"storage.", "the configured storage backend does not use it"},
     {"", "Highwater's tiered storage has no such setting"}};
 
 // Likewise, for Kafka's keys that are Support::without_effect.
 constexpr std::pair<std::string_view, std::string_view> needless_reasons[] = {
     {"class.path", "Highwater loads no Java classes"},
-    {"listener.name", "the topic is reached over the inter-broker listener"},
+    {"listener.name", "__remote_log_metadata is accessed over the inter-broker listener"},
     {"", "Highwater has no such thread pool"}};
 
 constexpr std::string_view not_enabled = "remote.log.storage.system.enable is not true";

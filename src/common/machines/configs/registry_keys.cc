@@ -11,8 +11,8 @@ using enum Support;
 
 constexpr ConfigKey registry_rows[] = {
     {"confluent.basic.auth.credentials.source", string, "URL", "~URL|USER_INFO", low, read_only, built,
-     "`USER_INFO` requires `confluent.basic.auth.user.info`. Without that key, the user and password of the URL "
-     "apply."},
+     "Source of the basic authentication credentials for the Schema Registry. `USER_INFO` requires "
+     "`confluent.basic.auth.user.info`. If that key is not set, the user and password in the URL are used."},
     {"confluent.basic.auth.user.info", password, nullptr, "", medium, read_only, built,
      "`user:password` for the Schema Registry."},
     {"confluent.bearer.auth.cache.expiry.buffer.seconds", int32, "300", "0..32767", low, read_only, built,
@@ -36,37 +36,38 @@ constexpr ConfigKey registry_rows[] = {
     {"confluent.bearer.auth.token", password, nullptr, "", low, read_only, built,
      "Bearer token for the Schema Registry."},
     {"confluent.missing.id.cache.ttl.sec", int32, "5", "0..", low, read_only, built,
-     "How long a schema id that is not registered is rejected without a new lookup."},
+     "How long the broker caches that a schema id is not registered before it queries the Schema Registry again."},
     {"confluent.schema.registry.max.cache.size", int32, "10000", "500..", low, read_only, built,
      "Number of (topic, schema id) pairs that each core caches; the limit applies separately to registered and "
      "unregistered ids."},
     {"confluent.schema.registry.url", password, nullptr, "", medium, read_only, built,
-     "URLs of the Schema Registry for topics with schema validation, separated by commas. They may hold a password."},
+     "URLs of the Schema Registry for topics with schema validation, separated by commas. A URL may include a user "
+     "name and password."},
     {"confluent.ssl.endpoint.identification.algorithm", string, "https", "", low, read_only, built,
-     "Empty turns off the check of the Schema Registry's host name."},
+     "Algorithm that verifies the Schema Registry's host name against its certificate; empty disables the check."},
     {"confluent.ssl.key.password", password, nullptr, "", low, read_only, built,
-     "As `ssl.key.password`, for the Schema Registry."},
+     "Password of the private key for TLS connections to the Schema Registry."},
     {"confluent.ssl.keystore.certificate.chain", password, nullptr, "", low, read_only, built,
-     "As `ssl.keystore.certificate.chain`, for the Schema Registry."},
+     "Client certificate chain in PEM format for TLS connections to the Schema Registry."},
     {"confluent.ssl.keystore.key", password, nullptr, "", low, read_only, built,
-     "As `ssl.keystore.key`, for the Schema Registry."},
+     "Private key in PEM format for TLS connections to the Schema Registry."},
     {"confluent.ssl.keystore.location", string, nullptr, "", low, read_only, built,
-     "The client certificate for the Schema Registry."},
+     "Key store file with the client certificate for TLS connections to the Schema Registry."},
     {"confluent.ssl.keystore.password", password, nullptr, "", low, read_only, built,
-     "As `ssl.keystore.password`, for the Schema Registry."},
+     "Password of the key store for TLS connections to the Schema Registry."},
     {"confluent.ssl.keystore.type", string, "JKS", "", low, read_only, built,
-     "As `ssl.keystore.type`, for the Schema Registry."},
+     "Format of the key store for TLS connections to the Schema Registry."},
     {"confluent.ssl.truststore.certificates", password, nullptr, "", low, read_only, built,
-     "As `ssl.truststore.certificates`, for the Schema Registry."},
+     "Trusted certificates in PEM format for TLS connections to the Schema Registry."},
     {"confluent.ssl.truststore.location", string, nullptr, "", low, read_only, built,
      "Trust store for the Schema Registry, used instead of the system's CA certificates."},
     {"confluent.ssl.truststore.password", password, nullptr, "", low, read_only, built,
-     "As `ssl.truststore.password`, for the Schema Registry."},
+     "Password of the trust store for TLS connections to the Schema Registry."},
     {"confluent.ssl.truststore.type", string, "JKS", "", low, read_only, built,
-     "As `ssl.truststore.type`, for the Schema Registry."},
+     "Format of the trust store for TLS connections to the Schema Registry."},
     {"highwater.schema.validation.wait.ms", int32, "250", "0..60000", low, read_only, built,
-     "How long a batch waits for the lookup of a schema id before it gets a retriable error. Later responses on its "
-     "connection wait with it."},
+     "How long a batch waits for the lookup of a schema id before it gets a retriable error. Later responses on the "
+     "same connection are delayed meanwhile."},
 };
 
 }  // namespace

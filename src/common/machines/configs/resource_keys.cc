@@ -52,14 +52,15 @@ constexpr ConfigKey topic_rows[] = {
     {"follower.replication.throttled.replicas", list, "", "#replicas", medium, cluster_wide, built,
      "Replicas that are throttled on the follower side, as partition:broker pairs or `*`."},
     {"highwater.continues", string, nullptr, "", low, cluster_wide, built,
-     "Set by a restore: the original topics whose records this topic contains, so that sinks and queries keep their "
-     "positions.",
+     "Identifies the original topics from which this topic was restored, so that sink connectors and SQL queries can "
+     "resume at their saved offsets. A restore sets this key.",
      where_set},
     {"highwater.mirror", string, nullptr, "", low, cluster_wide, built,
-     "Makes the topic read-only, except for the mirror of this name. `highwater mirror` sets and removes it.",
+     "Makes the topic read-only, except for the mirror (replication from another cluster) that the value names. "
+     "`highwater mirror` sets and removes this key.",
      where_set},
     {"highwater.restore", string, nullptr, "", low, cluster_wide, built,
-     "Present while `highwater tiered restore` is creating the topic.", where_set},
+     "Marks an unfinished restore: set while `highwater tiered restore` is creating the topic.", where_set},
     {"index.interval.bytes", int32, "4096", "0..", medium, cluster_wide, built,
      "Bytes of records per entry of the offset index."},
     {"internal.segment.bytes", int32, nullptr, "", medium, cluster_wide, built, "Segment size in tests.", internal},
@@ -84,7 +85,7 @@ constexpr ConfigKey topic_rows[] = {
     {"message.timestamp.before.max.ms", int64, "9223372036854775807", "0..", medium, cluster_wide, built,
      "How far behind the broker's clock the timestamp of a record may be."},
     {"message.timestamp.type", string, "CreateTime", "CreateTime|LogAppendTime", medium, cluster_wide, built,
-     "Whether records carry the producer's time or the broker's."},
+     "Whether record timestamps are set by the producer (`CreateTime`) or by the broker (`LogAppendTime`)."},
     {"min.cleanable.dirty.ratio", float64, "0.5", "0..1", medium, cluster_wide, built,
      "Minimum ratio of uncompacted bytes at which the log is compacted."},
     {"min.compaction.lag.ms", int64, "0", "0..", medium, cluster_wide, built,
@@ -95,11 +96,11 @@ constexpr ConfigKey topic_rows[] = {
      "Whether Kafka preallocates new segment files. That helps on Windows; on Linux the file is sparse and no space is "
      "reserved."},
     {"remote.copy.lag.bytes", int64, "-1", "-1..", medium, cluster_wide, built,
-     "A closed segment is copied to remote storage once this many newer bytes follow it, or by its age; -1 uses the "
-     "local retention size."},
+     "A closed segment is copied to remote storage once this many newer bytes follow it, or earlier if it reaches "
+     "`remote.copy.lag.ms`; -1 uses the local retention size."},
     {"remote.copy.lag.ms", int64, "0", "-1..", medium, cluster_wide, built,
-     "A closed segment is copied to remote storage at this age, or by the bytes that follow it; -1 uses the local "
-     "retention time."},
+     "A closed segment is copied to remote storage at this age, or earlier if `remote.copy.lag.bytes` is reached; -1 "
+     "uses the local retention time."},
     {"remote.log.copy.disable", boolean, "false", "", medium, cluster_wide, built,
      "Whether the tiered part of the topic becomes read-only."},
     {"remote.log.delete.on.disable", boolean, "false", "", medium, cluster_wide, built,
@@ -131,7 +132,8 @@ constexpr ConfigKey group_resource_rows[] = {
     {"consumer.session.timeout.ms", int32, "45000", "1..", medium, cluster_wide, built,
      "Session timeout for members of the group."},
     {"errors.deadletterqueue.copy.record.enable", boolean, "false", "", medium, cluster_wide, built,
-     "Whether a dead letter has the key and value of the record, and not only headers that name it."},
+     "Whether a dead-letter record includes the key and value of the original record, in addition to the headers that "
+     "identify the original."},
     {"errors.deadletterqueue.topic.name", string, "", "", medium, cluster_wide, built,
      "Dead-letter topic for records that the share group rejects or that exceed the delivery limit; empty means none."},
     {"share.assignment.interval.ms", int32, "1000", "0..", medium, cluster_wide, built,
@@ -168,8 +170,8 @@ constexpr ConfigKey group_resource_rows[] = {
      "How long an empty group waits for more members before its first assignment."},
     {"streams.num.standby.replicas", int32, "0", "0..", medium, cluster_wide, built, "Standby replicas per task."},
     {"streams.num.warmup.replicas", int32, "2", "0..", medium, cluster_wide, built,
-     "Maximum number of warm-up tasks of a streams group. A stateful task waits for its state before it moves only if "
-     "this is set for the broker or the group.",
+     "Maximum number of warm-up tasks of a streams group. Warm-up tasks, which restore a task's state before the task "
+     "moves, are used only if this key is set explicitly for the broker or the group.",
      internal},
     {"streams.rack.aware.assignment.tags", list, "", "", low, cluster_wide, built,
      "Client tags across which the active and standby copies of a task are spread, where possible."},
@@ -184,7 +186,7 @@ constexpr ConfigKey client_metrics_rows[] = {
     {"match", list, "", "", medium, cluster_wide, built,
      "Clients that the subscription matches, as key=pattern separated by commas."},
     {"metrics", list, "", "", medium, cluster_wide, built,
-     "Prefixes of the metrics that are pushed; `*` is all of them."},
+     "Prefixes of the metrics that are pushed; `*` means all metrics."},
 };
 
 }  // namespace

@@ -19,11 +19,11 @@ constexpr ConfigKey tiering_rows[] = {
     {"log.local.retention.ms", int64, "-2", "-2..", medium, cluster_wide, built,
      "Age up to which records of a tiered log are kept locally; -2 uses `log.retention.ms`."},
     {"log.remote.copy.lag.bytes", int64, "-1", "-1..", medium, cluster_wide, built,
-     "A closed segment is copied to remote storage once this many newer bytes follow it, or by its age; -1 uses the "
-     "local retention size."},
+     "A closed segment is copied to remote storage once this many newer bytes follow it, or earlier if it reaches "
+     "`log.remote.copy.lag.ms`; -1 uses the local retention size."},
     {"log.remote.copy.lag.ms", int64, "0", "-1..", medium, cluster_wide, built,
-     "A closed segment is copied to remote storage at this age, or by the bytes that follow it; -1 uses the local "
-     "retention time."},
+     "A closed segment is copied to remote storage at this age, or earlier if `log.remote.copy.lag.bytes` is reached; "
+     "-1 uses the local retention time."},
     {"remote.fetch.max.wait.ms", int32, "500", "1..", medium, cluster_wide, built,
      "Maximum time that a fetch waits for remote data."},
     {"remote.list.offsets.request.timeout.ms", int64, "30000", "1..", medium, cluster_wide, built,
