@@ -59,7 +59,7 @@ TEST_CASE("text that users stored stays text") {
 }
 
 TEST_CASE("bytes that are no record are told with their offset") {
-  CHECK(metadata_value({}) == "Error at 7, skipping. ends inside a varint");
+  CHECK(metadata_value({}) == "Error at 7, skipping. the data ends inside a varint");
   CHECK(metadata_value({1, 99, 0}) ==
         "Error at 7, skipping. org.apache.kafka.common.errors.UnsupportedVersionException: Unknown metadata id 99");
   CHECK(metadata_value({1, 2, 9}) == "Error at 7, skipping. TopicRecord has no version 9");

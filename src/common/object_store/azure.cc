@@ -21,7 +21,8 @@ namespace highwater::object_store {
 namespace {
 
 constexpr const char* service_version = "2023-11-03";
-constexpr const char* writer_role = "the role Storage Blob Data Contributor, or a SAS with racwdl";
+constexpr const char* writer_role =
+    "the role Storage Blob Data Contributor, or a SAS token with the permissions racwdl";
 
 std::string code_of(const http::Response& response) {
   return response.ok() ? "" : std::string(response.header("x-ms-error-code").value_or(xml_text(response.body, "Code")));
@@ -43,7 +44,8 @@ StoreResult<Page> parse_page(const std::string& xml, const std::string& prefix) 
     if (const std::size_t at = blob.find(encoded_name); at != std::string::npos)
       name = http::unescape(xml_text("<Name>" + blob.substr(at + encoded_name.size()), "Name")).value_or("");
     const auto size = whole_number<std::uint64_t>(xml_text(blob, "Content-Length"));
-    if (name.empty() || !size) return about(prefix, {.text = "the listing of Azure lacks a name or a size"});
+    if (name.empty() || !size)
+      return about(prefix, {.text = "an entry in Azure's blob listing has no name or no size"});
     if (xml_text(blob, "AccessTier") == "Archive") page.archived.insert(name);
     page.objects.emplace_back(std::move(name), *size);
   }
@@ -228,7 +230,7 @@ class Container final : public HttpStore {
 StoreResult<std::unique_ptr<Store>> open_azure(const AzureOptions& options) {
   HW_ASSIGN(AzureAccount account, checked_account(options.account));
   auto url = http::Url::parse(account.url + "/" + http::escape(options.container));
-  if (!url) return failed("the address of Azure: " + url.error().text);
+  if (!url) return failed("the Azure endpoint URL: " + url.error().text);
   return std::make_unique<Container>(options, std::move(account), std::move(*url), system_context(options.connection));
 }
 

@@ -17,7 +17,7 @@ constexpr const char* storage_resource = "https://storage.azure.com/";
 StoreResult<Token> of_application(const CredentialContext& context, Parameters form, const std::string& secret) {
   const std::string tenant = context.variable("AZURE_TENANT_ID"), client = context.variable("AZURE_CLIENT_ID");
   if (tenant.empty() || client.empty())
-    return bad_credentials("the Azure credentials of the environment need AZURE_TENANT_ID and AZURE_CLIENT_ID");
+    return bad_credentials("Azure credentials from environment variables need AZURE_TENANT_ID and AZURE_CLIENT_ID");
   std::string authority = without_final_slashes(context.variable("AZURE_AUTHORITY_HOST"));
   if (authority.empty()) authority = "login.microsoftonline.com";
   if (!authority.contains("://")) authority.insert(0, "https://");
@@ -105,7 +105,7 @@ StoreResult<AzureAccount> checked_account(AzureAccount account) {
     return failed("the key of the Azure account is not Base64");
   const auto url = http::Url::parse(account.url.empty() ? fmt::format("https://{}.blob.core.windows.net", account.name)
                                                         : account.url);
-  if (!url) return failed("the address of Azure: " + url.error().text, bad_address);
+  if (!url) return failed("the Azure endpoint URL: " + url.error().text, bad_address);
   const std::size_t query = std::min(url->target.find('?'), url->target.size());
   account.url = url->origin() + without_final_slashes(url->target.substr(0, query));
   if (account.sas.empty()) account.sas = url->target.substr(query);
@@ -113,7 +113,7 @@ StoreResult<AzureAccount> checked_account(AzureAccount account) {
   const auto is_forbidden = [](unsigned char c) { return c <= ' ' || c >= 0x7f || c == '#' || c == '\\'; };
   if (!account.sas.empty() && (!account.sas.contains("sig=") || std::ranges::any_of(account.sas, is_forbidden)))
     return failed("a SAS token must be a URL query string with the parameter sig");
-  if (account.key.empty() && account.sas.empty()) HW_TRY(check_private(account.url, "the address of Azure"));
+  if (account.key.empty() && account.sas.empty()) HW_TRY(check_private(account.url, "the Azure endpoint URL"));
   return account;
 }
 

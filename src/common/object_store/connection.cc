@@ -107,7 +107,7 @@ Result<http::Response, http::ClientError> Connection::send(http::ClientRequest r
   auto response = client.send(request, progress);
   if (!response && response.error().cause == http::ClientError::Cause::certificate)
     if (const auto tls = with_ca_bundle(options_); !tls)
-      response.error().text += fmt::format(" (the CA bundle of the environment: {})", tls.error().text);
+      response.error().text += fmt::format(" (cannot load the CA bundle: {})", tls.error().text);
   if (!response && !proxy->empty()) response.error().text += " (through the proxy)";
   return response;
 }

@@ -64,7 +64,8 @@ Result<std::string> run_command(const std::string& command, const std::function<
   for (bool has_ended = false;;) {
     if (output.size() > output_bytes_max || system_ms() > deadline_ms || (is_cancelled && is_cancelled())) {
       if (!has_ended && ::kill(-child, SIGKILL) == 0) ::waitpid(child, &status, 0);
-      return failure(output.size() > output_bytes_max ? "it printed more than 64 KiB" : "it did not end in time");
+      return failure(output.size() > output_bytes_max ? "the command printed more than 64 KiB"
+                                                      : "the command did not end in time");
     }
     pollfd readable{.fd = reader.get(), .events = POLLIN};
     if (::poll(&readable, 1, has_ended ? 0 : 10) > 0) {
@@ -78,8 +79,8 @@ Result<std::string> run_command(const std::string& command, const std::function<
       has_ended = ::waitpid(child, &status, WNOHANG) != 0;
     }
   }
-  if (WIFSIGNALED(status)) return failure(fmt::format("it was ended by signal {}", WTERMSIG(status)));
-  if (WEXITSTATUS(status) != 0) return failure(fmt::format("it ended with status {}", WEXITSTATUS(status)));
+  if (WIFSIGNALED(status)) return failure(fmt::format("the command was terminated by signal {}", WTERMSIG(status)));
+  if (WEXITSTATUS(status) != 0) return failure(fmt::format("the command exited with status {}", WEXITSTATUS(status)));
   return output;
 }
 

@@ -231,7 +231,9 @@ class Search {
     } else if (request.url.empty()) {
       return std::nullopt;
     } else if (!may_receive_token(request.url)) {
-      return failed("AWS_CONTAINER_CREDENTIALS_FULL_URI must be https, on loopback, or the address of ECS or EKS");
+      return failed(
+          "AWS_CONTAINER_CREDENTIALS_FULL_URI must be an https URL, a loopback address, or the ECS or EKS credentials "
+          "endpoint");
     }
     std::string token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     if (const std::string file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {

@@ -80,7 +80,8 @@ StoreResult<std::optional<Bytes>> read_range(const fs::path& path, Range range) 
   const auto size = static_cast<std::uint64_t>(status.st_size);
   const std::uint64_t wanted = std::min(range.size, size - std::min(size, range.first));
   if (wanted > Store::get_bytes_max)
-    return about(path.string(), {.text = fmt::format("read at most {} bytes at once", Store::get_bytes_max)});
+    return about(path.string(),
+                 {.text = fmt::format("cannot read more than {} bytes in one request", Store::get_bytes_max)});
   Bytes bytes;
   const MutableBytes room = make_room(bytes, wanted);
   for (std::size_t done = 0; done < wanted;) {

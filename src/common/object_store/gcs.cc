@@ -298,7 +298,7 @@ class GcsBucket final : public HttpStore {
     for (const Json& item : json["items"].items()) {
       const auto size = whole_number<std::uint64_t>(item["size"].text());
       if (item["name"].text().empty() || !size)
-        return about(prefix, {.text = "the listing of GCS lacks a name or a size"});
+        return about(prefix, {.text = "an entry in the GCS object listing has no name or no size"});
       page.objects.emplace_back(item["name"].text(), *size);
     }
     return page;
@@ -323,7 +323,8 @@ class GcsBucket final : public HttpStore {
     if (response.body.contains("No such object")) return {};
     HW_ASSIGN(const Page page, list_objects({{"prefix", key}, {"maxResults", "1"}}, {}));
     if (page.objects.empty() || page.objects.front().first != key) return {};
-    return about(key, {.kind = Error::Kind::transient, .text = "GCS returned 404, but lists it"});
+    return about(key, {.kind = Error::Kind::transient,
+                       .text = "GCS returned 404 for the object, but the object is in the bucket's listing"});
   }
 
   Error error_in(const http::Response& response) override {

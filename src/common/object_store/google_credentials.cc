@@ -57,7 +57,8 @@ StoreResult<Json> load(const GoogleCredentialOptions& options) {
           "credentials of the type external_account are accepted only from GOOGLE_APPLICATION_CREDENTIALS");
     const Json& source = (*json)["credential_source"];
     if (source.contains("environment_id") || (!source.contains("file") && !source.contains("url")))
-      return bad_credentials("credential_source in the Google credentials must be a file or a url with a token");
+      return bad_credentials(
+          "credential_source in the Google credentials must name a 'file' or a 'url' that provides a token");
   } else if (type != "authorized_user" && (!type.empty() || (*json)["access_token"].text().empty())) {
     return bad_credentials(
         "the Google credentials must have the type service_account, authorized_user or external_account, or only an "

@@ -176,11 +176,11 @@ class Bucket final : public HttpStore {
     Page page{.token = xml_text(response.body, "NextContinuationToken")};
     if (page.token.empty() && xml_text(response.body, "IsTruncated") == "true")
       return about(prefix,
-                   {.text = "the listing is truncated and cannot be continued; the server must have ListObjectsV2"});
+                   {.text = "the listing is truncated and cannot be continued; the server must support ListObjectsV2"});
     for (std::string& key : xml_texts(response.body, "Key")) {
       const std::size_t index = page.objects.size();
       const auto size = index < sizes.size() ? whole_number<std::uint64_t>(sizes[index]) : std::nullopt;
-      if (!size) return about(prefix, {.text = "the listing of S3 lacks a size"});
+      if (!size) return about(prefix, {.text = "an entry in the S3 object listing has no size"});
       page.objects.emplace_back(std::move(key), *size);
     }
     for (const absl::string_view part : absl::StrSplit(response.body, "<Contents>")) {
@@ -231,7 +231,7 @@ StoreResult<std::unique_ptr<Store>> open_s3(S3Options options) {
   const CredentialContext context = system_context(options.connection);
   if (options.region.empty()) {
     options.region = default_region(context);
-    if (http::escape(options.region) != options.region) return failed("the region of the AWS environment is invalid");
+    if (http::escape(options.region) != options.region) return failed("the AWS region from the environment is invalid");
   }
   auto url = http::Url::parse(options.url.empty() ? default_endpoint("s3", options.region, context) : options.url);
   if (!url) return failed("the address of S3: " + url.error().text);

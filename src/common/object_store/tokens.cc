@@ -51,7 +51,7 @@ StoreResult<Token> token_in(const Result<http::Response, http::ClientError>& res
 
 StoreResult<Token> request_token(const CredentialContext& context, const std::string& url, const Parameters& form,
                                  std::string_view secret) {
-  HW_TRY(check_private(url, "the token service of the credentials", Error::Cause::bad_credentials));
+  HW_TRY(check_private(url, "the token endpoint in the credentials", Error::Cause::bad_credentials));
   const std::string body = encode_parameters(form);
   const std::int64_t now_ms = context.now_ms();
   const auto response = context.send(

@@ -82,7 +82,7 @@ class Msk(unittest.TestCase):
             self.assertIn((login["sasl.mechanism"], OWN.key_id, False), self.msk.logins)
 
     def test_a_tool_names_the_cause_of_a_failed_login(self):
-        for variables, words in (({"AWS_SECRET_ACCESS_KEY": "wrong"}, "Access denied"), ({"AWS_REGION": ""}, "names no AWS region"),
+        for variables, words in (({"AWS_SECRET_ACCESS_KEY": "wrong"}, "Access denied"), ({"AWS_REGION": ""}, "contains no AWS region"),
                                  ({"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}, "no AWS credentials")):
             done = self.highwater("topic", "list", "-b", self.msk.bootstrap, "--command-config", self.file(IAM), **variables)
             self.assertEqual(done.returncode, 1)

@@ -76,7 +76,7 @@ Result<io::tls::PrivateKey> load_signing_key(const std::string& path, const std:
   if (key) return std::move(*key);
   io::tls::take_error();
   if (key.error().cause == io::tls::StoreError::Cause::content) return key_failure(signing_key, key.error().text);
-  return key_failure(passphrase_key, "it does not decrypt " + path);
+  return key_failure(passphrase_key, "the passphrase does not decrypt " + path);
 }
 
 // OpenSSL writes the two numbers of an ECDSA signature in DER; a JWT has them with a fixed width (RFC 7518, 3.4).
@@ -102,7 +102,7 @@ Result<AssertionSource> AssertionSource::read(const SaslSettings& settings) {
   source.file_ = settings.text(finished_key);
   source.key_file_ = settings.text(signing_key);
   if (source.file_.empty() && source.key_file_.empty())
-    return failure(fmt::format("an assertion needs {} or {}", finished_key, signing_key));
+    return failure(fmt::format("an OAuth client assertion needs {} or {}", finished_key, signing_key));
   source.passphrase_ = settings.text(passphrase_key);
   source.template_file_ = settings.text(template_key);
   const std::string algorithm = sasl::lower_case(settings.text(algorithm_key, "RS256"));

@@ -24,7 +24,7 @@ class GssapiInitiator {
     auto offer = context_->unwrap(challenge);
     if (!offer) return offer;
     if (offer->size() != no_security_layer.size() || (offer->front() & no_security_layer[0]) == 0)
-      return failure("the server demands a GSSAPI security layer, which Kafka's protocol does not have");
+      return failure("the server requires a GSSAPI security layer, which the Kafka protocol does not support");
     complete_ = true;
     return context_->wrap(no_security_layer);
   }

@@ -52,7 +52,7 @@ class MskLogin final : public link::SaslLogin {
     if (region_.empty()) region_ = object_store::configured_region(context_);
     if (!is_aws_region(region_))
       return object_store::failed(printable(host) +
-                                  " names no AWS region; set the JAAS option awsRegion, or AWS_REGION");
+                                  " contains no AWS region; set the JAAS option awsRegion, or AWS_REGION");
     if (region_ != earlier) {
       cache_.emplace([options = options_,
                       region = region_](const auto& context) { return options.find_credentials(region, context); },

@@ -77,7 +77,9 @@ LoginResult oauth_login(const SaslSettings& settings) {
     std::string_view name = option;
     if (!sasl::consume(name, "extension_") && !sasl::consume(name, "unsecuredLoginExtension_")) continue;
     if (!sasl::is_bearer_extension(name, value))
-      return settings.jaas_failure(option + " needs a name of letters other than auth, and a value in ASCII");
+      return settings.jaas_failure(option +
+                                   " is not a valid SASL extension: the name must contain only letters and must not be "
+                                   "'auth', and the value must be ASCII");
     extensions.emplace(name, value);
   }
   if (const std::string fixed = entry.option(fixed_token_option); !fixed.empty()) {

@@ -99,7 +99,7 @@ LoginResult password_login(const SaslSettings& settings) {
   const sasl::LoginModule& entry = settings.login_module();
   sasl::ScramUser user{entry.option("username"), entry.is_enabled("tokenauth")};
   if (user.name.empty() || entry.option("password").empty())
-    return settings.jaas_failure("the options username and password are needed to log in");
+    return settings.jaas_failure("the options 'username' and 'password' are needed to log in");
   return std::make_shared<PasswordLogin>(settings.mechanism(), std::move(user), entry.option("password"));
 }
 

@@ -157,7 +157,7 @@ Result<std::string> ConfigProviders::look_up(std::string_view name, const Provid
                                              std::string_view address) const {
   if (provider.kind == Kind::undeclared)
     return failure(fmt::format("the provider {} must be declared by {} and {}{}", name, providers_key,
-                               class_key_of(name), is_for_requests() ? " in the server's own file" : ""));
+                               class_key_of(name), is_for_requests() ? " in the server's properties file" : ""));
   const std::size_t colon = address.find(':');
   const std::string path(colon == npos ? "" : address.substr(0, colon));
   const std::string key(colon == npos ? address : address.substr(colon + 1));
@@ -201,7 +201,7 @@ Result<ResolvedValue> ConfigProviders::resolve(std::string_view key, std::string
       continue;
     }
     if (is_for_requests() && resolved.substitutions.size() == request_references_max)
-      return refuse(fmt::format("it has more than {} references", request_references_max));
+      return refuse(fmt::format("the value has more than {} references", request_references_max));
     const auto found =
         look_up(provider->first, provider->second, reference.substr(colon + 1, reference.size() - colon - 2));
     if (!found) return refuse(found.error().text);

@@ -114,8 +114,8 @@ TEST_CASE_FIXTURE(Secrets, "only the file of a server has providers that it does
   const std::string reference = "${env:HIGHWATER_TEST_WORD}";
   CHECK(outcome({}, reference, server_file) == "seven");
   CHECK(outcome({}, reference, client) == reference);
-  CHECK(outcome({}, reference, broker_request).contains("in the server's own file"));
-  CHECK(outcome({}, reference, connector).contains("in the server's own file"));
+  CHECK(outcome({}, reference, broker_request).contains("in the server's properties file"));
+  CHECK(outcome({}, reference, connector).contains("in the server's properties file"));
   const Properties declared{{"config.providers", "env"}};
   CHECK(outcome(declared, reference, client) == "seven");
   CHECK(outcome(declared, reference, broker_request) == "seven");

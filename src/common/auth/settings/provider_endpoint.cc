@@ -18,8 +18,8 @@ Result<io::tls::ClientPem> load_tls_options(const sasl::LoginModule& entry) {
   for (const auto& [name, value] : entry.options)
     if (name.starts_with("ssl.") && !is_supported_tls_option(name))
       return failure("the option " + name +
-                     " is not supported; only the stores and ssl.endpoint.identification.algorithm apply to the OAuth "
-                     "provider");
+                     " is not supported; only the key store and trust store options and "
+                     "ssl.endpoint.identification.algorithm apply to the OAuth provider");
   return io::tls::load_client_pem(io::tls::Settings(entry.options));
 }
 

@@ -16,7 +16,7 @@ std::uint32_t unit_at(std::string_view bytes, std::size_t at, ByteOrder order) {
 }
 
 Result<SavedText> decode_utf16(std::string_view bytes, ByteOrder order) {
-  const auto broken = [] { return failure("its text is invalid UTF-16: save it again, as UTF-8"); };
+  const auto broken = [] { return failure("its text is invalid UTF-16: save the file as UTF-8"); };
   if (bytes.size() % 2 != 0) return broken();
   SavedText saved{{}, true};
   saved.text.reserve(bytes.size() / 2);
@@ -41,7 +41,7 @@ Result<SavedText> decode_saved_text(std::string_view bytes) {
   if (bytes.starts_with(utf8_mark)) {
     bytes.remove_prefix(utf8_mark.size());
     if (!is_utf8(bytes))
-      return failure("it has a UTF-8 byte-order mark, but is not valid UTF-8: save it again, as UTF-8");
+      return failure("it has a UTF-8 byte-order mark, but is not valid UTF-8: save the file as UTF-8");
     return SavedText{std::string(bytes), true};
   }
   if (bytes.starts_with(little_mark)) return decode_utf16(bytes.substr(2), ByteOrder::little);

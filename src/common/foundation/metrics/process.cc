@@ -34,7 +34,7 @@ void write_process_metrics(TextWriter& out) {
   out.counter("process_cpu_seconds_total", "User and system CPU time.").add(cpu_seconds(RUSAGE_SELF));
   if (const auto count = open_descriptors()) out.gauge("process_open_fds", "Open file descriptors.").add(*count);
   if (rlimit limit{}; getrlimit(RLIMIT_NOFILE, &limit) == 0)
-    out.gauge("process_max_fds", "The limit of file descriptors.").add(limit.rlim_cur);
+    out.gauge("process_max_fds", "Maximum number of open file descriptors.").add(limit.rlim_cur);
   if (std::int64_t mapped = 0, resident = 0; std::ifstream("/proc/self/statm") >> mapped >> resident)
     out.gauge("process_resident_memory_bytes", "Resident memory.").add(resident * sysconf(_SC_PAGESIZE));
 }

@@ -73,7 +73,8 @@ struct Regex::Compiled {
       if (named < 0) return failure("The pattern has no group named '" + printable(name) + "'");
       return static_cast<std::size_t>(named);
     }
-    if (!starts_with_digit(rest)) return failure("A $ in a replacement needs a group; write \\$ for the sign itself");
+    if (!starts_with_digit(rest))
+      return failure("A $ in a replacement needs a group number or name after it; write \\$ for a literal dollar sign");
     std::size_t group = 0;
     const auto with_next_digit = [&] { return (group * 10) + static_cast<std::size_t>(rest[0] - '0'); };
     if (with_next_digit() > group_count) return failure(std::string("The pattern has no group ") + rest[0]);

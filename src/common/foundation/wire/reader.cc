@@ -18,14 +18,14 @@ std::uint32_t Reader::long_uvarint() {
   std::uint32_t value = 0;
   for (unsigned shift = 0; shift < 35; shift += 7) {
     if (cursor_ == end_) {
-      fail("ends inside a varint");
+      fail("the data ends inside a varint");
       return 0;
     }
     const std::uint8_t byte = *cursor_++;
     value |= static_cast<std::uint32_t>(byte & 0x7f) << shift;
     if (byte < 0x80) return value;
   }
-  fail("varint of more than 5 bytes");
+  fail("a varint is longer than 5 bytes");
   return 0;
 }
 
@@ -38,20 +38,20 @@ std::int64_t Reader::varlong() {
   std::uint64_t value = 0;
   for (unsigned shift = 0; shift < 70; shift += 7) {
     if (cursor_ == end_) {
-      fail("ends inside a varlong");
+      fail("the data ends inside a varlong");
       return 0;
     }
     const std::uint8_t byte = *cursor_++;
     value |= static_cast<std::uint64_t>(byte & 0x7f) << shift;
     if (byte < 0x80) return static_cast<std::int64_t>((value >> 1) ^ (0 - (value & 1)));
   }
-  fail("varlong of more than 10 bytes");
+  fail("a varlong is longer than 10 bytes");
   return 0;
 }
 
 ByteView Reader::bytes(std::size_t count) {
   if (remaining() < count) {
-    fail("length beyond the end");
+    fail("a field extends beyond the end of the data");
     return {};
   }
   const ByteView view{cursor_, count};
@@ -63,14 +63,14 @@ std::int64_t Reader::text_length(Form form) {
   const std::int64_t length = form == Form::compact ? static_cast<std::int64_t>(uvarint()) - 1 : i16();
   if (length < -1) fail("negative string length");
   if (length > static_cast<std::int64_t>(text_size_max)) fail("string longer than 32767 bytes");
-  if (length > static_cast<std::int64_t>(remaining())) fail("string beyond the end");
+  if (length > static_cast<std::int64_t>(remaining())) fail("a string extends beyond the end of the data");
   return ok() ? length : -1;
 }
 
 std::int64_t Reader::blob_length(Form form) {
   const std::int64_t length = form == Form::compact ? static_cast<std::int64_t>(uvarint()) - 1 : i32();
   if (length < -1) fail("negative bytes length");
-  if (length > static_cast<std::int64_t>(remaining())) fail("bytes beyond the end");
+  if (length > static_cast<std::int64_t>(remaining())) fail("a bytes field extends beyond the end of the data");
   return ok() ? length : -1;
 }
 
@@ -83,7 +83,7 @@ std::optional<Text> Reader::nullable_text(Form form) {
 Text Reader::text(Form form) {
   const std::int64_t length = text_length(form);
   if (length < 0) {
-    fail("null where a string must be");
+    fail("a non-nullable string is null");
     return {};
   }
   return Text::borrow(as_text(bytes(static_cast<std::size_t>(length))));
@@ -98,7 +98,7 @@ std::optional<Blob> Reader::nullable_blob(Form form) {
 Blob Reader::blob(Form form) {
   const std::int64_t length = blob_length(form);
   if (length < 0) {
-    fail("null where bytes must be");
+    fail("a non-nullable bytes field is null");
     return {};
   }
   return Blob::borrow(bytes(static_cast<std::size_t>(length)));
@@ -113,7 +113,7 @@ std::optional<Records> Reader::nullable_records(Form form) {
 Records Reader::records(Form form) {
   const std::int64_t length = blob_length(form);
   if (length < 0) {
-    fail("null where records must be");
+    fail("a non-nullable records field is null");
     return {};
   }
   return Records::borrow(bytes(static_cast<std::size_t>(length)));
@@ -125,7 +125,7 @@ std::int64_t Reader::checked_count(Form form, ElementSize element) {
   if (count <= 0) return ok() ? count : -1;
   const auto elements = static_cast<std::size_t>(count);
   if (elements > remaining() / element.on_wire) {
-    fail("array beyond the end");
+    fail("an array extends beyond the end of the data");
   } else if (elements * element.in_memory > memory_left_) {
     over_budget_ = ok();
     fail("arrays take too much memory");
@@ -144,7 +144,7 @@ std::optional<std::size_t> Reader::nullable_count(Form form, ElementSize element
 std::size_t Reader::count(Form form, ElementSize element) {
   const std::int64_t count = checked_count(form, element);
   if (count < 0) {
-    fail("null where an array must be");
+    fail("a non-nullable array is null");
     return 0;
   }
   return static_cast<std::size_t>(count);
@@ -163,7 +163,7 @@ bool TagCursor::next() {
   --left_;
   const std::uint32_t tag = reader_.uvarint();
   const std::uint32_t size = reader_.uvarint();
-  if (!first_ && tag <= tag_) reader_.fail("tagged fields do not ascend");
+  if (!first_ && tag <= tag_) reader_.fail("tagged fields are not in ascending order");
   first_ = false;
   tag_ = tag;
   field_ = Reader(reader_.bytes(size));
@@ -176,7 +176,7 @@ void TagCursor::finish_field() {
   if (!field_.ok()) {
     reader_.fail(field_.error());
   } else if (field_.remaining() != 0) {
-    reader_.fail("tagged field is shorter than its size");
+    reader_.fail("a tagged field is shorter than its declared size");
   }
 }
 

@@ -71,7 +71,8 @@ Http1Parser::Http1Parser() = default;
 Http1Parser::~Http1Parser() = default;
 
 Result<Http1Parser::Head> Http1Parser::parse_head(std::string_view text) {
-  if (text.contains("\n ") || text.contains("\n\t")) return failure("a header continues on the next line");
+  if (text.contains("\n ") || text.contains("\n\t"))
+    return failure("a header continues on the next line, which is not supported");
   beast_ = std::make_unique<Beast>();
   beast::error_code error;
   beast_->put(boost::asio::const_buffer(text.data(), text.size()), error);

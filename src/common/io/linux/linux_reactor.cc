@@ -173,7 +173,7 @@ Result<std::unique_ptr<LinuxReactor>> make_linux_reactor(const LinuxOptions& opt
   auto reactor = std::make_unique<Body>(options);
   if (!reactor->valid()) return failure(fmt::format("the event loop cannot start: {}", std::strerror(errno)));
   if (options.file_engine == FileEngineKind::io_uring && reactor->file_engine() != FileEngineKind::io_uring) {
-    return failure("io_uring is not allowed here: choose the file engine `thread` or `automatic`");
+    return failure("io_uring is not available to this process: choose the file engine `thread` or `automatic`");
   }
   return reactor;
 }

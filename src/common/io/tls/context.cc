@@ -104,7 +104,7 @@ Result<void> Context::set_keys(const Settings& settings, const std::vector<KeyEn
     CertificateInfo info = certificate_info(*entry.chain.front());
     if (!types.insert(EVP_PKEY_get_base_id(entry.key.get())).second) {
       warnings_.push_back(
-          fmt::format("{}: only the first key of each type is used, not that of {}", source, info.subject));
+          fmt::format("{}: only the first key of each type is used; the key of {} is ignored", source, info.subject));
       continue;
     }
     const auto issuers = owned(sk_X509_new_null(), [](auto* stack) { sk_X509_free(stack); });

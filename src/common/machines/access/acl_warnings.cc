@@ -23,11 +23,11 @@ std::string acl_warning(std::string_view principal, std::string_view host, api::
                         const GroupUse& groups, RangeUse ranges) {
   const bool is_group = principal.starts_with(group_prefix);
   if (!is_group && !principal.starts_with("User:"))
-    return "it matches nobody, because a principal begins with User: or Group:";
+    return "it matches nobody, because a principal must begin with User: or Group:";
   const bool is_range = metadata::AddressRange::parse(host).has_value();
   if (host != wildcard && !is_range && (host.contains('/') || !looks_like_java_address(host)))
-    return "it matches nobody, because a host is *, a range such as 10.0.0.0/8, or one full address, such as 10.0.0.7 "
-           "or 0:0:0:0:0:0:0:1";
+    return "it matches nobody, because a host must be *, a range such as 10.0.0.0/8, or one full address, such as "
+           "10.0.0.7 or 0:0:0:0:0:0:0:1";
   if (is_range && ranges == RangeUse::none)
     return "it matches nobody, because this cluster's release does not support address ranges";
   if (is_range && ranges == RangeUse::denials && permission == api::AclPermission::allow)
@@ -38,8 +38,9 @@ std::string acl_warning(std::string_view principal, std::string_view host, api::
            "highwater.oauthbearer.groups.claim.name";
   if (groups.node_without_groups == no_node) return {};
   if (permission == api::AclPermission::deny)
-    return fmt::format("node {} does not enforce it, because it ignores groups", groups.node_without_groups);
-  return fmt::format("it grants nothing until node {}, which ignores groups, is upgraded or unregistered",
+    return fmt::format("node {} does not enforce it, because that node does not support user groups",
+                       groups.node_without_groups);
+  return fmt::format("it grants nothing until node {}, which does not support user groups, is upgraded or unregistered",
                      groups.node_without_groups);
 }
 

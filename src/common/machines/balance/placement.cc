@@ -131,7 +131,8 @@ class Evacuation {
       const OfflineReplica* offline = partition.offline_on(broker.id);
       if (offline == nullptr || !has_to_go(partition, broker)) continue;
       if (!offline->is_given_up && !broker.is_leaving)
-        return fmt::format("the replica of {} on the cordoned broker {} is offline and may return", name, broker.id);
+        return fmt::format("the replica of {} on the cordoned broker {} is offline and may come back online", name,
+                           broker.id);
       if (offline->bytes > partition.bytes)
         return fmt::format(
             "the offline replica of {} on broker {} may hold records that the leader lacks; if they are not needed, "
@@ -165,8 +166,8 @@ class Evacuation {
     if (const std::size_t racks = live_racks(layout_, index); obstacle.empty() && racks < racks_before) {
       obstacle = lacked_room ? no_room(partition)
                              : fmt::format(
-                                   "the replicas of {} are in {} racks and would be in {}; add a broker to the "
-                                   "rack first",
+                                   "the replicas of {} are in {} racks and would be in only {} after the move; add a "
+                                   "broker to the rack first",
                                    partition.name.text(), racks_before, racks);
     }
     if (!obstacle.empty())

@@ -26,7 +26,7 @@ std::string note_on_room(const Broker& broker, std::int32_t percent_max) {
   return fmt::format("Broker {} has no space: the disk of {} is {:.0f}% full.{}", broker.id, full->path,
                      100 * (1 - free),
                      std::ranges::any_of(broker.disks, is_usable)
-                         ? " To use its other disks, add that directory to its cordoned.log.dirs."
+                         ? " To use its other disks, add the full directory to the broker's cordoned.log.dirs."
                          : "");
 }
 
@@ -59,7 +59,7 @@ void add_notes_on_partitions(const Cluster& cluster, std::vector<std::string>& n
     notes.push_back(fmt::format("Topics that are not moved because you are not authorized to describe them: {}.",
                                 cluster.hidden_topics));
   if (const auto moving = std::ranges::count(cluster.partitions, Mobility::moving, &Partition::mobility); moving > 0)
-    notes.push_back(fmt::format("Reassignments in progress, which are shown as finished: {}.", moving));
+    notes.push_back(fmt::format("Reassignments in progress, which the plan treats as finished: {}.", moving));
 }
 
 // A later goal may give an earlier one new options. Each loop ends with a round that finds nothing to do, as the next

@@ -250,7 +250,7 @@ TEST_CASE("a drain that cannot be done says why") {
   CHECK(obstacle(small_cluster("aaa", 3)).contains("replication factor 3"));
   Cluster racked = small_cluster("abc", 3);
   add_brokers(racked, "b");
-  CHECK(obstacle(racked).contains("in 3 racks and would be in 2"));
+  CHECK(obstacle(racked).contains("in 3 racks and would be in only 2"));
   Cluster full = small_cluster("aaa", 2);
   for (Broker& broker : full.brokers) broker.disks = {disk_of(1000, 150)};
   CHECK(obstacle(full).contains("too full"));

@@ -50,7 +50,7 @@ Result<void> RecordApplier::operator()(const messages::RegisterBrokerRecord& rec
 
 Result<void> RecordApplier::operator()(const messages::UnregisterBrokerRecord& record) const {
   if (!image().brokers_.erase(record.broker_id)) {
-    return failure(fmt::format("broker {} is unregistered although it is not registered", record.broker_id));
+    return failure(fmt::format("cannot unregister broker {}: it is not registered", record.broker_id));
   }
   delta.brokers_[record.broker_id] = BrokerChange::removed;
   return {};
@@ -58,9 +58,10 @@ Result<void> RecordApplier::operator()(const messages::UnregisterBrokerRecord& r
 
 Result<BrokerImage*> RecordApplier::edit_broker(NodeId id, BrokerEpoch epoch) const {
   const BrokerImage* broker = image().brokers_.find(id);
-  if (broker == nullptr) return failure(fmt::format("broker {} is changed although it is not registered", id));
+  if (broker == nullptr) return failure(fmt::format("cannot change broker {}: it is not registered", id));
   if (broker->epoch != epoch) {
-    return failure(fmt::format("broker {} is changed at epoch {}, but its epoch is {}", id, epoch, broker->epoch));
+    return failure(fmt::format("cannot change broker {}: the record has broker epoch {}, but the current epoch is {}",
+                               id, epoch, broker->epoch));
   }
   delta.brokers_.try_emplace(id, BrokerChange::changed);
   return &image().brokers_.edit(id);
@@ -83,8 +84,8 @@ Result<void> RecordApplier::operator()(const messages::UnfenceBrokerRecord& reco
 Result<void> RecordApplier::operator()(const messages::BrokerRegistrationChangeRecord& record) const {
   if (record.fenced < -1 || record.fenced > 1 || record.in_controlled_shutdown < 0 ||
       record.in_controlled_shutdown > 1) {
-    return failure(fmt::format("a change of broker {} has unknown states ({}, {})", record.broker_id, record.fenced,
-                               record.in_controlled_shutdown));
+    return failure(fmt::format("a change of broker {} has an unknown state (fenced={}, inControlledShutdown={})",
+                               record.broker_id, record.fenced, record.in_controlled_shutdown));
   }
   auto edited = edit_broker(record.broker_id, record.broker_epoch);
   if (!edited.has_value()) return std::unexpected(edited.error());

@@ -66,7 +66,7 @@ Result<void> RecordApplier::operator()(const messages::AccessControlEntryRecord&
 Result<void> RecordApplier::operator()(const messages::RemoveAccessControlEntryRecord& record) const {
   if (const AclImage* old = image().acls_.find(record.id)) image().acl_index_.remove(record.id, *old);
   if (!image().acls_.erase(record.id)) {
-    return failure(fmt::format("ACL {} is removed although it does not exist", record.id.to_text()));
+    return failure(fmt::format("cannot remove ACL {}: it does not exist", record.id.to_text()));
   }
   delta.security_changed_ = true;
   return {};

@@ -26,7 +26,7 @@ TopicChange& RecordApplier::touch(const Uuid& id, std::string_view name) const {
 Result<void> RecordApplier::operator()(const messages::TopicRecord& record) const {
   const std::string name = record.name.str();
   if (image().topic_ids_.contains(name)) {
-    return failure(fmt::format("topic {} is created although it exists", name));
+    return failure(fmt::format("cannot create topic {}: it already exists", name));
   }
   image().topic_ids_.set(name, record.topic_id);
   image().topics_.set(record.topic_id, TopicImage{name, record.topic_id, {}, image().partitions_made_});
@@ -60,8 +60,8 @@ Result<void> RecordApplier::operator()(const messages::PartitionRecord& record) 
 Result<void> RecordApplier::operator()(const messages::PartitionChangeRecord& record) const {
   const TopicImage* topic = image().topics_.find(record.topic_id);
   if (topic == nullptr || topic->find_partition(record.partition_id) == nullptr) {
-    return failure(fmt::format("partition {} of topic id {} is changed although it does not exist", record.partition_id,
-                               record.topic_id.to_text()));
+    return failure(fmt::format("cannot change partition {} of topic id {}: the partition does not exist",
+                               record.partition_id, record.topic_id.to_text()));
   }
   touch(record.topic_id, topic->name).partitions.insert(record.partition_id);
   return merge(record, image().topics_.edit(record.topic_id).partitions.edit(record.partition_id));
@@ -70,7 +70,7 @@ Result<void> RecordApplier::operator()(const messages::PartitionChangeRecord& re
 Result<void> RecordApplier::operator()(const messages::RemoveTopicRecord& record) const {
   const TopicImage* topic = image().topics_.find(record.topic_id);
   if (topic == nullptr) {
-    return failure(fmt::format("topic id {} is removed although it does not exist", record.topic_id.to_text()));
+    return failure(fmt::format("cannot remove the topic with id {}: it does not exist", record.topic_id.to_text()));
   }
   const std::string name = topic->name;
   const ConfigResource resource{ResourceType::topic, name};
@@ -110,7 +110,8 @@ Result<void> RecordApplier::operator()(const messages::ClearElrRecord& record) c
     const TopicImage* topic = image().find_topic(record.topic_name.view());
     if (topic == nullptr) {
       return failure(
-          fmt::format("the ELR of topic {} is cleared although it does not exist", record.topic_name.view()));
+          fmt::format("cannot clear the eligible leader replicas (ELR) of topic {}: the topic does not exist",
+                      record.topic_name.view()));
     }
     clear_elr(topic->id);
     return {};

@@ -56,12 +56,12 @@ Result<void> MetadataLoader::on_record(const MetadataRecord& record, Offset offs
     return {};
   }
   if (std::holds_alternative<messages::EndTransactionRecord>(record.value)) {
-    if (!transaction_.has_value()) return failure("a metadata transaction ends that did not begin");
+    if (!transaction_.has_value()) return failure("cannot end a metadata transaction: none is in progress");
     transaction_.reset();
     return {};
   }
   if (std::holds_alternative<messages::AbortTransactionRecord>(record.value)) {
-    if (!transaction_.has_value()) return failure("a metadata transaction is aborted that did not begin");
+    if (!transaction_.has_value()) return failure("cannot abort a metadata transaction: none is in progress");
     pending_ = std::move(transaction_->before);
     transaction_.reset();
     return {};

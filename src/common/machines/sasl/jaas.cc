@@ -158,7 +158,8 @@ bool LoginModule::is_enabled(std::string_view name) const { return lower_case(op
 Result<LoginModule> parse_jaas_config(std::string_view text) {
   JaasParser parser(text);
   Result<LoginModule> entry = parser.login_module();
-  if (entry && !parser.at_end()) return parser.missing("nothing after the ';': the value holds one login module");
+  if (entry && !parser.at_end())
+    return parser.missing("nothing after the ';': the value must contain only one login module");
   return entry;
 }
 

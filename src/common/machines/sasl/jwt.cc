@@ -184,7 +184,8 @@ Result<KeySet> KeySet::parse(std::string_view json) {
   KeySet set;
   for (const Json& entry : *entries)
     if (auto key = Key::from(entry)) set.keys_.push_back(std::move(key));
-  if (set.keys_.empty()) return failure("no signature key of type EC, Ed25519, Ed448, or RSA with at least 2048 bits");
+  if (set.keys_.empty())
+    return failure("the key set has no signature key of type EC, Ed25519, Ed448, or RSA with at least 2048 bits");
   return set;
 }
 
@@ -258,8 +259,8 @@ Result<std::string> create_unsigned_token(const LoginModule& entry, WallTime now
   }
   if (string_member(claims, subject_claim).empty()) {
     return failure(
-        "no source of tokens: set sasl.oauthbearer.token.endpoint.url, or for unsigned tokens the option "
-        "unsecuredLoginStringClaim_" +
+        "no source of OAuth tokens is configured: set sasl.oauthbearer.token.endpoint.url, or for unsigned tokens the "
+        "option unsecuredLoginStringClaim_" +
         subject_claim);
   }
   const double seconds = static_cast<double>(now.ms) / 1000;

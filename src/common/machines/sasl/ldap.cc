@@ -82,14 +82,15 @@ bool matches_stored_password(std::span<const std::string> stored, std::string_vi
 Result<std::string, Rejection> ldap_user_name(const LdapSettings& settings, std::string_view typed,
                                               std::span<const std::string> names) {
   if (names.size() != 1 || !is_user_name(names[0])) {
-    return reject(fmt::format("the entry of {} must have one readable, printable value of {}, and has {}",
-                              excerpt(typed), settings.name_attribute, names.size()),
-                  "Authentication failed: the directory entry has no unique user name");
+    return reject(
+        fmt::format("the LDAP entry of {} must have one readable, printable value of the attribute {}, and has {}",
+                    excerpt(typed), settings.name_attribute, names.size()),
+        "Authentication failed: the directory entry has no unique user name");
   }
   if (settings.maps_names || names[0] == typed) return names[0];
-  return reject(
-      fmt::format("the directory spells {} as {}; see ldap.principal.mapping", excerpt(typed), excerpt(names[0])),
-      fmt::format("Authentication failed: {}{}", ldap_spelling_hint, names[0]));
+  return reject(fmt::format("the LDAP directory spells the user name {} as {}; see ldap.principal.mapping",
+                            excerpt(typed), excerpt(names[0])),
+                fmt::format("Authentication failed: {}{}", ldap_spelling_hint, names[0]));
 }
 
 std::string LoginCache::key_of(const PlainCredentials& credentials) const {

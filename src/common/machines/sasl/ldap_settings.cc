@@ -138,7 +138,7 @@ Result<std::string> attribute_of(const Properties& values, std::string_view key,
   std::string name = value_of(values, key, fallback);
   if (std::ranges::all_of(name, [](char c) { return is_letter(c) || is_digit(c) || c == '-' || c == '.'; }))
     return name;
-  return failure(fmt::format("{}: {} is not a name of an LDAP schema", key, excerpt(name)));
+  return failure(fmt::format("{}: {} is not a valid LDAP attribute or object class name", key, excerpt(name)));
 }
 
 std::optional<std::string> percent_decoded(std::string_view text) {
@@ -273,7 +273,9 @@ Result<std::optional<Regex>> pattern_of(const Properties& values, std::string_vi
   if (text.empty()) return std::nullopt;
   auto pattern = Regex::compile(text);
   if (!pattern) return failure(fmt::format("{}: {}", key, pattern.error().text));
-  if (pattern->group_count() == 0) return failure(fmt::format("{} needs parentheses around the group's name", key));
+  if (pattern->group_count() == 0)
+    return failure(
+        fmt::format("{} needs parentheses (a capturing group) around the part that matches the group's name", key));
   return std::move(*pattern);
 }
 
@@ -356,10 +358,11 @@ bool uses_tls(const Properties& config) {
 }
 
 std::optional<std::string> why_groups_are_not_read(const Properties& config) {
-  if (value_of(config, "authorizer.class.name").empty()) return "groups are read only with authorizer.class.name";
+  if (value_of(config, "authorizer.class.name").empty())
+    return "LDAP groups are looked up only if authorizer.class.name is set";
   const auto asks = [](const auto& entry) { return asks_for_groups(ldap_key_of(entry.first), entry.second); };
   if (std::ranges::none_of(config, asks))
-    return fmt::format("groups are read only with {} or {}", group_base_key, mode_key);
+    return fmt::format("LDAP groups are looked up only with {} or {}", group_base_key, mode_key);
   if (lower_case(value_of(config, groups_enable_key)) == "false" &&
       !any_value(config, groups_enable_key, [](std::string_view value) { return value == "true"; }))
     return fmt::format("{} is false", groups_enable_key);
@@ -382,7 +385,8 @@ Result<LdapSettings> LdapSettings::parse(const Properties& values) {
   for (const auto& [key, value] : values)
     if (!is_known(key) && starts_with_any(key, protective_keys) && !trimmed(value).empty())
       return failure(
-          fmt::format("{} is not supported, and logins could be less restricted without it{}", key, suggestion(key)));
+          fmt::format("{} is not supported, and ignoring it could allow logins that it is meant to prevent{}", key,
+                      suggestion(key)));
   LdapSettings settings;
   HW_ASSIGN(settings.servers, parse_servers(values));
   HW_TRY(parse_times(values, settings));
@@ -432,10 +436,12 @@ std::optional<std::string> why_ldap_key_is_unused(std::string_view name, const P
            (entry.first == ldap_group_logins_key || entry.first.starts_with(prefix));
   });
   if (!has_ldap_handler(config, prefix) && !serves_groups && key != ldap_group_logins_key)
-    return fmt::format("it applies to no listener that has {}, or whose sasl.server.callback.handler.class is {}",
-                       ldap_group_logins_key, ldap_handler_class);
+    return fmt::format(
+        "no listener that it applies to uses LDAP; such a listener must set {}, or set "
+        "sasl.server.callback.handler.class to {}",
+        ldap_group_logins_key, ldap_handler_class);
   if (is_group_key(key)) return why_group_key_is_unused(key, config);
-  if (key.starts_with("ldap.ssl.") && !uses_tls(config)) return "no LDAP server is reached by TLS";
+  if (key.starts_with("ldap.ssl.") && !uses_tls(config)) return "no LDAP connection uses TLS";
   if ((key == principal_key || key == credentials_key) &&
       any_value(config, authentication_key, [](std::string_view value) { return value == "none"; }))
     return fmt::format("{} is none", authentication_key);

@@ -71,7 +71,7 @@ void Supervisor::on_call_error(Now now, JobError error) {
   if (has_failed_) return;  // errors while a failed job is released would hide the cause
   if (failures_ == 0) failing_since_ = now.instant;
   if (error.is_transient && options_.retry_limit && now.instant - failing_since_ >= *options_.retry_limit) {
-    error.text += fmt::format(" (not retried after {} ms)", options_.retry_limit->ms());
+    error.text += fmt::format(" (retries stopped after {} ms)", options_.retry_limit->ms());
     error.is_transient = false;
   }
   record_error(now, std::move(error.text));

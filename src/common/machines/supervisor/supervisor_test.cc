@@ -169,7 +169,7 @@ TEST_CASE("a job fails at the retry limit, and later errors do not hide the caus
   supervisor.on_error(at_ms(1500), {"down", true});
   supervisor.on_error(at_ms(1600), {"closed", false});
   CHECK(supervisor.status().state == State::failed);
-  CHECK(supervisor.status().last_error == "down (not retried after 1000 ms)");
+  CHECK(supervisor.status().last_error == "down (retries stopped after 1000 ms)");
 }
 
 TEST_CASE("an obstacle shows in the status and stops no work") {

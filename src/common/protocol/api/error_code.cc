@@ -120,7 +120,7 @@ constexpr Description descriptions[] = {
     {"SNAPSHOT_NOT_FOUND", "no such snapshot"},
     {"POSITION_OUT_OF_RANGE", "the position is outside of the snapshot"},
     {"UNKNOWN_TOPIC_ID", "this broker has no topic with this id"},
-    {"DUPLICATE_BROKER_REGISTRATION", "a live broker has this id"},
+    {"DUPLICATE_BROKER_REGISTRATION", "a live broker is already registered with this id"},
     {"BROKER_ID_NOT_REGISTERED", "no broker with this id is registered"},
     {"INCONSISTENT_TOPIC_ID", "the log belongs to another topic id"},
     {"INCONSISTENT_CLUSTER_ID", "the request is meant for another cluster"},

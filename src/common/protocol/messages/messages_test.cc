@@ -121,7 +121,7 @@ TEST_CASE("a count that the frame cannot hold is refused without making room for
   wire::Reader reader(bytes);
   ProduceRequest request;
   CHECK_FALSE(decode(reader, 3, request));
-  CHECK(std::string_view(reader.error()) == "array beyond the end");
+  CHECK(std::string_view(reader.error()) == "an array extends beyond the end of the data");
   CHECK(request.topic_data.capacity() <= 1);
 }
 

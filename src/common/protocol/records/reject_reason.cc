@@ -87,7 +87,7 @@ std::string_view explain(RejectReason reason) {
     case RejectReason::inflates_too_large:
       return "the batch decompresses to more than is allowed";
     case RejectReason::window_too_large:
-      return "the batch needs a window of more than 128 MiB to be decompressed";
+      return "the batch needs a decompression window of more than 128 MiB";
     case RejectReason::base_offset_not_zero:
       return "the base offset of a produced batch must be 0";
     case RejectReason::bad_offset_range:

@@ -106,8 +106,8 @@ class Dynamic(SaslTest):
         self.start(changes=self.settings | self.declared)
         changes, password = self.renew("first-secret"), f"{PREFIX}keystore.password"
         outside = self.write("outside", "password=first-secret")
-        self.assert_refused(changes | {password: f"${{file:{outside}:password}}"}, "in the server's own file")
-        self.assert_refused(changes | declare("own", "File") | {password: f"${{own:{outside}:password}}"}, "in the server's own file")
+        self.assert_refused(changes | {password: f"${{file:{outside}:password}}"}, "in the server's properties file")
+        self.assert_refused(changes | declare("own", "File") | {password: f"${{own:{outside}:password}}"}, "in the server's properties file")
         self.assert_refused(changes | declare("secrets", "File", allowed_paths=self.folder) | {password: f"${{secrets:{outside}:password}}"},
                             "allowed.paths does not allow")
         for key in ("keystore.location", "keystore.type", "truststore.location"):

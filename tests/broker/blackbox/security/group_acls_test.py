@@ -90,7 +90,7 @@ class DirectoryGroups(GroupTest):
                                     ("User:ANN", (PRESENT, [])), ("ann", (NO_DIRECTORY, []))):
             self.assertEqual(look_up(root, principal), expected, principal)
         grant(root, acl("Group:Payments", Op.READ, "x"), acl("group:payments", Op.READ, "x"), acl("User:ann", Op.READ, "x", host="10.0.0.*"))
-        for cause in "has no group with exactly this name", "begins with User: or Group:", "a host is":
+        for cause in "has no group with exactly this name", "must begin with User: or Group:", "a host must be":
             node.wait_for(cause)
         self.assertEqual(node.output.count("matches nobody"), 3)
 

@@ -161,7 +161,7 @@ std::shared_ptr<StoreActivity> StoreThreads::activity() const { return shared_->
 
 void StoreThreads::submit(StoreLane lane, std::move_only_function<void()> work, Completion complete) {
   const std::uint64_t id = ++last_id_;
-  if (requests_.size() >= requests_max) return complete("too many requests are waiting for the store");
+  if (requests_.size() >= requests_max) return complete("too many requests are waiting for the object store");
   if (!shared_->push(shared_->queue(lane), {id, std::move(work)}))
     return complete("cannot create a thread; raise the process limit (ulimit -u, or pids of the container)");
   const Instant deadline = reactor_.now() + timeout_;
