@@ -104,7 +104,7 @@ class SchemaCommand {
     // Foreign text: the registry's API has one code, 42201, for every invalid schema.
     if (response || !response.error().text.contains("among the references")) return response;
     return failure(response.error().text +
-                   "\nRegister it under a subject of its own, then add --reference NAME=SUBJECT.");
+                   "\nRegister the referenced schema under a subject of its own, then add --reference NAME=SUBJECT.");
   }
 
   // The registry limits the size of a page.
@@ -161,8 +161,8 @@ class SchemaCommand {
     const std::string target = number ? path_ + "/versions/" + found["version"].text() : path_;
     if (is_permanent) {
       HW_TRY(confirm(arguments_, fmt::format("Records that were written with {} may become unreadable.", what)));
-    } else if (const auto agreed =
-                   tools::ask_or_warn(arguments_, fmt::format("Producers will no longer find {}.", what));
+    } else if (const auto agreed = tools::ask_or_warn(
+                   arguments_, fmt::format("Producers will no longer find {} in the registry.", what));
                !agreed) {
       return failure(agreed.error().text);
     }
@@ -178,7 +178,8 @@ class SchemaCommand {
     print_text(
         wants_json(arguments_)
             ? Json::object({{"subject", subject_}, {"versions", versions}, {"permanent", is_permanent}}).dump_indented()
-            : fmt::format("Deleted {}{}.", what, is_permanent ? " permanently" : "; its records stay readable"));
+            : fmt::format("Deleted {}{}.", what,
+                          is_permanent ? " permanently" : "; records that were written with it stay readable"));
     return {};
   }
 
@@ -192,9 +193,9 @@ class SchemaCommand {
       if (wants_json(arguments_)) return {};
       // Every schema is compatible with a misspelled subject.
       const bool exists = registry_.call("GET", path_ + "/versions?limit=1").has_value();
-      print_text(
-          exists ? fmt::format("Compatible with {}.", subject_)
-                 : fmt::format("Valid, but {} has no version to compare with.{}", subject_, suggestion(subjects())));
+      print_text(exists ? fmt::format("Compatible with {}.", subject_)
+                        : fmt::format("The schema is valid, but {} has no version to compare with.{}", subject_,
+                                      suggestion(subjects())));
       return {};
     }
     std::string text = fmt::format("Not compatible with {}:", subject_);

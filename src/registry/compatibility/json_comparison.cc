@@ -107,7 +107,8 @@ void JsonComparison::compare_kinds(const Node& writer, const Node& reader) {
   const Node& before = node(writer, writer[writer.name()]);
   const Node& after = node(reader, reader[reader.name()]);
   if (family == Kind::negation) {
-    if (!fits(after, before)) report("NOT_TYPE_EXTENDED", "not", "the reader excludes more values");
+    if (!fits(after, before))
+      report("NOT_TYPE_EXTENDED", "not", "the reader's 'not' schema excludes more values than the writer's");
     return;
   }
   if (!fits(before, after) || !fits(after, before)) report("CONDITION_CHANGED", "if", "the conditions differ");

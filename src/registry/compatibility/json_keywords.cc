@@ -159,7 +159,7 @@ void JsonComparison::compare_rest(const Node& writer, const Node& reader, const 
   if (!is_narrowed && reader.kind != NodeKind::nothing) return compare(writer, reader, step);
   if (policy_ == Policy::lenient && noun.ends_with("PROPERTIES")) return;
   report(noun + (reader.kind == NodeKind::nothing ? "_REMOVED" : "_NARROWED"), step,
-         "the reader restricts undeclared content that the writer allows");
+         "the reader restricts additional properties or items that the writer allows");
 }
 
 void JsonComparison::compare_added(const Node& rest, const Node& added, const std::string& noun,
@@ -167,14 +167,14 @@ void JsonComparison::compare_added(const Node& rest, const Node& added, const st
   if (fits(rest, added)) return;
   if (rest.kind != NodeKind::anything) {
     report(noun + "_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", step,
-           "only the reader declares it, and refuses values that the writer allows there");
+           "only the reader declares this property or item, and it rejects values that the writer allows there");
   } else if (noun == "ITEM") {
     report("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", step,
-           "only the reader declares it, and the writer allows any value there");
+           "only the reader declares this item, and the writer allows any value there");
   } else if (policy_ == Policy::strict) {
     report(noun + "_ADDED_TO_OPEN_CONTENT_MODEL", step,
-           "only the reader declares it, and the writer allows any value there (compatibilityPolicy LENIENT accepts "
-           "this)");
+           "only the reader declares this property, and the writer allows any value there (compatibilityPolicy LENIENT "
+           "accepts this)");
   }
 }
 
@@ -183,10 +183,10 @@ void JsonComparison::compare_removed(const Node& removed, const Node& rest, cons
   if (fits(removed, rest)) return;
   if (rest.kind != NodeKind::nothing) {
     report(noun + "_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", step,
-           "only the writer declares it, and the reader refuses some of its values");
+           "only the writer declares this property or item, and the reader rejects some of its values");
   } else if (policy_ == Policy::strict || noun == "ITEM") {
     report(noun + "_REMOVED_FROM_CLOSED_CONTENT_MODEL", step,
-           "only the writer declares it, and the reader allows nothing undeclared");
+           "only the writer declares this property or item, and the reader allows no additional ones");
   }
 }
 
@@ -194,7 +194,7 @@ void JsonComparison::compare_arrays(const Node& writer, const Node& reader) {
   compare_bounds(writer, reader);
   compare_keyword(writer, reader, "contains");
   if (reader["uniqueItems"].as_bool() == true && writer["uniqueItems"].as_bool() != true)
-    report("UNIQUE_ITEMS_ADDED", "uniqueItems", "the writer allows duplicates");
+    report("UNIQUE_ITEMS_ADDED", "uniqueItems", "the reader requires unique items, but the writer allows duplicates");
   const auto written = leading_items(writer), read = leading_items(reader);
   const Node& written_rest = node(writer, other_items(writer));
   const Node& read_rest = node(reader, other_items(reader));
@@ -211,7 +211,8 @@ void JsonComparison::compare_arrays(const Node& writer, const Node& reader) {
   if (has_schema_for_all_items(reader) && has_schema_for_all_items(writer)) {
     compare_keyword(writer, reader, "items");
   } else if (has_schema_for_all_items(reader)) {
-    report("SCHEMA_ADDED", "items", "only the reader has one schema for all items");
+    report("SCHEMA_ADDED", "items",
+           "the reader's 'items' applies one schema to all array items, but the writer's does not");
   }
   compare_rest(node(writer, writer[additional_items_keyword(writer)]),
                node(reader, reader[additional_items_keyword(reader)]), "ADDITIONAL_ITEMS",
@@ -285,8 +286,8 @@ void JsonComparison::compare_required(const Node& writer, const Node& reader) {
            : is_open ? "REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"
                      : "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL",
            fmt::format("properties/{}", name),
-           is_added ? "only the reader declares it, as required and without a default"
-                    : "the reader requires it and has no default, but the writer may omit it");
+           is_added ? "the reader requires this property and has no default for it, but the writer does not declare it"
+                    : "the reader requires this property and has no default for it, but the writer may omit it");
   }
 }
 
@@ -303,7 +304,7 @@ void JsonComparison::compare_dependencies(const Node& writer, const Node& reader
     } else if (const auto before = name_set(*found->second), after = name_set(*read);
                !std::ranges::includes(before, after)) {
       report(std::ranges::includes(after, before) ? "DEPENDENCY_ARRAY_EXTENDED" : "DEPENDENCY_ARRAY_CHANGED", step,
-             "the reader requires further properties with this one");
+             "when this property is present, the reader requires other properties that the writer does not");
     }
   }
 }

@@ -93,7 +93,7 @@ class ProtobufComparison {
       } else if (field.is_required()) {
         report("REQUIRED_FIELD_REMOVED", field, "the reader lacks this required field");
       } else if (remaining_oneofs.contains(field.real_containing_oneof())) {
-        report("ONEOF_FIELD_REMOVED", field, "the reader lacks this case, and would see the oneof as unset");
+        report("ONEOF_FIELD_REMOVED", field, "the reader lacks this oneof field, and would see the oneof as unset");
       }
     }
     for (int i = 0; i < reader.field_count(); ++i) {

@@ -46,7 +46,8 @@ Outcome<Association> resulting_association(const AssociationRequest& request, co
       return refuse(Code::resource_is_associated, fmt::format("An association of type '{}' already exists for resource "
                                                               "'{}'",
                                                               key.type, request.resource_id));
-    if (old->key != key) return invalid_association("its subject and the names of its resource cannot be changed");
+    if (old->key != key)
+      return invalid_association("the subject and the resource names of an existing association cannot be changed");
     if (old->is_frozen && next.is_frozen) return frozen(*old);
   }
   if (next.is_frozen && !next.is_strong)

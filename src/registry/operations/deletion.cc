@@ -15,9 +15,10 @@ Outcome<void> check_unreferenced(const State& state, const VersionKey& key, Dele
                                  std::string_view leaving_subject = {}) {
   for (const VersionKey& referrer : state.referrers(key, deletion == Deletion::soft ? Show::live : Show::all))
     if (referrer.subject != leaving_subject)
-      return refuse(Code::reference_exists,
-                    fmt::format("One or more references exist to version {} of subject '{}', as from schema id {}.",
-                                key.version, key.subject, state.versions(referrer.subject).at(referrer.version).id));
+      return refuse(
+          Code::reference_exists,
+          fmt::format("One or more references exist to version {} of subject '{}', for example from schema id {}.",
+                      key.version, key.subject, state.versions(referrer.subject).at(referrer.version).id));
   return {};
 }
 

@@ -45,7 +45,10 @@ Problems reserved_field_problems(const Candidate& candidate, const NumberedVersi
   if (latest != nullptr)
     for (const std::string& name : reserved_fields(*latest->second.schema))
       if (!reserved.contains(name))
-        problems.push_back(fmt::format("RESERVED_FIELD_REMOVED at {}: it is missing from confluent:reserved", name));
+        problems.push_back(
+            fmt::format("RESERVED_FIELD_REMOVED at {}: the previous version reserves this name, but it is missing from "
+                        "confluent:reserved",
+                        name));
   if (const auto model = candidate.parsed->to_model())
     for (const serde::Field& field : model->fields())
       if (reserved.contains(field.name))

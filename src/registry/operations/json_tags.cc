@@ -143,7 +143,8 @@ Outcome<std::string> visit_document(const std::string& text, const Walk& walk) {
   auto document = Json::parse(text, {.allow_comments = true});
   if (!document) return refuse(Code::invalid_schema, "Invalid schema: " + document.error().text);
   if (!walk(*document))
-    return refuse(Code::too_large, fmt::format("Tags need paths of at most {} bytes", max_path_bytes));
+    return refuse(Code::too_large,
+                  fmt::format("To use tags, field paths in the schema must be at most {} bytes long", max_path_bytes));
   return document->dump();
 }
 

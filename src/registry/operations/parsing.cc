@@ -47,7 +47,8 @@ class Dependencies {
       if (!found) return missing(reference);
       const Schema& target = *(*found)->second.schema;
       if (target.format != schema.format)
-        return invalid(fmt::format("reference '{}' has the type {}", reference.name, format_name(target.format)));
+        return invalid(fmt::format("reference '{}' has the type {}, which differs from the type of this schema",
+                                   reference.name, format_name(target.format)));
       bytes_ += target.text.size();
       if (names_.size() > max_references || bytes_ > max_referenced_bytes)
         return refuse(Code::too_large, fmt::format("A schema may refer to at most {} schemas with {} MiB in total",

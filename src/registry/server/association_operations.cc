@@ -115,7 +115,7 @@ Outcome<Json> remove(const Call& call, const AssociationFilter& filter, Cascade 
 Outcome<std::span<const Json>> items_in(const Json& resource) {
   const auto items = resource["associations"].items();
   if (items.empty() || items.size() > max_items || !std::ranges::all_of(items, &Json::is_object))
-    return invalid_association(fmt::format("associations must be a list of 1 to {} objects", max_items));
+    return invalid_association(fmt::format("'associations' must be a list of 1 to {} objects", max_items));
   return items;
 }
 
@@ -201,7 +201,7 @@ template <Outcome<Json> (*Handler)(const Call&, const Json&)>
 Outcome<Json> run_batch(const Call& call) {
   HW_ASSIGN(const Json body, call.body());
   const auto requests = body["requests"].items();
-  if (requests.empty()) return invalid_association("requests must be a list that is not empty");
+  if (requests.empty()) return invalid_association("'requests' must be a non-empty list");
   if (requests.size() > max_batch_requests)
     return refuse(Code::batch_too_large, fmt::format("A batch may have at most {} requests", max_batch_requests));
   // The errors within a batch are not tried again on a current state, as those of other requests are.

@@ -38,7 +38,8 @@ Outcome<void> Rights::to_configure(std::string_view scope) const { return requir
 Outcome<void> Rights::to_import() const {
   Outcome<void> allowed = to_configure(global_scope);
   if (!allowed && allowed.error().code == Code::forbidden)
-    allowed.error().message += " An import can assign any schema id of the context.";
+    allowed.error().message +=
+        " An import requires this permission because it can assign any schema id of the context.";
   return allowed;
 }
 

@@ -24,8 +24,9 @@ kafka::Milliseconds SchemaScan::step() {
     if (invalid_ > max_logged_schemas) log_.warn("{} more stored schemas are not valid", invalid_ - max_logged_schemas);
     if (const std::size_t count = store_.view()->encrypted_count(); count > 0)
       log_.warn(
-          "The sensitive metadata of {} version(s) cannot be decrypted and is left out of responses. Set "
-          "metadata.encoder.secret as in the registry that stored it, and keep that registry's topic _schema_encoders",
+          "The sensitive metadata of {} version(s) cannot be decrypted and is left out of responses. To decrypt it, "
+          "set metadata.encoder.secret to the value used by the registry that stored it, and keep that registry's "
+          "topic _schema_encoders",
           count);
     return kafka::Task::until_woken;
   }

@@ -207,7 +207,8 @@ Outcome<Json> Store::write(Freshness freshness, const Decide& decide_change) {
   if (!write.needs_writer()) return response_of(std::move(write.change));
   if (options_.is_read_only) {
     if (!write.has_records()) return response_of(std::move(write.change));
-    return refuse(Code::no_leader, "This instance has leader.eligibility=false: send changes to another one");
+    return refuse(Code::no_leader,
+                  "This instance has leader.eligibility=false: send changes to another registry instance");
   }
   const std::unique_lock lock(writer_mutex_, deadline);
   kafka::Error error{.kind = Kind::timed_out, .text = "Timed out waiting for earlier writes"};
@@ -217,7 +218,7 @@ Outcome<Json> Store::write(Freshness freshness, const Decide& decide_change) {
       error = done.error();
       if (takeovers_ > 0 || !has_code(error, api::ErrorCode::coordinator_not_available)) continue;
       error.text +=
-          ". The registry needs transactions: with fewer than three brokers, lower their "
+          ". The registry needs transactions: with fewer than three brokers, lower the brokers' "
           "transaction.state.log.replication.factor and transaction.state.log.min.isr";
       // Serializers give up before the last attempt, and would report only their timeout.
       if (lacks_transaction_log(options_.log)) break;
@@ -236,7 +237,7 @@ void Store::write_metrics(metrics::TextWriter& out) const {
   out.counter("highwater_registry_writes_total", "Changes that this instance committed.").add(writes_.load());
   out.counter("highwater_registry_failed_writes_total", "Changes that could not be committed.")
       .add(failed_writes_.load());
-  out.counter("highwater_registry_takeovers_total", "Times that this instance became the writer.")
+  out.counter("highwater_registry_takeovers_total", "Times that this instance took over writing to the schemas topic.")
       .add(takeovers_.load());
   out.gauge("highwater_registry_offset", "The offset up to which this instance has read the schemas topic.")
       .add(topic_->position());

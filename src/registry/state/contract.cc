@@ -54,7 +54,7 @@ Outcome<Json> read_rule(const Json& given, std::string_view list) {
   Json rule = Json::object();
   for (const char* key : {"name", "doc", "kind", "mode", "type", "expr", "onSuccess", "onFailure"}) {
     if (given[key].is_null()) continue;
-    if (!given[key].is_string()) return invalid(fmt::format("needs a string as its {}", key));
+    if (!given[key].is_string()) return invalid(fmt::format("must have a string in the field '{}'", key));
     rule.add(key, given[key]);
   }
   if (rule["name"].text().empty() || rule["type"].text().empty()) return invalid("needs a name and a type");
@@ -69,7 +69,7 @@ Outcome<Json> read_rule(const Json& given, std::string_view list) {
   if (!is_migration && mode != "WRITE" && mode != "READ" && mode != "WRITEREAD")
     return invalid("needs the mode WRITE, READ or WRITEREAD");
   if (!is_list_of_names(given["tags"]) || !is_map_of(given["params"], is_scalar))
-    return invalid("needs a list of strings as its tags and a map of strings as its params");
+    return invalid("must have a list of strings in 'tags' and a map of strings in 'params'");
   add_unless_empty(rule, "tags", sorted_names(given["tags"]));
   add_unless_empty(rule, "params", sorted_map(given["params"]));
   rule.add("disabled", given["disabled"].text() == "true");
