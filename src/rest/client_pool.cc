@@ -35,7 +35,8 @@ ClientPool::ClientPool(services::Context& context)
   options_.producer.emplace("client.id", "highwater-rest");
   options_.admin.emplace("client.id", "highwater-rest");
   if (const auto acks = options_.producer.find("acks"); acks != options_.producer.end() && acks->second == "0")
-    settings.reject("producer.acks", "must not be 0, because success means that the broker acknowledged");
+    settings.reject("producer.acks",
+                    "must not be 0, because the proxy reports success only after a broker acknowledges the record");
   if (const auto producer = kafka::Producer::open(options_.producer, runtime_); !producer)
     settings.reject("producer", producer.error().text);
   if (const auto admin = kafka::Admin::open(options_.admin, runtime_); !admin)

@@ -49,7 +49,7 @@ Outcome<void> apply_parameter(EventOptions& options, const std::string& name, co
   } else if (name == "message") {
     options.message = value;
   } else if (name == "partition") {
-    if (!number || *number < 0) return refuse(Code::bad_request, "partition must be a number.");
+    if (!number || *number < 0) return refuse(Code::bad_request, "The 'partition' parameter must be a number.");
     options.prototype.partition = *number;
   } else if (name == "header") {
     const std::size_t colon = value.find(':');
@@ -57,7 +57,7 @@ Outcome<void> apply_parameter(EventOptions& options, const std::string& name, co
     options.prototype.headers.push_back({value.substr(0, colon), value.substr(colon + 1)});
   } else if (name == "schema") {
     if (value != "none" && value != "latest" && number.value_or(0) < 1)
-      return refuse(Code::bad_request, "schema must be latest, none or a version.");
+      return refuse(Code::bad_request, "The 'schema' parameter must be latest, none or a version number.");
     options.version = value == "latest" ? serde::latest_version : number;
   } else {
     return refuse(
@@ -71,7 +71,8 @@ Outcome<EventOptions> read_event_options(const http::Request& request) {
   EventOptions options{.prototype = {request.parameter("topic"), any_partition, io::read_wall().ms}};
   for (const auto& [name, value] : request.query_parameters)
     if (const auto applied = apply_parameter(options, name, value); !applied) return refuse(applied.error());
-  if (options.key && options.key_field) return refuse(Code::bad_request, "key and key_field are mutually exclusive.");
+  if (options.key && options.key_field)
+    return refuse(Code::bad_request, "The parameters 'key' and 'key_field' are mutually exclusive.");
   return options;
 }
 
@@ -106,7 +107,7 @@ Outcome<EventSchemas> find_event_schemas(SchemaCache& cache, const EventOptions&
   if (!options.version) return schemas;
   const std::string& topic = options.prototype.topic;
   auto value = cache.by_version(topic + "-value", *options.version);
-  if (!value) return refuse(value.error().at("The topic's schema is unknown (schema=none sends plain JSON)"));
+  if (!value) return refuse(value.error().at("Cannot look up the topic's schema (use schema=none to send plain JSON)"));
   if (!*value && options.version != serde::latest_version)
     return refuse(Code::invalid_schema, fmt::format("Subject '{}-value' has no version {}.", topic, *options.version));
   schemas.value = std::move(*value);

@@ -82,8 +82,8 @@ std::optional<std::int64_t> Fields::time(std::string_view name, TimeUnit unit) {
   if (const auto number = whole_number<double>(object_[name].text())) {
     const double ms = std::round(in_seconds ? *number * 1000 : *number);
     if (ms >= 0 && ms < year_10000_ms) return static_cast<std::int64_t>(ms);
-    reject(name,
-           fmt::format("is not a number of {} from 1970 to the year 9999", in_seconds ? "seconds" : "milliseconds"));
+    reject(name, fmt::format("is not a Unix timestamp in {} between the years 1970 and 9999",
+                             in_seconds ? "seconds" : "milliseconds"));
     return std::nullopt;
   }
   absl::Time time;

@@ -38,7 +38,7 @@ class Column {
     if (body.error()) return refuse(*body.error());
     const auto format = format_of(embedding_);
     if (!format && (id || text))
-      return refuse(Code::invalid_body, fmt::format("The format {} has no {}_schema: check Content-Type.",
+      return refuse(Code::invalid_body, fmt::format("The format {} does not accept a {}_schema: check Content-Type.",
                                                     embedding_name(embedding_), name_));
     if (!format || (!id && !text && is_empty())) return {};
     if (!id && !text)

@@ -54,7 +54,7 @@ Outcome<DataRequest> read_data_request(const Json& json, serde::RecordPart part)
     fields.reject("schema", "is mutually exclusive with schema_id and schema_version; set only one of the three");
   if (request.text && !request.type) fields.reject("schema", "needs a type");
   if (request.type && !format_of(*request.type) && (request.id || request.version || request.text || request.subject))
-    fields.reject("type", "does not allow a schema or subject");
+    fields.reject("type", "must be AVRO, PROTOBUF or JSONSCHEMA when a schema or subject is given");
   if (!request.subject && request.strategy != serde::SubjectStrategy::topic && !request.id && !request.text)
     fields.reject("subject_name_strategy", "needs a schema or a schema_id");
   if (fields.error()) return refuse(*fields.error());
@@ -92,8 +92,9 @@ Outcome<RegisteredSchema> find_schema(const DataRequest& request, const std::str
   auto found = schemas.by_version(subject, request.version.value_or(serde::latest_version));
   if (!found) return refuse(found.error());
   if (*found) return std::move(**found);
-  return refuse(Code::bad_request,
-                fmt::format("Subject '{}' has no such schema: register one, or set the type.", subject));
+  return refuse(
+      Code::bad_request,
+      fmt::format("Subject '{}' has no such schema: register one, or set 'type' to BINARY, JSON or STRING.", subject));
 }
 
 Outcome<EncodedData> encode_part(const Json& json, serde::RecordPart part, const std::string& topic,
@@ -109,7 +110,9 @@ Outcome<EncodedData> encode_part(const Json& json, serde::RecordPart part, const
     if (!found) return refuse(found.error());
     type = embedding_of(found->schema->format());
     if (request->type && request->type != type)
-      return refuse(Code::bad_request, fmt::format("schema {} has the type {}", found->id, embedding_name(type)));
+      return refuse(Code::bad_request,
+                    fmt::format("schema {} has the type {}, which differs from the 'type' in the request", found->id,
+                                embedding_name(type)));
     details.add("subject", subject_of(*request, topic, found->schema->name()));
     details.add("schema_id", found->id);
     if (found->version != 0) details.add("schema_version", found->version);
