@@ -141,7 +141,7 @@ TEST_CASE("Deep and exponential schemas are refused") {
   const auto wide = parsed(doubling(""));
   CHECK(!wide->to_model({}));
   CHECK(incompatibilities(*wide, *wide).empty());
-  CHECK(decoded(wide, "", {}).contains("more values than bytes"));
+  CHECK(decoded(wide, "", {}).contains("too many values for its size"));
   CHECK(refusal(doubling(",'default':{}")).contains("too large"));
 }
 
@@ -236,7 +236,7 @@ TEST_CASE("A decoder reads only the fields of its target") {
 TEST_CASE("Malformed bytes are refused in bounded memory") {
   std::string huge;
   write_long(huge, 5'000'000);
-  CHECK(decoded(parsed("{'type':'array','items':'null'}"), huge + '\0', {}).contains("more values than bytes"));
+  CHECK(decoded(parsed("{'type':'array','items':'null'}"), huge + '\0', {}).contains("too many values for its size"));
   CHECK(decoded(parsed("'bytes'"), huge, {}).contains("ends too early"));
   CHECK(decoded(parsed("'string'"), "\1", {}).contains("negative"));
   CHECK(decoded(parsed("['null']"), "\2", {}).contains("out of range"));

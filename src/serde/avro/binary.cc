@@ -43,7 +43,7 @@ std::unexpected<Error> Reader::error() const {
       return too_deep();
     case Problem::values:
       return record_error("the record has more than " + std::to_string(max_record_values) +
-                          " values, or far more values than bytes");
+                          " values, or declares too many values for its size in bytes");
   }
   return record_error("the record ends too early");
 }

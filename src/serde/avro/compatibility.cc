@@ -49,7 +49,8 @@ class Comparison {
     }
     if (reader.is_named() && !names_match(reader, writer)) {
       add(out, {"NAME_MISMATCH", "/name", "",
-                "the reader's " + described(reader) + " has neither the name nor an alias " + writer.full_name});
+                "the reader's " + described(reader) + " has no name or alias that matches the writer's " +
+                    writer.full_name});
     }
     if (reader.size != writer.size) {
       add(out, {"FIXED_SIZE_MISMATCH", "/size", "",

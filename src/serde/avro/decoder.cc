@@ -314,7 +314,9 @@ Result<DecoderPtr> make_decoder(const Node& type, const Schema& target, const Co
   decoder->options = options;
   Planner planner(decoder->steps, options);
   planner.plan(type, decoder->target);
-  if (planner.is_too_large()) return schema_error("the schema and the target have too many combinations of types");
+  if (planner.is_too_large())
+    return schema_error(
+        "the schema is too complex to convert to the target schema: there are too many combinations of types");
   return decoder;
 }
 

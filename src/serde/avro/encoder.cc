@@ -398,7 +398,7 @@ class RecordWriter {
       for (std::size_t i = 0; i < type.branches.size(); ++i) {
         if (i == type.null_branch || fit_of(*type.branches[i], value, source) != fit) continue;
         if (failed_work_ > max_failed_work + 16 * work_) {
-          return record_error("too many union branches were tried; name the branch of each value");
+          return record_error("too many union branches were tried; specify the branch of each union value explicitly");
         }
         auto done = attempt([&] { return write_branch(type, i, value, source, depth); });
         if (done) return done;

@@ -211,7 +211,7 @@ struct Resolver::Plan {
 Result<Resolver> Resolver::create(const AvroSchema& reader, const AvroSchema& writer) {
   auto plan = std::make_shared<Plan>();
   if (!RulePlanner(plan->rules).plan(reader.root(), writer.root())) {
-    return schema_error("the reader's and the writer's schema have too many combinations of types");
+    return schema_error("the reader's and the writer's schemas have too many combinations of types to be resolved");
   }
   Resolver resolver;
   resolver.plan_ = std::move(plan);

@@ -17,8 +17,8 @@ namespace {
 constexpr std::size_t max_copied_bytes = 32 * max_schema_bytes;
 
 std::unexpected<Error> too_large() {
-  return schema_error("with each use of a named type counted, the schema has more than " +
-                      std::to_string(max_schema_types) + " types or " + std::to_string(max_depth) + " levels");
+  return schema_error("after named types are expanded, the schema has more than " + std::to_string(max_schema_types) +
+                      " types or " + std::to_string(max_depth) + " levels");
 }
 
 enum class LogicalTypes : std::uint8_t { dropped, in_parameter };
@@ -90,7 +90,8 @@ class ModelBuilder {
       copied_bytes_ += value.memory_bytes();
       schema = schema.with_default(value);
     }
-    if (copied_bytes_ > max_copied_bytes) return schema_error("the schema repeats too many symbols, docs or defaults");
+    if (copied_bytes_ > max_copied_bytes)
+      return schema_error("after named types are expanded, the schema's enum symbols, docs and defaults are too large");
     return schema;
   }
 

@@ -218,8 +218,9 @@ class Compiler {
       return;
     }
     if (resource == nullptr)
-      return refuse(place, fmt::format("\"{}\" is not among the references, and URLs and files are never opened",
-                                       address.substr(0, 200)));
+      return refuse(
+          place, fmt::format("\"{}\" is not among the references of the schema; external URLs and files are not loaded",
+                             address.substr(0, 200)));
     const Json* target = find_fragment(*resource, fragment);
     if (target == nullptr) return refuse(place, fmt::format("\"{}\" does not exist", text.substr(0, 200)));
     reference.node->target = node_of(*outermost(reference.keyword, fragment, *target), *resource, 0);
@@ -229,8 +230,10 @@ class Compiler {
     if (error_) return 0;
     const auto [entry, is_new] = chain_lengths_.try_emplace(&node, 0);
     std::size_t& length = entry->second;
-    if (!is_new && length == 0) refuse(*node.json, "the schema refers to itself without descending into the value");
-    if (depth + length > max_depth) refuse(*node.json, fmt::format("a chain of more than {} references", max_depth));
+    if (!is_new && length == 0)
+      refuse(*node.json, "the schema refers to itself in a cycle that never reaches a nested property or item");
+    if (depth + length > max_depth)
+      refuse(*node.json, fmt::format("the schema has a chain of more than {} references", max_depth));
     if (!is_new) return length;
     std::size_t longest = 0;
     for (const Subschema* next : applied_in_place(node)) longest = std::max(longest, chain_length(*next, depth + 1));

@@ -54,7 +54,8 @@ Result<bool> Pattern::search(std::string_view text, std::int64_t& steps) const {
 
 Result<const Pattern*> Patterns::add(std::string_view source) {
   if (const Pattern* known = find(source)) return known;
-  if (source.size() > max_pattern_bytes || cost_ > max_pattern_cost) return schema_error("the patterns are too large");
+  if (source.size() > max_pattern_bytes || cost_ > max_pattern_cost)
+    return schema_error("the schema's regular expression patterns are too large");
   const Pattern& pattern = patterns_.try_emplace(std::string(source), source).first->second;
   const re2::RE2& expression = *pattern.expression_;
   if (is_malformed(expression))

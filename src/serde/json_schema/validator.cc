@@ -55,7 +55,7 @@ class Validator {
     if (fatal_ || --steps_left_ < 0) return give_up("the schema has too many alternatives to check this record");
     if (depth_ > max_validation_depth) return give_up("the record is nested too deeply for this schema");
     const TypeSet types = types_of(value);
-    if (schema.types == 0) return record_error("the schema does not allow it");
+    if (schema.types == 0) return record_error("the schema does not allow a value here");
     if ((schema.types & types) == 0) return type_mismatch(describe_types(schema.types), describe_types(types));
     Evaluated seen(tracks_ ? value.size() : 0);
     ++depth_;
@@ -91,8 +91,10 @@ class Validator {
     if (schema.allowed || schema.constant) {
       const std::string key = value_key(value);
       spend(key.size() / 64);
-      if (schema.constant && key != *schema.constant) return record_error("it is not the value of const");
-      if (schema.allowed && !schema.allowed->contains(key)) return record_error("it is not one of the enum values");
+      if (schema.constant && key != *schema.constant)
+        return record_error("the value does not equal the schema's \"const\"");
+      if (schema.allowed && !schema.allowed->contains(key))
+        return record_error("the value is not one of the enum values");
     }
     for (const Limit& limit : schema.limits) {
       if ((limit.applies_to & types) == 0) continue;
@@ -102,14 +104,14 @@ class Validator {
         return record_error(fmt::format("it violates {} {}", limit.keyword, limit.value.to_java_string()));
     }
     if (schema.multiple_of && value.is_number() && measure_of(value).remainder(*schema.multiple_of) != Decimal())
-      return record_error("it is not a multiple of " + schema.multiple_of->to_java_string());
+      return record_error("the value is not a multiple of " + schema.multiple_of->to_java_string());
     if (schema.pattern != nullptr && value.is_string() && !matches(*schema.pattern, value.text()))
-      return record_error("it does not match the pattern " + (*schema.json)["pattern"].text().substr(0, 200));
+      return record_error("the value does not match the pattern " + (*schema.json)["pattern"].text().substr(0, 200));
     if (schema.format == nullptr || !value.is_string() || formats_ == Formats::ignored) return {};
     spend(value.text().size() / 64);
     if (!schema.format->accepts(value.text()))
-      return record_error(
-          fmt::format("it does not have the format {}, such as {}", schema.format->name, schema.format->example));
+      return record_error(fmt::format("the value does not have the format {}, such as {}", schema.format->name,
+                                      schema.format->example));
     return {};
   }
 
@@ -121,7 +123,7 @@ class Validator {
       const Subschema* item = i < schema.leading_items.size() ? schema.leading_items[i] : schema.other_items;
       if (auto result = check_child(item, array, i, seen); !result) return result;
       if (schema.has_unique_items && !distinct.insert(value_key(array.at(i))).second)
-        return in_element(i, {.text = "it repeats an earlier item, which uniqueItems forbids"});
+        return in_element(i, {.text = "the item repeats an earlier item, which uniqueItems forbids"});
       if (schema.contains == nullptr || !check(*schema.contains, array.at(i), nullptr)) continue;
       ++contained;
       if (tracks_) seen[i] = true;
@@ -167,7 +169,8 @@ class Validator {
     for (const auto& [trigger, required] : schema.dependent_required) {
       for (const Json& name : has(trigger) ? required : std::span<const Json>())
         if (!has(name.text()))
-          return in_field(name.text(), {.text = fmt::format("it is required with {} but missing", trigger)});
+          return in_field(name.text(),
+                          {.text = fmt::format("it is required when {} is present, but is missing", trigger)});
     }
     for (const auto& [trigger, dependent] : schema.dependent_schemas)
       if (auto result = has(trigger) ? check(*dependent, object, &seen) : Result<void>(); !result) return result;
@@ -183,7 +186,7 @@ class Validator {
       if (auto result = list->empty() ? Result<void>() : check_alternatives(schema, *list, value, seen); !result)
         return result;
     if (schema.negated != nullptr && check(*schema.negated, value, nullptr))
-      return record_error("it matches the schema under \"not\"");
+      return record_error("the value matches the schema under \"not\", which forbids it");
     if (schema.condition == nullptr) return {};
     const Subschema* consequence = check(*schema.condition, value, &seen) ? schema.then : schema.otherwise;
     return consequence != nullptr ? check(*consequence, value, &seen) : Result<void>();
@@ -206,12 +209,12 @@ class Validator {
       nearest = check(*alternative, value, &seen);
       if (nearest && ++matched == 1 && !is_exclusive && !tracks_) break;
     }
-    if (matched > 1 && is_exclusive) return record_error("it matches more than one alternative of oneOf");
+    if (matched > 1 && is_exclusive) return record_error("the value matches more than one alternative of oneOf");
     if (matched > 0) return {};
     if (candidates == 0) return type_mismatch(describe_types(offered), describe_types(types));
     return candidates == 1
                ? nearest
-               : record_error(fmt::format("it matches no alternative of {}", is_exclusive ? "oneOf" : "anyOf"));
+               : record_error(fmt::format("the value matches no alternative of {}", is_exclusive ? "oneOf" : "anyOf"));
   }
 
   Result<void> check_unevaluated(const Subschema& schema, const Json& value, Evaluated& seen) {

@@ -42,16 +42,16 @@ int width_of(const Node& node, PhysicalType type) {
 }
 
 Result<void> check_leaf(const Node& node) {
-  if (!node.children.empty()) return schema_error("only a struct, list or map has children");
+  if (!node.children.empty()) return schema_error("only a struct, list or map may have child fields");
   if (node.length > max_fixed_bytes || (node.kind == Kind::fixed && node.length < 1))
-    return schema_error(fmt::format("a fixed length must be 1 to {} bytes", max_fixed_bytes));
+    return schema_error(fmt::format("the length of a fixed-length type must be 1 to {} bytes", max_fixed_bytes));
   if (node.kind != Kind::decimal) return {};
   if (node.precision < 1 || node.precision > Decimal::max_digits || node.scale < 0 || node.scale > node.precision) {
     return schema_error(
-        fmt::format("Parquet has no decimal with precision {} and scale {}", node.precision, node.scale));
+        fmt::format("Parquet does not support a decimal with precision {} and scale {}", node.precision, node.scale));
   }
   if (node.length > 0 && node.length < decimal_bytes(node.precision))
-    return schema_error(fmt::format("{} bytes cannot hold {} digits", node.length, node.precision));
+    return schema_error(fmt::format("{} bytes cannot hold a decimal with {} digits", node.length, node.precision));
   return {};
 }
 
@@ -59,17 +59,19 @@ Result<void> check_leaf(const Node& node) {
 Result<void> check_group(Node& node) {
   std::vector<Node>& children = node.children;
   if (node.kind == Kind::list) {
-    if (children.size() != 1) return schema_error("a list has one type of element");
+    if (children.size() != 1) return schema_error("a list must have exactly one element type");
     children[0].name = "element";
   } else if (node.kind == Kind::map) {
-    if (children.size() != 2 || children[0].is_optional) return schema_error("a map has a required key and a value");
+    if (children.size() != 2 || children[0].is_optional)
+      return schema_error("a map must have a non-optional key type and a value type");
     children[0].name = "key";
     children[1].name = "value";
   }
   if (children.empty()) return schema_error("Parquet cannot hold a struct without fields");
   std::set<std::string_view> names;
   for (const Node& child : children)
-    if (!names.insert(child.name).second) return in_field(child.name, schema_error("the name is used twice").error());
+    if (!names.insert(child.name).second)
+      return in_field(child.name, schema_error("the field name is used twice").error());
   return {};
 }
 

@@ -98,10 +98,11 @@ TEST_CASE("a refused row names its field and leaves the file as it was") {
 
 TEST_CASE("a schema that Parquet cannot hold is refused with its field") {
   CHECK(refusal_of({.name = "a"}) == "field a: Parquet cannot hold a struct without fields");
-  CHECK(refusal_of({.name = "a", .kind = Kind::decimal, .precision = 2, .scale = 3}).contains("no decimal"));
-  CHECK(refusal_of({.name = "a", .kind = Kind::decimal, .precision = 3, .length = 1}).contains("cannot hold 3 digits"));
+  CHECK(refusal_of({.name = "a", .kind = Kind::decimal, .precision = 2, .scale = 3}).contains("not support a decimal"));
+  CHECK(refusal_of({.name = "a", .kind = Kind::decimal, .precision = 3, .length = 1})
+            .contains("a decimal with 3 digits"));
   const Node leaf{.name = "b", .kind = Kind::int32};
-  CHECK(refusal_of({.name = "a", .children = {leaf, leaf}}) == "field a.b: the name is used twice");
+  CHECK(refusal_of({.name = "a", .children = {leaf, leaf}}) == "field a.b: the field name is used twice");
   Node deep = leaf;
   for (std::size_t i = 0; i < FileSchema::max_depth; ++i) deep = {.name = "a", .children = {deep}};
   CHECK(refusal_of(deep).ends_with("more than 64 levels deep"));

@@ -157,13 +157,13 @@ void ColumnReader::read_levels() {
   if (leaf_.repetition > 0) repetition_ = repetitions_.next();
   if (definitions_.failed() || repetitions_.failed() || definition_ > leaf_.definition ||
       repetition_ > leaf_.repetition)
-    fail("its levels are damaged");
+    fail("its definition or repetition levels are damaged");
 }
 
 Value ColumnReader::take() {
   Value value = !at_end() && definition_ == leaf_.definition ? values_.next() : Value();
   if (at_end() || values_.failed()) {
-    fail("its values are damaged, or fewer than its rows");
+    fail("its values are damaged, or it has fewer values than rows");
     return {};
   }
   --cells_;

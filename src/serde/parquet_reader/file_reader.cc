@@ -79,7 +79,7 @@ class RowAssembler {
 ReadRange with_exact_size(ReadRange read) {
   return [read = std::move(read)](std::int64_t offset, std::size_t size) -> Result<std::string> {
     Result<std::string> bytes = read(offset, size);
-    if (bytes && bytes->size() != size) return failure("it is shorter than stated");
+    if (bytes && bytes->size() != size) return failure("the file is shorter than expected");
     return bytes;
   };
 }

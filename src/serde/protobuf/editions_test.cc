@@ -134,7 +134,7 @@ TEST_CASE("current options and built-in files are accepted") {
 TEST_CASE("files that protoc refuses for their features are refused") {
   const std::pair<std::string_view, std::string_view> cases[] = {
       {"edition = '2099';", "2023 and 2024"},
-      {"edition = '2023'; message M { optional int32 a = 1; }", "a: editions have features"},
+      {"edition = '2023'; message M { optional int32 a = 1; }", "a: a file that uses Protobuf editions"},
       {"edition = '2023';\nmessage M { reserved a;\n  int32 b 1; }", "line 3, column 11"},
       {"edition = '2023'; enum E { A = 1; }", "must be zero"},
       {"edition = '2023'; option features.field_presence = SOMETIMES;", "SOMETIMES"},

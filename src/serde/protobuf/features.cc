@@ -71,10 +71,11 @@ Result<void> lower_field(FieldProto& proto, const pb::FieldDescriptor& field) {
   if (is_implicit && field.has_default_value()) return refuse("a field without presence cannot have a default.");
   if (field.enum_type() != nullptr && !is_open(*field.enum_type()) && (is_implicit || is_proto3) &&
       !field.is_extension())
-    return refuse("a closed enum cannot be used in proto3 or without presence.");
+    return refuse("a closed enum cannot be used in proto3 or by a field without presence.");
   if (is_proto3) return {};
   if (sets(field.options(), legacy_required) == true) {
-    if (field.is_repeated() || field.containing_oneof() != nullptr) return refuse("this field cannot be required.");
+    if (field.is_repeated() || field.containing_oneof() != nullptr)
+      return refuse("a repeated or oneof field cannot be required.");
     proto.set_label(FieldProto::LABEL_REQUIRED);
   }
   if (field.message_type() != nullptr && !is_in_map(field) && inherits(field, delimited_encoding) == true)

@@ -141,9 +141,9 @@ class FileWriter {
     using Nullable = TranslationOptions::Nullable;
     const bool is_array = field.schema.type() == Type::array;
     const Schema& item = is_array ? field.schema.element() : field.schema;
-    if (!item) refuse(field.name, "Protobuf needs its type");
+    if (!item) refuse(field.name, "the type is unknown, but Protobuf requires one");
     if (is_array && (item.type() == Type::array || item.type() == Type::map))
-      refuse(field.name, "Protobuf has no arrays of arrays or maps; put a struct between them");
+      refuse(field.name, "Protobuf has no arrays of arrays or maps; wrap the inner array or map in a struct");
     const bool is_repeated = is_array || item.type() == Type::map;
     const bool is_nullable = !is_repeated && labels == Labels::allowed && item.is_optional();
     const char* label = is_repeated                                                 ? "repeated "

@@ -234,7 +234,9 @@ Result<void> check_edition_labels(pb::FileDescriptorProto& file) {
     }
   });
   if (name.empty()) return {};
-  return invalid_schema(name + ": editions have features instead of \"optional\", \"required\" and \"group\".");
+  return invalid_schema(
+      name +
+      ": a file that uses Protobuf editions must use features instead of \"optional\", \"required\" and \"group\".");
 }
 
 // Normalization sorts negative constants before the zero, which an open enum must have first.

@@ -30,7 +30,7 @@ int visibility_field(const pb::Message& type) {
 Result<void> parse_serialized(std::string_view base64, pb::FileDescriptorProto& out) {
   const auto bytes = crypto::decode_base64(base64);
   if (!bytes || !out.ParseFromString(*bytes))
-    return invalid_schema("neither a .proto file nor a FileDescriptorProto in base64.");
+    return invalid_schema("the text is neither a .proto file nor a FileDescriptorProto in base64.");
   if (out.syntax() == "editions" && edition_of(out) != Edition::of_2023 && edition_of(out) != Edition::of_2024)
     return invalid_schema("Only the editions 2023 and 2024 are supported.");
   for_each_element(out, [](auto& element) {

@@ -40,7 +40,9 @@ Result<void> append_schema_guid(std::string& out, std::string_view guid) {
     bytes += static_cast<char>(byte);
   }
   if (bytes.size() != guid_bytes)
-    return error_of(Error::Kind::config, "the registry gave the schema no GUID: write its id in the prefix instead");
+    return error_of(Error::Kind::config,
+                    "the registry returned no GUID for the schema, so it cannot be written to a header; use "
+                    "PrefixSchemaIdSerializer instead");
   out += guid_magic + bytes;
   return {};
 }

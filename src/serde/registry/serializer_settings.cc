@@ -52,13 +52,15 @@ struct FixedKey {
 
 constexpr std::string_view checks_records =
     "each record is validated against the registered schema; the schemas are not compared";
-constexpr std::string_view reads_both = "ids are read from a header or else from the prefix";
+constexpr std::string_view reads_both =
+    "schema ids are always read from a record header if present, and otherwise from the payload prefix";
 constexpr std::array fixed_keys{
     FixedKey{"latest.compatibility.strict", "false", checks_records},
     FixedKey{"id.compatibility.strict", "false", checks_records},
     FixedKey{"key.schema.id.deserializer", "DualSchemaIdDeserializer", reads_both},
     FixedKey{"value.schema.id.deserializer", "DualSchemaIdDeserializer", reads_both},
-    FixedKey{"enhanced.protobuf.schema.support", "false", "the names of translated messages have no package"},
+    FixedKey{"enhanced.protobuf.schema.support", "false",
+             "message names in converted schemas do not include the package"},
 };
 
 // These change no record in Confluent's converters either, and most configurations of Connect have one.
