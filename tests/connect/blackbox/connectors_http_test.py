@@ -74,7 +74,7 @@ class Sinks(unittest.TestCase):
         aiven = confluent | {"connector.class": "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector"}
         self.assertEqual((list(self.lab.errors(confluent)), self.lab.errors(aiven)), (["write.method"], {}))
         response = self.lab.worker.put(f"/connector-plugins/{aiven['connector.class']}/config/validate", {key: str(value) for key, value in aiven.items()})
-        self.assertIn("this class has index.write.method", response.text)
+        self.assertIn("use index.write.method", response.text)
         self.assertEqual(list(self.lab.errors(aiven | {"write.method": "UPSERT", "external.version.header": "v"})), ["external.version.header"])
 
     def test_the_documented_connectors_are_valid(self):

@@ -248,7 +248,7 @@ class InPostgres(Copies, unittest.TestCase):
         records = [*(event(n, up=(INT | {"doc": "x" * 500_000}, n)) for n in range(160)), *(event(n) for n in range(160))]
         self.copy("late", records, **{"highwater.missing.row.timeout.ms": 250})
         # On a slow machine, the ordinary timeout precedes the pause.
-        self.assertRegex(self.lab.wait_for_failure("pg-late"), "offset 0.*(Drop that key in the copy|correct the table)")
+        self.assertRegex(self.lab.wait_for_failure("pg-late"), "offset 0.*(Drop the foreign key|correct the table)")
         self.run_sql("ALTER TABLE late DROP CONSTRAINT up")
         self.lab.remove("pg-late")
         self.copy("late", [])

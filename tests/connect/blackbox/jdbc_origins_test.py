@@ -465,7 +465,7 @@ class Origins(unittest.TestCase):
             wait_for_states(self.lab.worker, name, "STOPPED")
             self.lab.worker.put(path_of(name, "resume"))
             wait_for_states(self.lab.worker, name, "RUNNING", "RUNNING")
-            self.lab.wait_for_trouble(name, "it has moved between two source tables")
+            self.lab.wait_for_trouble(name, "row has moved between two source tables")
         for name in self.sinks:
             self.repair(name)
             self.lab.wait("the end of the gap", lambda name=name: "has moved" not in self.lab.worker.get(path_of(name, "status")).text)
@@ -478,7 +478,7 @@ class Origins(unittest.TestCase):
         self.lab.wait("the source's offset", lambda: offsets(self.lab.worker, "adopted"))
         self.copy("adopted", ["north", "south"])
         self.mysql.sql("DELETE FROM north WHERE id = 1")
-        self.expect_gap("whose origin the sink does not know")
+        self.expect_gap("whose source table the sink does not know")
         for name in self.sinks:
             self.assertNotIn("reports a gap", self.repair(name))
         self.expect("SELECT * FROM adopted", [(1,), (2,), (3,), (4,)])
@@ -488,7 +488,7 @@ class Origins(unittest.TestCase):
             self.assertNotIn("send all rows", self.repair(name))
         # A move that is given up.
         self.mysql.sql("INSERT INTO south VALUES (3); TRUNCATE south")
-        self.expect_gap("which of them still have")
+        self.expect_gap("which source table still contains")
 
     def test_null_stays_null_without_a_declared_copy(self):
         self.mysql.sql("CREATE TABLE unset (id int PRIMARY KEY, n int DEFAULT 5); INSERT INTO unset VALUES (1, NULL)")
@@ -648,7 +648,7 @@ class Origins(unittest.TestCase):
         self.mysql.sql("DELETE FROM sales")
         for name in deleters:
             self.lab.worker.put(path_of(name, "resume"))
-            self.lab.wait_for_trouble(name, "whose origin the sink does not know")
+            self.lab.wait_for_trouble(name, "whose source table the sink does not know")
 
     def test_a_row_is_verified_in_the_columns_of_its_own_shard(self):
         self.create_shards("uneven")

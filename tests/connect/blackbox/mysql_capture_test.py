@@ -148,7 +148,7 @@ class Capture(CaptureTest):
         self.stream("plain", "shop.plain,shop.versions")
         self.database.sql("BEGIN; INSERT INTO plain VALUES (2); ROLLBACK")
         self.assertEqual(self.ids("plain", 2), [1, 2])
-        self.wait_for_log("shop.plain has no transactions")
+        self.wait_for_log("shop.plain is not transactional")
         if IS_MARIADB:
             self.database.sql("""CREATE TABLE versions (id int PRIMARY KEY, n int) WITH SYSTEM VERSIONING; INSERT INTO versions VALUES (1, 1);
                                  UPDATE versions SET n = 2; DELETE FROM versions; DELETE HISTORY FROM versions; INSERT INTO versions VALUES (2, 1)""")
@@ -159,7 +159,7 @@ class Capture(CaptureTest):
         self.stream("grown", config={"skipped.operations": "none"})
         self.database.sql("ALTER TABLE grown ADD n int NOT NULL DEFAULT 7; INSERT INTO grown (id) VALUES (1)")
         self.assertEqual(self.rows("grown", 1)[0], ("c", {"id": 1, "n": 7}))
-        self.wait_for_log("shop.grown has rows without events")
+        self.wait_for_log("shop.grown has rows that were not sent")
 
     def test_a_listed_table_that_the_user_cannot_see_is_a_gap_or_prevents_a_copy(self):
         self.database.sql(f"""CREATE TABLE seen (id int); CREATE TABLE unseen (id int); CREATE USER narrow IDENTIFIED BY '{PASSWORD}';

@@ -81,7 +81,7 @@ class Gaps(CaptureTest):
         self.stream("altered", config={"highwater.snapshot.altered.tables": "shop.altered", "decimal.handling.mode": "string"})
         self.database.sql("ALTER TABLE altered MODIFY b varchar(9), MODIFY id bigint; UPDATE altered SET b = 'y'")
         self.wait_for_offset("altered")
-        self.assertNotIn("shop.altered has rows without events", self.lab.worker.output)
+        self.assertNotIn("shop.altered has rows that were not sent", self.lab.worker.output)
         for count, (change, row) in enumerate((("MODIFY a decimal(5, 1)", {"a": "1.3", "b": "y"}), ("RENAME COLUMN b TO c", {"a": "1.3", "c": "y"}),
                                                ("DROP a, ADD a int", {"a": None, "c": "y"})), 3):
             self.database.sql(f"ALTER TABLE altered {change}")

@@ -62,7 +62,7 @@ class Rereads(CaptureTest):
                               GRANT SELECT ON shop.closed TO narrow; GRANT SELECT ON shop.spare TO narrow""")
         self.stream("closed", config=COPY | {"database.user": "narrow"})
         self.database.sql("REVOKE SELECT ON shop.closed FROM narrow; RENAME TABLE closed TO former, spare TO closed")
-        self.fails("closed", "shop.closed has rows without events", "denied")
+        self.fails("closed", "shop.closed has rows that were not sent", "denied")
         self.assertEqual(self.rows("closed", 1), [("r", {"id": 1})])
         self.database.sql("GRANT SELECT ON shop.closed TO narrow")
         self.capture("closed", config=COPY | {"database.user": "narrow"})

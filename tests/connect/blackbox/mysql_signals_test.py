@@ -230,7 +230,7 @@ class Signals(CaptureTest):
         self.fill("loose", 60, "1 + {n} DIV 4, REPEAT('x', 100000)")
         self.listen("loose", config={"incremental.snapshot.chunk.size": 500, "column.truncate.to.1.chars": "shop.loose.body"})
         wanted = {"data-collections": ["shop.loose"]}
-        for data, words in (("{", "malformed JSON"), ({"data-collections": ["shop.none"]}, "name no captured table"), (wanted, "it has no key"),
+        for data, words in (("{", "malformed JSON"), ({"data-collections": ["shop.none"]}, "names no captured table"), (wanted, "it has no key"),
                             (wanted | {"surrogate-key": "body"}, "body may be null"), (wanted | {"surrogate-key": "id", "additional-condition": "absent"}, "Unknown column")):
             self.signal("loose", "execute-snapshot", data)
             self.wait_for_log(words)

@@ -190,7 +190,7 @@ class Gaps(CaptureTest):
         known = self.offset("kept")["table_ids"]
         self.database.run("ALTER TABLE kept ADD other int, DROP spare")
         self.lab.wait("the next check", lambda: self.offset("kept")["table_ids"] != known)
-        self.assertNotIn("public.kept has rows without events", self.lab.worker.output)
+        self.assertNotIn("public.kept has rows that were not sent", self.lab.worker.output)
         for count, change in enumerate(("ALTER n TYPE int USING n + 1", "RENAME n TO m", "ADD a inet DEFAULT '::1'", "DROP s, ADD s int"), 3):
             self.database.run(f"ALTER TABLE kept {change}")
             self.assertEqual(self.rows("kept", count)[count - 1], ("r", self.database.rows("SELECT * FROM kept")[0]))

@@ -115,7 +115,7 @@ class Rereads(CaptureTest):
         self.stream("early", "public.earl.", COPY | EXISTING)
         with self.database.transaction("INSERT INTO early VALUES (1)"):
             self.database.run("ALTER PUBLICATION early ADD TABLE early")
-            self.lab.wait_for_trouble("early", "the end of a transaction that has written to it")
+            self.lab.wait_for_trouble("early", "the end of a transaction that has written to the table")
         self.lab.wait("the row", lambda: self.rows("early", 1)[-1][1] == {"id": 1})
 
     def test_rows_that_are_read_after_alter_table_follow_the_older_changes_of_a_stream_that_stands_still(self):

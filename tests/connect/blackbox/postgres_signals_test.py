@@ -97,7 +97,7 @@ class Signals(CaptureTest):
         self.listen("loose", config={"incremental.snapshot.chunk.size": 500})
         self.wait_for_offset("loose")
         wanted = {"data-collections": ["public.loose"]}
-        for data, words in (("{", "malformed JSON"), ({"data-collections": ["public.none"]}, "name no captured table"), (wanted, "it has no key"),
+        for data, words in (("{", "malformed JSON"), ({"data-collections": ["public.none"]}, "names no captured table"), (wanted, "it has no key"),
                             (wanted | {"surrogate-key": "n", "additional-condition": "true)) TO STDOUT; COMMIT; COPY (SELECT n FROM loose WHERE (true"}, "multiple commands")):
             self.signal("loose", "execute-snapshot", data)
             self.wait_for_log(words)

@@ -132,7 +132,7 @@ class Unflushed(CaptureTest):
         with contextlib.ExitStack() as paused:
             with self.database.transaction(f"{UNFLUSHED} INSERT INTO loose VALUES (2)"):
                 self.database.run("ALTER PUBLICATION loose ADD TABLE loose")
-                self.lab.wait_for_trouble("loose", "the end of a transaction that has written to it")
+                self.lab.wait_for_trouble("loose", "the end of a transaction that has written to the table")
                 paused.enter_context(self.paused_wal_writer(then=signal.SIGKILL))
             self.let_task_run("loose")
         rows = self.lab.wait("the server", lambda: "database system was interrupted" in self.database.server.output and self.database.rows("TABLE loose"))

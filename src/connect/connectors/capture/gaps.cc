@@ -14,9 +14,10 @@ bool recurs(TableEvent event) {
 }
 
 std::unexpected<TaskError> stop_for(const std::string& table, const std::string& problem) {
-  return fatal(fmt::format(
-      "{}. To continue anyway, add {} to highwater.incomplete.tables; `highwater connector verify` can repair a copy",
-      problem, table));
+  return fatal(
+      fmt::format("{}. To continue anyway, add {} to highwater.incomplete.tables. Afterwards, `highwater connector "
+                  "verify --repair` can repair the target table",
+                  problem, table));
 }
 
 // At the start of a character.

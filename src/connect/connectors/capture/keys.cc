@@ -24,20 +24,23 @@ Keys selection_keys() {
        "Operations to skip: c, u, d, t or none; default: t, or none with highwater.copy=true."},
       {"truncate.handling.mode", string, unset, "Older form of skipped.operations=t or none.", "skip,include"},
       {"skip.messages.without.change", boolean, "false", "Skip updates that change no captured column."},
-      {"event.processing.failure.handling.mode", string, "fail", "Unless fail, log and skip unconvertible rows.",
+      {"event.processing.failure.handling.mode", string, "fail",
+       "Action for a row that cannot be converted: fail stops the task; other values log and skip the row.",
        "fail,warn,skip,ignore"},
       {"event.converting.failure.handling.mode", string, unset,
-       "For a value that does not fit its field: fail (always used in copy mode) makes it a bad record; warn and skip "
-       "replace the value and report a gap.",
+       "Action for a value that does not fit its field: fail (always used with highwater.copy=true) rejects the "
+       "record; warn and skip replace the value and report a data gap in the status.",
        "fail,warn,skip"},
       {"highwater.copy", boolean, unset,
-       "Copy mode, for consumers that replicate the tables: compensate for changes that produce no events, or fail. If "
-       "false, report them as gaps. Default: true with skipped.operations=none."},
+       "Copy mode, for consumers that replicate the tables: if a change produces no events (such as DROP TABLE), send "
+       "events that correct the copy, or fail. If false, only report a data gap in the status. Default: true with "
+       "skipped.operations=none."},
       {"highwater.incomplete.tables", list, unset,
-       "Regexes for the tables that may have gaps in copy mode instead of failing the task."},
+       "Regexes for the tables whose missed changes are reported in the status instead of failing the task when "
+       "highwater.copy=true."},
       {"highwater.snapshot.altered.tables", list, unset,
        "Regexes for the tables to snapshot again when ALTER TABLE may have changed their values; default: all tables "
-       "in copy mode."},
+       "if highwater.copy=true."},
       {"highwater.merged.tables", boolean, unset,
        "Set to true if a consumer merges several tables into one. Truncate events are then sent only for TRUNCATE "
        "statements. Default: false for a new connector."},
@@ -65,10 +68,13 @@ Keys event_keys() {
   return {
       {"message.key.columns", string, unset, "Custom key columns per table, as in public.a:x,y;public.b:z."},
       {"tombstones.on.delete", boolean, "true", "Write a tombstone after a delete."},
-      {"column.mask.with.", list, unset, "With suffix N.chars: regexes for the columns to mask with N asterisks."},
-      {"column.truncate.to.", list, unset, "With suffix N.chars: regexes for the text and binary columns to truncate."},
+      {"column.mask.with.", list, unset,
+       "Regexes for the columns to mask with N asterisks; the full key is column.mask.with.N.chars."},
+      {"column.truncate.to.", list, unset,
+       "Regexes for the text and binary columns to truncate to length N; the full key is column.truncate.to.N.chars."},
       {"column.propagate.source.type", list, unset, "Regexes for columns whose schema includes the source type."},
-      {"datatype.propagate.source.type", list, unset, "Regexes for TABLE.TYPE whose source type is propagated."},
+      {"datatype.propagate.source.type", list, unset,
+       "Regexes for the types (as TABLE.TYPE) whose columns include the source type in their schema."},
       {"decimal.handling.mode", string, "precise", "How decimals are represented.", "precise,double,string"},
       {"time.precision.mode", string, "adaptive", "How date and time values are represented.",
        "adaptive,adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
@@ -114,7 +120,7 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"snapshot.mode.configuration.based.", "snapshot.mode.custom.name", "snapshot.custom.class",
                    "snapshot.query.mode.custom.name"},
-                  "It applies only to an unused mode.");
+                  "This setting applies only to a snapshot mode that is not in use.");
   add_unused_keys(keys, {"signal.kafka.", "signal.consumer."},
                   "Signals are read from the worker's cluster; see consumer.override.");
   add_unused_keys(keys, {"notification.", "custom.metric.tags", "openlineage."},

@@ -40,7 +40,7 @@ std::vector<LengthRule> read_length_rules(Config& config, std::string_view prefi
     if (length && *length <= max_mask_length && rest.ends_with(suffix)) {
       rules.push_back({Patterns(config, key), *length});
     } else {
-      config.reject(key, "the key must end with a length of up to 1048576 and .chars");
+      config.reject(key, "the key must end with N.chars, where N is a length of at most 1048576");
     }
   }
   std::ranges::sort(rules, {}, &LengthRule::length);
@@ -222,7 +222,9 @@ Options::Options(Config& config)
   check_topic_names(config);
   if (const char* key = "event.converting.failure.handling.mode";
       is_copy && config.has(key) && config.text(key) != "fail")
-    config.warn(key, "has no effect in copy mode, where a value that does not fit its field is a bad record");
+    config.warn(
+        key,
+        "has no effect in copy mode (highwater.copy=true), where a value that does not fit its field is a bad record");
   // The rights of a connector's owner are checked for the topics that begin with the prefix as it is written.
   if (escapes_topics && prefix.contains('_'))
     config.reject("topic.prefix", "may not contain an underscore, which this topic.naming.strategy escapes");
@@ -294,9 +296,10 @@ TaskResult<> Options::refuse_obstacles(std::vector<std::string> obstacles) const
   const std::vector<std::string> own = copy_obstacles();
   obstacles.insert(obstacles.begin(), own.begin(), own.end());
   if (!is_copy || obstacles.empty()) return {};
-  return fatal(fmt::format(
-      "A complete copy is not possible: {}. With highwater.copy=false, the connector lists its gaps instead",
-      numbered(obstacles)));
+  return fatal(
+      fmt::format("A complete copy is not possible: {}. With highwater.copy=false, the connector runs anyway and lists "
+                  "the possibly incomplete tables in its status",
+                  numbered(obstacles)));
 }
 
 bool Options::describes(const std::string& table, const std::string& column, const std::string& type) const {

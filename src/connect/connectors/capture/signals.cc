@@ -23,7 +23,9 @@ Result<KeyList> read_keys(const Json& given) {
   if (given.is_null() ||
       (!keys.values.empty() && keys.values.size() <= KeyList::max_keys && std::ranges::all_of(keys.values, is_whole)))
     return keys;
-  return failure(fmt::format("its keys need columns and 1 to {} values, one string per column", KeyList::max_keys));
+  return failure(fmt::format(
+      "the field \"keys\" must have \"columns\" and 1 to {} entries in \"values\", each with one string per column",
+      KeyList::max_keys));
 }
 
 Json to_json(const SnapshotRequest& request) {
@@ -91,8 +93,10 @@ Result<Requests> read_requests(const Json& data, std::span<const std::string> ta
       if (std::ranges::count(requests, request) == 0) requests.push_back(std::move(request));
     }
   }
-  if (requests.empty()) return failure("its data-collections name no captured table, as in [\"SCHEMA.TABLE\"]");
-  if (requests.size() > 1 && !keys.columns.empty()) return failure("it has keys, and names more than one table");
+  if (requests.empty())
+    return failure("the field \"data-collections\" names no captured table; write the names as in [\"SCHEMA.TABLE\"]");
+  if (requests.size() > 1 && !keys.columns.empty())
+    return failure("a signal with the field \"keys\" must name only one table");
   return requests;
 }
 
@@ -104,7 +108,7 @@ Result<std::vector<std::size_t>> KeyList::places_of(std::span<const Column> key)
     if (const auto found = std::ranges::find(columns, column.name); found != columns.end())
       places.push_back(static_cast<std::size_t>(found - columns.begin()));
   if (places.size() == key.size() && key.size() == columns.size()) return places;
-  return failure("the columns of the signal's keys are not those of the events' key");
+  return failure("the columns in the signal's field \"keys\" differ from the key columns of the table's events");
 }
 
 Signal signal_of_row(std::string_view id, std::string_view type, std::string_view data) {
@@ -162,7 +166,7 @@ Result<void> SnapshotQueue::apply(const Signal& signal, std::span<const std::str
   } else if (signal.type == "pause-snapshot" || signal.type == "resume-snapshot") {
     is_paused = signal.type == "pause-snapshot";
   } else {
-    return failure("its type is unknown");
+    return failure("the signal type is unknown");
   }
   is_paused = is_paused && !requests.empty();
   return {};
@@ -196,10 +200,11 @@ TaskResult<bool> SnapshotQueue::require(const std::string& table, Reread read, G
   }
   if (bytes_of(requests) > max_bytes) {
     HW_TRY(gaps.report(
-        table, fmt::format("{} has rows without events, and too many tables are waiting for a snapshot", table)));
+        table,
+        fmt::format("{} has rows that were not sent to Kafka, and too many tables are waiting for a snapshot", table)));
     return false;
   }
-  gaps.log().info("{} has rows without events, so an incremental snapshot sends them", table);
+  gaps.log().info("{} has rows that were not sent to Kafka, so an incremental snapshot sends them", table);
   requests.push_back(wanted);
   return requests.size() == 1;
 }
@@ -223,10 +228,11 @@ void SnapshotQueue::complete_first(Gaps& gaps) {
 TaskResult<> SnapshotQueue::give_up(const TaskError& error, Gaps& gaps) {
   const SnapshotRequest& request = requests.front();
   if (request.is_required) {
-    HW_TRY(gaps.report(request.table,
-                       fmt::format("{} has rows without events, and an incremental snapshot cannot send them: {}",
-                                   request.table, error.text),
-                       request.replaces ? TableEvent::changed_rows : TableEvent::gained_rows));
+    HW_TRY(gaps.report(
+        request.table,
+        fmt::format("{} has rows that were not sent to Kafka, and an incremental snapshot cannot send them: {}",
+                    request.table, error.text),
+        request.replaces ? TableEvent::changed_rows : TableEvent::gained_rows));
   } else {
     refusal = fmt::format("Aborting the incremental snapshot of {}: {}", request.table, error.text);
     gaps.log().error("{}", refusal);

@@ -75,8 +75,9 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     }
     Column column{info.name, cell, {adjusted_name(info.name, options.field_name_mode, false), *info.schema}};
     if (!field_names.insert(column.field.name).second)
-      return failure(fmt::format("two columns of {} become the field {}; set field.name.adjustment.mode=avro_unicode",
-                                 made.name_, column.field.name));
+      return failure(
+          fmt::format("two columns of {} map to the same field name {}; set field.name.adjustment.mode=avro_unicode",
+                      made.name_, column.field.name));
     if (info.key_position)
       keys.emplace(*info.key_position, column).first->second.field.schema = info.key_schema.value_or(*info.schema);
     if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});

@@ -34,7 +34,8 @@ class Generator::Writer {
 
   Result<void> write(const Node& type, const Rule& rule, std::size_t depth) {
     HW_TRY(spend(1));
-    if (depth > serde::max_depth) return failure("a type contains itself without a union with null or a collection");
+    if (depth > serde::max_depth)
+      return failure("a recursive type must refer to itself through a union with null, an array or a map");
     if (type.kind == Kind::string) return write_string(rule);
     if (!rule.options.empty()) return append(pick(rule.options));
     switch (type.kind) {
@@ -73,7 +74,8 @@ class Generator::Writer {
 
  private:
   static std::unexpected<Failure> too_large() {
-    return failure(fmt::format("a record would exceed {} MiB; shorten the lengths", max_record_work >> 20));
+    return failure(
+        fmt::format("a record would exceed {} MiB; reduce the \"length\" annotations", max_record_work >> 20));
   }
 
   Result<void> spend(std::size_t work) {
@@ -126,7 +128,7 @@ class Generator::Writer {
       // Unlike elsewhere, the maximum is included, as in Confluent's generator.
       if (length >= min && length <= max) return text;
     }
-    return failure("the regex gives no string of that length; write the length into the regex");
+    return failure("the regex gives no string of the given \"length\"; specify the length in the regex instead");
   }
 
   Result<void> write_string(const Rule& rule) {

@@ -111,13 +111,13 @@ TEST_CASE("a generated string matches its regex") {
 }
 
 TEST_CASE("an impossible annotation is refused with its field") {
-  CHECK(refusal(int_type, R"("range":{"min":3,"max":3})") == "r.f: the min of a range must be less than its max");
-  CHECK(refusal(int_type, R"("range":{"max":3000000000})").contains("exceeds the type"));
+  CHECK(refusal(int_type, R"("range":{"min":3,"max":3})") == R"(r.f: in "range", "min" must be less than "max")");
+  CHECK(refusal(int_type, R"("range":{"max":3000000000})").contains("exceeds the limits"));
   CHECK(refusal(int_type, R"("range":{"min":"1"})").contains("min must be a number"));
   CHECK(refusal(int_type, R"("iteration":{"start":1,"restart":5,"step":-1})").contains("step"));
   CHECK(refusal(int_type, R"("iteration":{"step":1})").contains("start"));
   CHECK(refusal(int_type, R"("options":[1,"2"])").contains("option 2"));
-  CHECK(refusal(int_type, R"("options":[])").contains("not empty"));
+  CHECK(refusal(int_type, R"("options":[])").contains("non-empty"));
   CHECK(refusal(boolean_type, R"("odds":1.5)").contains("odds"));
   CHECK(refusal(string_type, R"("length":-1)").contains("length"));
   CHECK(refusal(string_type, R"("regex":"a","length":2)").contains("field f: the regex gives no string"));

@@ -70,22 +70,24 @@ Result<double> real_member(const Json& object, std::string_view name, double fal
 }
 
 Result<void> read_range(const Node& type, const Json& range, Rule& rule) {
-  if (!range.contains("min") && !range.contains("max")) return failure("range needs min or max");
+  if (!range.contains("min") && !range.contains("max")) return failure("\"range\" must have \"min\" or \"max\"");
   if (is_real(type)) {
     const double limit =
         type.kind == Kind::float32 ? double{std::numeric_limits<float>::max()} : std::numeric_limits<double>::max();
     HW_ASSIGN(rule.reals.min, real_member(range, "min", -limit));
     HW_ASSIGN(rule.reals.max, real_member(range, "max", limit));
-    if (rule.reals.min < -limit || rule.reals.max > limit) return failure("range exceeds the type");
+    if (rule.reals.min < -limit || rule.reals.max > limit)
+      return failure("\"range\" exceeds the limits of the field's type");
   } else {
     const Interval<Wide> limits = limits_of(type);
     const int scale = is_decimal(type) ? type.scalar.scale() : 0;
     HW_ASSIGN(rule.integers.min, whole_member(range, "min", limits.min, scale));
     HW_ASSIGN(rule.integers.max, whole_member(range, "max", limits.max, scale));
-    if (rule.integers.min < limits.min || rule.integers.max > limits.max) return failure("range exceeds the type");
+    if (rule.integers.min < limits.min || rule.integers.max > limits.max)
+      return failure("\"range\" exceeds the limits of the field's type");
   }
   if (rule.reals.min >= rule.reals.max || rule.integers.min >= rule.integers.max)
-    return failure("the min of a range must be less than its max");
+    return failure("in \"range\", \"min\" must be less than \"max\"");
   return {};
 }
 
@@ -98,11 +100,11 @@ Result<Iteration<Number>> read_steps(const Json& iteration, Number below, Number
   HW_ASSIGN(const Number step, read("step", given_restart > start ? 1 : -1));
   const Number restart = iteration.contains("restart") || step > 0 ? given_restart : below;
   if (start <= below || start >= above || restart < below || restart > above)
-    return failure("iteration exceeds the type");
+    return failure("\"iteration\" exceeds the limits of the field's type");
   if (step == 0 || restart == start || (restart > start) != (step > 0))
-    return failure("the step of an iteration must lead from start to restart");
+    return failure("in \"iteration\", \"step\" must lead from \"start\" towards \"restart\"");
   if (step > 0 ? initial < start || initial >= restart : initial > start || initial <= restart)
-    return failure("the initial value of an iteration must lie between start and restart");
+    return failure("in \"iteration\", \"initial\" must be between \"start\" and \"restart\"");
   return Iteration<Number>{start, initial - start, step, restart - start};
 }
 
@@ -110,7 +112,7 @@ Result<void> read_iteration(const Node& type, const Json& iteration, Rule& rule)
   if (!iteration.contains("start")) return failure("iteration needs a start");
   if (type.kind == Kind::boolean) {
     const auto start = iteration["start"].as_bool();
-    if (!start) return failure("the start of this iteration must be true or false");
+    if (!start) return failure("in \"iteration\", \"start\" must be true or false for this type");
     rule.counting = {0, *start ? 1 : 0, 1, 2};
   } else if (is_real(type)) {
     const auto read = [&](std::string_view name, double fallback) { return real_member(iteration, name, fallback); };
@@ -132,7 +134,7 @@ Result<void> read_length(const Json& length, Rule& rule) {
   if (rule.pattern) max = max_length + 1;
   if (length.contains("max")) max = length["max"].as_int().value_or(-1);
   if (max <= min || max > max_length + 16)
-    return failure(fmt::format("the max of a length must be above its min and at most {}", max_length));
+    return failure(fmt::format("in \"length\", \"max\" must be greater than \"min\" and at most {}", max_length));
   rule.length = {min, max};
   return {};
 }
@@ -140,7 +142,7 @@ Result<void> read_length(const Json& length, Rule& rule) {
 // An option is written like a default, so it is encoded as one.
 Result<void> read_options(const Node& type, const Json& options, Rule& rule) {
   if (options.is_object()) return failure("options cannot come from a file; list them in the schema");
-  if (options.items().empty()) return failure("options must be a list that is not empty");
+  if (options.items().empty()) return failure("\"options\" must be a non-empty list");
   std::deque<Node> holder(1);
   for (const Json& option : options.items())
     holder[0].fields.push_back({.name = "options", .type = &type, .default_json = option});

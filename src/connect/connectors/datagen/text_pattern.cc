@@ -114,7 +114,8 @@ class RegexParser {
       const bool is_open = bounds.ends_with(',');
       const auto max = is_open ? min : whole_number<std::size_t>(bounds.substr(bounds.find(',') + 1));
       if (!accept("}") || !min || !max || *min > *max || *max > TextPattern::max_repetitions)
-        return failure(fmt::format("a repetition other than {{MIN,MAX}} up to {}", TextPattern::max_repetitions));
+        return failure(fmt::format("a repetition that is not of the form {{MIN,MAX}} with counts of at most {}",
+                                   TextPattern::max_repetitions));
       term.min = *min;
       if (!is_open) term.max = *max;
     }

@@ -34,7 +34,7 @@ TaskResult<> TableGaps::store(const Id& id, const std::string& text) {
     stored_.erase(id);
     logged_.erase(id);
   } else if (id.second != adopted_gap && logged_.insert(id).second) {
-    context_.log().warn("The table {} has a gap. {}", id.first, text);
+    context_.log().warn("The table {} has a gap (it may differ from its source). {}", id.first, text);
   }
   return {};
 }
@@ -47,7 +47,7 @@ TaskResult<> TableGaps::store_once(const Id& id, const std::string& text) {
 }
 
 TaskResult<> TableGaps::report_replacement(const std::string& table, Remedy remedy) {
-  const std::string text = "Rows may be missing: it was dropped or replaced after the sink had written it";
+  const std::string text = "Rows may be missing: the table was dropped or replaced after the sink had written it";
   return store({table, "replaced"}, remedy == Remedy::repair
                                         ? with_repair(text)
                                         : text + ". Stop the sink, empty the table, and reset the offsets");
@@ -61,9 +61,10 @@ TaskResult<> TableGaps::report_rows(const std::string& table, const std::string&
 
 TaskResult<> TableGaps::set_truncate(const std::string& table, const std::string& origin, std::string_view reason) {
   return store({table, "truncate " + origin},
-               reason.empty() ? ""
-                              : with_repair(fmt::format("It may still have rows that {} no longer has, because {}",
-                                                        origin.empty() ? "its source" : origin, reason)));
+               reason.empty()
+                   ? ""
+                   : with_repair(fmt::format("The table may still have rows that {} no longer has, because {}",
+                                             origin.empty() ? "its source" : origin, reason)));
 }
 
 // The later transforms would have named the table.
@@ -80,20 +81,21 @@ TaskResult<> TableGaps::check_dropped_truncates() {
 TaskResult<> TableGaps::report_deletion(const std::string& table, Deletion deletion) {
   if (deletion == Deletion::removes || deletion == Deletion::keeps) return {};
   if (deletion != Deletion::keeps_for_rival) return report_unknown_origins(table);
-  return store({table, "move"}, with_repair("A row may be missing or outdated: it has moved between two source tables, "
-                                            "and the order of their changes is unknown"));
+  return store({table, "move"}, with_repair("A row may be missing or outdated: the row has moved between two source "
+                                            "tables, and the order of their changes is unknown"));
 }
 
 TaskResult<> TableGaps::report_unknown_origins(const std::string& table) {
   return store({table, std::string(origins_gap)},
-               with_repair("Rows may be missing or not deleted: it has several source tables, and it is unknown which "
-                           "of them still have some of its rows"));
+               with_repair("Rows may be missing or not deleted: the table merges several source tables, and for some "
+                           "rows the sink cannot determine which source table still contains them"));
 }
 
 TaskResult<> TableGaps::report_missing_list(const std::string& table) {
-  return store_once({table, "list"},
-                    with_repair("It has several source tables, and the sink cannot store the origin of each row. So a "
-                                "delete may have removed a row that had moved to another"));
+  return store_once(
+      {table, "list"},
+      with_repair("The table merges several source tables, and the sink cannot store which one each row came from. A "
+                  "delete may therefore have removed a row that had moved to another source table"));
 }
 
 bool TableGaps::has_other_writer(const std::string& table, const std::string& topic, const Origin& origin) const {
@@ -129,11 +131,11 @@ TaskResult<> TableGaps::check_adopted(const std::string& table, const std::strin
   if (adopted_.contains(table)) return {};
   HW_ASSIGN(const bool is_doubtful, may_be_merged(table, topic, origin, topics));
   if (is_doubtful) {
-    HW_TRY(
-        store({table, std::string(adopted_gap)},
-              with_repair(fmt::format("It has rows whose origin the sink does not know. If {} is not its only source "
-                                      "table, a delete may have removed a row that had moved to another",
-                                      origin.name))));
+    HW_TRY(store(
+        {table, std::string(adopted_gap)},
+        with_repair(fmt::format("The table has rows whose source table the sink does not know. If {} is not its only "
+                                "source table, a delete may have removed a row that had moved to another source table",
+                                origin.name))));
   }
   adopted_.insert(table);
   return {};
@@ -161,9 +163,10 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
       if (order == KeyOrder::by_arrival && context_.task_count() == 1 &&
           place.timestamp > std::max(other_ms, history.latest_ms))
         return {};
-      return store({table, "key"}, with_repair(fmt::format("Rows may be outdated or not deleted: the keys in {} have "
-                                                           "changed their schema, and with it their partitions",
-                                                           place.topic)));
+      return store({table, "key"},
+                   with_repair(fmt::format("Rows may be outdated or not deleted: the keys in {} have changed their "
+                                           "schema, so records of the same row may be in different partitions",
+                                           place.topic)));
     };
     if (*count > 1) HW_TRY(context_.note_key_schema(key_id_, record, on_other));
     history.schema = record.key.schema;
@@ -181,11 +184,10 @@ TaskResult<> TableGaps::report_respelling(const std::string& table) {
 // -- Sinks that only add rows --
 
 TaskResult<> TableGaps::report_surplus(const std::string& table, const std::string& origin, std::string_view cause) {
-  return store_once(
-      {table, "surplus " + origin},
-      fmt::format("It may have more rows than {}, because the sink only adds rows, and {}. Copy it into a "
-                  "new table with upserts by a primary key, and reset the offsets",
-                  origin.empty() ? "its source" : origin, cause));
+  return store_once({table, "surplus " + origin},
+                    fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. Copy "
+                                "the source into a new table with upserts by a primary key, and reset the offsets",
+                                origin.empty() ? "its source" : origin, cause));
 }
 
 TaskResult<> TableGaps::close_surplus(const std::string& table, const std::string& origin) {

@@ -141,7 +141,7 @@ std::vector<RowChange> CopyMachine::changes_of(const Record& record) {
 
 TaskResult<RowChange> CopyMachine::plan_again(const Record& record) {
   std::vector<RowChange> changes = changes_of(record);
-  if (changes.size() != 1) return cannot_write(record, "it is no longer the change of one row");
+  if (changes.size() != 1) return cannot_write(record, "the record no longer maps to a change of exactly one row");
   return std::move(changes.front());
 }
 
@@ -361,7 +361,8 @@ TaskResult<bool> CopyMachine::settle_refusal(const RowChange& change, const Refu
 TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal) {
   const Record& record = *change.record;
   if (origins::is_from_repair(record)) {
-    context_.report_warning("Skipping a record of a repair. " + cannot_write(record, refusal.reason).error().text);
+    context_.report_warning("Skipping a record of a repair (`highwater connector verify --repair`). " +
+                            cannot_write(record, refusal.reason).error().text);
     return {};
   }
   // A captured row was in a table, so if this one is too narrow or has a conflicting row, the record is not at fault.

@@ -14,8 +14,9 @@ constexpr std::int64_t min_queue_pause_ms = 10;
 constexpr std::int64_t idle_refusals_ms = 50;  // what refusals may take in a round of the queues, while no records come
 constexpr std::size_t queue_batch_growth = 8;
 constexpr std::string_view too_many_orphans =
-    "The sink cannot continue: too many records wait on a foreign key, as when it lags and their parent rows are "
-    "already deleted. Drop that key in the copy, restart the task, and add the key again once the sink has caught up";
+    "The sink cannot continue: too many records wait on a foreign key for their parent rows. This can happen if the "
+    "sink lags and the parent rows were already deleted. Drop the foreign key in the target database, restart the "
+    "task, and add the key again once the sink has caught up";
 
 }  // namespace
 

@@ -20,16 +20,16 @@ std::vector<ConfigKey> hdfs_keys() {
        "io.confluent.connect.hdfs.string.StringFormat,io.confluent.connect.hdfs3.avro.AvroFormat,"
        "io.confluent.connect.hdfs3.json.JsonFormat,io.confluent.connect.hdfs3.string.StringFormat,"
        "io.confluent.connect.hdfs.parquet.ParquetFormat,io.confluent.connect.hdfs3.parquet.ParquetFormat"},
-      refused_key("hdfs.authentication.kerberos", "Use a gateway that takes hdfs.user.name or a client certificate.",
-                  "false"),
+      refused_key("hdfs.authentication.kerberos",
+                  "Connect through a gateway that authenticates by hdfs.user.name or a client certificate.", "false"),
       refused_key("topic.capture.groups.regex", "Use RegexRouter to choose the directory below topics.dir."),
       HW_CONNECTOR_TLS_KEYS("hdfs."),
       {"logs.dir", unused, unset, "Commits are kept in _commits below topics.dir."},
-      {"hadoop.conf.dir", unused, unset, "Hadoop's files are not read."},
-      {"hadoop.home", unused, unset, "Hadoop's files are not read."},
-      {"connect.hdfs.", unused, unset, "It applies only to Kerberos."},
-      {"hdfs.namenode.principal", unused, unset, "It applies only to Kerberos."},
-      {"kerberos.", unused, unset, "It applies only to Kerberos."},
+      {"hadoop.conf.dir", unused, unset, "Hadoop's configuration and installation files are not read."},
+      {"hadoop.home", unused, unset, "Hadoop's configuration and installation files are not read."},
+      {"connect.hdfs.", unused, unset, "This setting applies only to Kerberos."},
+      {"hdfs.namenode.principal", unused, unset, "This setting applies only to Kerberos."},
+      {"kerberos.", unused, unset, "This setting applies only to Kerberos."},
   });
 }
 

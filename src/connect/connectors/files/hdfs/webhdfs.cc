@@ -179,7 +179,7 @@ Result<NameNodes> parse_name_nodes(const Config& config) {
     nodes.root = web::without_final_slashes(url->target);
     if (nodes.root.starts_with("/webhdfs/v1")) nodes.root.erase(0, 11);
     if (!nodes.root.empty() && (!nodes.root.starts_with('/') || !storage::is_plain_path(nodes.root.substr(1))))
-      return failure("the URL's path must have no colons, dot segments and empty names");
+      return failure("the URL's path must not contain colons, or segments that are empty, '.' or '..'");
   }
   if (nodes.origins.empty()) return failure("the URL of a NameNode is required");
   return nodes;

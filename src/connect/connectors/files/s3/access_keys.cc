@@ -46,8 +46,8 @@ void validate_credentials(Config& config) {
     config.reject("aws.secret.access.key", "set both aws.access.key.id and aws.secret.access.key, or neither");
   if (!source_of(config)) {
     config.reject(provider_key,
-                  "Java classes cannot be loaded; leave it out to search the environment, the web identity, the "
-                  "profile files and the role of the container or instance");
+                  "Java classes cannot be loaded; remove this setting to use the credentials from the environment, the "
+                  "web identity, the profile files and the role of the container or instance");
   }
   if (provider_name(config) == role_provider && config.text(role_key).empty())
     config.reject(role_key, fmt::format("{} needs it", role_provider));
@@ -83,7 +83,8 @@ std::vector<ConfigKey> with_access_keys(const std::vector<ConfigKey>& others) {
       {"s3.credentials.provider.sts.role.external.id", string, unset, "The external id that the role requires."},
       older_key("s3.credentials.provider.aws.access.key.id", "aws.access.key.id"),
       older_key("s3.credentials.provider.aws.secret.access.key", "aws.secret.access.key"),
-      refused_key("s3.credentials.provider.", "Use aws.access.key.id, or a role in the keys under sts.role."),
+      refused_key("s3.credentials.provider.",
+                  "Use aws.access.key.id, or configure a role with the sts.role.* settings."),
       {"highwater.sts.url", string, unset, "STS endpoint; default: the endpoint of s3.region."},
       {"s3.proxy.url", string, unset, "An HTTP proxy for S3 and STS."},
       {"s3.proxy.user", string, unset, "Proxy user name."},
@@ -96,8 +97,8 @@ std::vector<ConfigKey> with_access_keys(const std::vector<ConfigKey>& others) {
       {"s3.part.retries", unused, unset, "Use errors.retry.timeout."},
       {"s3.retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
       {"s3.wan.mode", unused, unset, "For Transfer Acceleration, set store.url."},
-      {"s3.http.send.expect.continue", unused, unset, "It does not change the objects."},
-      {"s3.send.digest", unused, unset, "Every upload has its MD5 and its SHA-256."},
+      {"s3.http.send.expect.continue", unused, unset, "This setting does not affect the stored objects."},
+      {"s3.send.digest", unused, unset, "MD5 and SHA-256 checksums are sent with every upload."},
   };
   keys.insert(keys.end(), others.begin(), others.end());
   return keys;
@@ -111,7 +112,8 @@ void validate_access(Config& config) {
       config.reject(key, "may contain only lower-case letters, digits, dots and hyphens");
   }
   if (const auto directory = local_bucket(config)) {
-    if (!directory->starts_with('/')) config.reject("store.url", "a directory is written as file:///absolute/path");
+    if (!directory->starts_with('/'))
+      config.reject("store.url", "a directory must be written as file:///absolute/path");
     for (const char* key : {"s3.ssea.name", "s3.sse.kms.key.id", "s3.sse.customer.key", "s3.acl.canned"})
       if (!config.text(key).empty()) config.reject(key, "a local directory has no encryption and no ACLs");
     return;

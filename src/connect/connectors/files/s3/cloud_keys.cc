@@ -61,9 +61,9 @@ std::vector<ConfigKey> gcs_access_keys() {
       {"store.url", string, unset, "Custom storage endpoint; default: Google's."},
       {path_key, path, unset, "Service account key file; default: the worker's Google credentials."},
       {json_key, password, unset, "Service account key as JSON text."},
-      refused_key("gcs.credentials.provider.class", "Leave it out to use the worker's Google credentials."),
+      refused_key("gcs.credentials.provider.class", "Remove this setting to use the worker's Google credentials."),
       refused_key("gcs.acl.canned", "Use the bucket's permissions."),
-      refused_key("gcs.ssea.name", "Set a default key on the bucket."),
+      refused_key("gcs.ssea.name", "Set a default encryption key on the bucket."),
       {"gcs.proxy.url", string, unset, "An HTTP proxy for the bucket and the token service."},
       {"gcs.proxy.user", string, unset, "Proxy user name."},
       older_key("gcs.proxy.username", "gcs.proxy.user"),
@@ -97,8 +97,10 @@ StoreResult<std::unique_ptr<object_store::Store>> open_gcs_bucket(const Config& 
   HW_ASSIGN(options.connection, connection_of(config, "gcs.", context));
   options.on_parts_kept = [&context, has_warned = false](const object_store::Error& error) mutable {
     if (!std::exchange(has_warned, true))
-      context.log().warn("The parts of finished files stay in .uploads; let a lifecycle rule delete them: {}",
-                         error.text);
+      context.log().warn(
+          "The uploaded parts of finished files could not be deleted and stay in .uploads; add a lifecycle rule that "
+          "deletes them: {}",
+          error.text);
   };
   return object_store::open_gcs(options);
 }
@@ -111,7 +113,7 @@ std::vector<ConfigKey> azure_access_keys() {
       {"store.url", string, unset, "The account's endpoint, if it is not in Azure's public cloud."},
       {account_key, password, unset, "Storage account key; default: the worker's Azure credentials."},
       {sas_key, password, unset, "A shared access signature, instead of the key."},
-      refused_key("azblob.credentials.provider.", "Leave it out to use the worker's Azure credentials."),
+      refused_key("azblob.credentials.provider.", "Remove this setting to use the worker's Azure credentials."),
       {"azblob.proxy.url", string, unset, "An HTTP proxy for the container and the token service."},
       {"azblob.proxy.user", string, unset, "Proxy user name."},
       {"azblob.proxy.password", password, unset, "Proxy password."},

@@ -20,9 +20,9 @@ std::vector<ConfigKey> with_format_keys(std::vector<ConfigKey> keys, std::string
                 .keeps_spaces = true},
                {compression_key, string, "none", "Compression of files other than Avro and Parquet.", "none,gzip"},
                refused_key("store.kafka.keys",
-                           "Copy what you need of the key into the value before it reaches this sink.", "false"),
+                           "Copy the required fields of the key into the value before it reaches this sink.", "false"),
                refused_key("store.kafka.headers",
-                           "Copy what you need of the headers into the value before it reaches this sink.", "false")});
+                           "Copy the required headers into the value before it reaches this sink.", "false")});
   return storage::with_file_sink_keys(std::move(keys));
 }
 
@@ -34,12 +34,12 @@ std::vector<ConfigKey> s3_keys() {
       older_key("s3.sse.key", "s3.sse.customer.key"),
       {"s3.endpoint", unused, unset, "Set the endpoint in store.url."},
       {"aws.s3.endpoint", unused, unset, "Set the endpoint in store.url."},
-      {"keys.format.class", unused, unset, "It applies only to store.kafka.keys."},
-      {"headers.format.class", unused, unset, "It applies only to store.kafka.headers."},
+      {"keys.format.class", unused, unset, "This setting applies only to store.kafka.keys."},
+      {"headers.format.class", unused, unset, "This setting applies only to store.kafka.headers."},
       {"tombstone.encoded.partition", unused, unset, "Tombstones are not written."},
       {"report.null.values.to.dlq", unused, unset, "A tombstone goes to the dead letter queue unless it is ignored."},
-      {"s3.object.tagging", unused, unset, "Objects get no tags; their names have the first offset."},
-      {"s3.object.behavior.on.tagging.error", unused, unset, "Objects get no tags."},
+      {"s3.object.tagging", unused, unset, "Objects are not tagged; each object name contains the first offset."},
+      {"s3.object.behavior.on.tagging.error", unused, unset, "Objects are not tagged."},
       {"s3.compression.level", unused, unset, "The default level is used."},
       {"s3.elastic.buffer.", unused, unset, "Buffers grow as needed."},
       {"rotate.file.on.partition.change", unused, unset, "Each directory has its own open file."},
@@ -84,7 +84,8 @@ void validate_format(Config& config, std::string_view compression_key) {
     config.reject(compression_key, "Parquet files are compressed with parquet.codec");
   if (const std::string& extension = config.text("format.bytearray.extension");
       !extension.starts_with('.') || extension.size() < 2 || storage::escape_name(extension) != extension)
-    config.reject("format.bytearray.extension", "must be a dot and characters that are safe in a file name");
+    config.reject("format.bytearray.extension",
+                  "must start with a dot and contain only characters that are safe in a file name");
 }
 
 void validate_s3(Config& config) {
@@ -99,7 +100,7 @@ void validate_gcs(Config& config) {
   validate_format(config, "gcs.compression.type");
   s3::validate_gcs_access(config);
   if ((storage::root_directory(config) + "/").starts_with(".uploads/"))
-    config.reject("topics.dir", "the folder .uploads is for unfinished files");
+    config.reject("topics.dir", "the folder .uploads is reserved for unfinished files");
 }
 
 void validate_azure(Config& config) {

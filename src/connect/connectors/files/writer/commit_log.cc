@@ -119,8 +119,8 @@ TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const 
     HW_ASSIGN(const auto published, store_->publish(upload));
     if (!published) {
       return fatal(
-          fmt::format("the upload of {} was removed before it was published; to write the files of its "
-                      "commit again, delete them and {}",
+          fmt::format("the upload of {} was removed before it was published; to write the files of that commit again, "
+                      "delete those files and the commit file {}",
                       upload.path, path_of(numbers.back())));
     }
   }

@@ -122,7 +122,8 @@ class FileSink final : public SinkTask {
                             config_.text("partitioner.class").ends_with(".DefaultPartitioner")};
     HW_ASSIGN(const auto ends, find_file_ends(*store_, search));
     for (const auto& [index, file] : ends) {
-      context_.log().warn("{}-{} skips the records before offset {}, where {} ends", topic, index, file.end, file.path);
+      context_.log().warn("{}-{} skips the records before offset {}, where the existing file {} ends", topic, index,
+                          file.end, file.path);
       partitions_.at({topic, index}).existing = file;
     }
     return {};
@@ -132,10 +133,10 @@ class FileSink final : public SinkTask {
   static TaskResult<> check_skipped(const kafka::Received& record, const LastFile& file) {
     constexpr std::int64_t clock_skew_ms = 10'000;
     if (std::max<std::int64_t>(record.timestamp, 0) - clock_skew_ms <= file.modified_ms) return {};
-    return fatal(
-        fmt::format("Offset {} of {}-{} is newer than {}. If the topic was recreated, choose another topics.dir. If "
-                    "the files do have the record, stop the connector and reset its group to offset {}",
-                    record.offset, record.topic, record.partition, file.path, file.end));
+    return fatal(fmt::format(
+        "Offset {} of {}-{} is newer than {}. If the topic was recreated, choose another topics.dir. If the existing "
+        "files already contain this record, stop the connector and reset its group to offset {}",
+        record.offset, record.topic, record.partition, file.path, file.end));
   }
 
   // The commits of earlier releases have none.
@@ -237,8 +238,8 @@ class FileSink final : public SinkTask {
     const auto is_long = [](std::string_view name) { return name.size() > Store::max_name_bytes; };
     if (file.upload.path.size() > Store::max_path_bytes ||
         std::ranges::any_of(http::split_list(file.upload.path, '/'), is_long)) {
-      return failure(fmt::format("the file's path would exceed {} bytes, or a name in it {}", Store::max_path_bytes,
-                                 Store::max_name_bytes));
+      return failure(fmt::format("the file's path would exceed {} bytes, or one of its segments would exceed {} bytes",
+                                 Store::max_path_bytes, Store::max_name_bytes));
     }
     return file;
   }

@@ -40,17 +40,19 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"scrub.invalid.names", boolean, "false", "Replace characters that Avro forbids in names."},
       {"json.decimal.format", string, "BASE64", "How JSON files write decimals.", "BASE64,NUMERIC"},
       {"schema.compatibility", string, "NONE",
-       "Unless NONE, records that fit the open file's schema do not start a new file.", "NONE,BACKWARD,FORWARD,FULL"},
+       "With NONE, every schema change starts a new file; otherwise, records that are compatible with the open file's "
+       "schema are written to that file.",
+       "NONE,BACKWARD,FORWARD,FULL"},
       {"file.delim", string, "+", "Separates the parts of a file name."},
       {"directory.delim", string, "/", "Separates directories.", "/"},
       {"filename.offset.zero.pad.width", int32, "10", "Zero-padded width of offsets in file names.", "", 0, 20},
       {"storage.class", unused, unset, "The connector class determines the storage."},
       {"schema.generator.class", unused, unset, "No Hive tables are created."},
-      {"schemas.cache.config", unused, unset, "Schemas need no cache."},
-      {"schema.cache.size", unused, unset, "Schemas need no cache."},
+      {"schemas.cache.config", unused, unset, "This connector does not need a schema cache."},
+      {"schema.cache.size", unused, unset, "This connector does not need a schema cache."},
       {"retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
       {"shutdown.timeout.ms", unused, unset, "Use the worker's task.shutdown.graceful.timeout.ms."},
-      refused_key("mode", "Files have only the values of records.", "GENERIC"),
+      refused_key("mode", "The files contain only the record values.", "GENERIC"),
       refused_key("hive.integration", "Create an external table over topics.dir.", "false"),
       {"hive.", unused, unset, "No Hive tables are created."},
       {"confluent.license", unused, unset, "No licence is needed."},
@@ -64,7 +66,7 @@ void validate_file_sink(Config& config) {
   const Partitioner partitioner(config);
   validate_file_format(config);
   if (const std::string root = root_directory(config); !root.empty() && !is_plain_path(root))
-    config.reject("topics.dir", "must be a path without colons, dot segments and empty names");
+    config.reject("topics.dir", "must be a path without colons, and without segments that are empty, '.' or '..'");
   const std::string& delimiter = config.text("file.delim");
   if (delimiter.empty() || delimiter.size() > 8 || escape_name(delimiter + "x") != delimiter + "x")
     config.reject("file.delim", "must be 1 to 8 characters that are safe in a file name");

@@ -147,8 +147,10 @@ Result<std::shared_ptr<const ParquetLayout>> ParquetLayout::create(const Schema&
         "with schemas.enable=true");
   }
   if (schema.type() != Type::structure || schema.fields().empty()) {
-    return failure(fmt::format("a Parquet row needs a struct with fields, but the value is {}; HoistField can wrap it",
-                               schema.type() == Type::structure ? "an empty struct" : type_name(schema.type())));
+    return failure(
+        fmt::format("a Parquet row needs a struct with fields, but the value is {}; use the transform HoistField to "
+                    "wrap it in a struct",
+                    schema.type() == Type::structure ? "an empty struct" : type_name(schema.type())));
   }
   NodeBuilder builder(settings);
   const Schema row = schema.with_optional(false);

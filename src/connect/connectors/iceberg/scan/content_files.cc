@@ -56,7 +56,7 @@ class FileList {
     if (number_field(entry, 0) == deleted) return {};
     if (filter_ && number_field(stated, 134) != position_deletes && !filter_(FileBounds(stated))) return {};
     if (files_.size() >= max_content_files)
-      return failure(fmt::format("it has more than {} files; compact it first", max_content_files));
+      return failure(fmt::format("the table has more than {} files; compact it first", max_content_files));
     ContentFile& file = files_.emplace_back();
     file.path = text_field(stated, 100);
     file.rows = number_field(stated, 103);
@@ -90,7 +90,7 @@ class FileList {
 
   Result<void> set_partition(std::int64_t spec_id, const Value& values, ContentFile& file) {
     const auto spec = specs_.find(spec_id);
-    if (spec == specs_.end()) return failure(fmt::format("it lacks the partition spec {}", spec_id));
+    if (spec == specs_.end()) return failure(fmt::format("the table lacks the partition spec {}", spec_id));
     std::vector<Value> key = {Value::int64(spec_id)};
     for (const Json& field : (*spec->second)["fields"].items()) {
       const std::string& transform = field["transform"].text();

@@ -77,7 +77,8 @@ Result<PositionDeletes::DataFile*> PositionDeletes::find(std::string_view path, 
   if (data.file->sequence_number > deletes.sequence_number || data.file->partition != deletes.partition) return nullptr;
   if (data.deleted.empty()) {
     if (data.file->rows > max_rows - rows_)
-      return failure(fmt::format("its files with deletes have more than {} rows; compact it first", max_rows));
+      return failure(
+          fmt::format("the data files that have deletes contain more than {} rows; compact the table first", max_rows));
     rows_ += data.file->rows;
     data.deleted.resize(static_cast<std::size_t>(data.file->rows));
   }
@@ -155,7 +156,7 @@ Result<void> EqualityDeletes::compact() {
   keys_.erase(std::ranges::unique(keys_, {}, &Key::hash).begin(), keys_.end());
   sorted_ = keys_.size();
   if (sorted_ <= max_keys) return {};
-  return failure(fmt::format("its equality deletes have more than {} keys; compact it first", max_keys));
+  return failure(fmt::format("its equality deletes have more than {} keys; compact the table first", max_keys));
 }
 
 Result<EqualityDeletes> EqualityDeletes::read(TableFiles& files, std::span<const ContentFile> contents,

@@ -211,7 +211,7 @@ Result<void> project_rows(const parquet_reader::FileReader& reader, const Conten
   std::vector<Value> row(columns.size());
   std::int64_t position = 0;
   const auto other_count = [&] {
-    return failure(fmt::format("its manifest states {} rows, which is wrong", file.rows));
+    return failure(fmt::format("its row count differs from the {} rows that its manifest states", file.rows));
   };
   HW_TRY(reader.read_rows(fields, [&](std::span<const Value> stored) -> Result<void> {
     const Column* failed = nullptr;

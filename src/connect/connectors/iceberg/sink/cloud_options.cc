@@ -32,7 +32,7 @@ StoreResult<object_store::AzureOptions> azure_options(const std::string& authori
                                           ".blob.core.usgovcloudapi.net"};
   const std::size_t at = authority.find('@');
   if (at == std::string::npos)
-    return failed("a location in Azure is abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/KEY");
+    return failed("a location in Azure must have the form abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/KEY");
   const std::string host = authority.substr(at + 1), name = host.substr(0, host.find('.'));
   // Iceberg's releases differ in how these keys name the account.
   const auto of_account = [&](const std::string& prefix) {
@@ -47,7 +47,7 @@ StoreResult<object_store::AzureOptions> azure_options(const std::string& authori
     // Whoever creates a table chooses its location, and must not get the credentials that way.
     const std::string blob_host = replace_all(host, ".dfs.", ".blob.");
     if (std::ranges::count(domains, blob_host.substr(name.size())) == 0)
-      return failed("the host is not one of Azure's; name its endpoint in adls.connection-string.ACCOUNT");
+      return failed("the host is not one of Azure's storage hosts; set its endpoint in adls.connection-string.ACCOUNT");
     account.url = "https://" + blob_host;
   }
   if (account.sas.empty() && !account.url.contains('?'))

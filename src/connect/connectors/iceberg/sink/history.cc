@@ -199,9 +199,9 @@ TaskResult<Result<StoredOffsets>> trace_offsets(CatalogTable& table, const Table
     if (rows == LastRows::plausible) on_unconfirmed();
     if (rows == LastRows::lost) {
       offsets = failure(
-          "it lacks rows that it had after this connector's last commit, and its history since then has expired, so it "
-          "may have been rolled back. If rows were only deleted, set highwater.iceberg.expired.commits=trust. "
-          "Otherwise write the topics to a new table");
+          "it may have been rolled back: rows that existed after this connector's last commit are missing, and the "
+          "snapshots since that commit have expired. If the rows were deleted on purpose, set "
+          "highwater.iceberg.expired.commits=trust. Otherwise write the topics to a new table");
     }
   }
   if (offsets) {
@@ -209,9 +209,10 @@ TaskResult<Result<StoredOffsets>> trace_offsets(CatalogTable& table, const Table
               has_lost_deletes(table, history, since_last_commit(history, connector, branch), *offsets));
     if (is_lost) {
       offsets = failure(
-          "it has lost delete files, as after Spark's remove-dangling-deletes or a rollback, so old rows may be back. "
-          "Roll it back to before that if such a snapshot remains. Otherwise write the topics to a new table, or set "
-          "highwater.iceberg.expired.commits=trust and run `highwater connector verify --repair`");
+          "it has lost delete files, as after Spark's remove-dangling-deletes or a rollback, so old rows may be back "
+          "in the table. Roll the table back to a snapshot from before that loss, if one remains. Otherwise write the "
+          "topics to a new table, or set highwater.iceberg.expired.commits=trust and run `highwater connector verify "
+          "--repair`");
     }
   }
   return TaskResult<Result<StoredOffsets>>(std::in_place, std::move(offsets));
@@ -225,9 +226,8 @@ TaskResult<Result<void>> check_global_deletes(CatalogTable& table, const TableMe
     if (!is_damaged) continue;
     return Result<void>(
         failure(fmt::format("its snapshot {} has removed delete files that apply to all partitions, as Spark's "
-                            "remove-dangling-deletes does, "
-                            "so old rows may be back. Roll the table back to the snapshot {}, restart the task, and "
-                            "compact without that option",
+                            "remove-dangling-deletes does, so old rows may be back in the table. Roll the table back "
+                            "to the snapshot {}, restart the task, and compact without that option",
                             snapshot->id, snapshot->parent_id.value_or(-1))));
   }
   return Result<void>();

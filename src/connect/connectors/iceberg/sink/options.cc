@@ -34,7 +34,8 @@ void add_table_keys(std::vector<ConfigKey>& keys) {
        {"iceberg.tables.default-id-columns", list, unset, "The columns that identify a row."},
        {"iceberg.tables.default-partition-by", string, unset, "Partition spec of new tables, as in day(time)."},
        {"iceberg.tables.auto-create-enabled", boolean, "false", "Create missing tables and namespaces."},
-       {"iceberg.tables.evolve-schema-enabled", boolean, "false", "Add and widen columns as the records need."},
+       {"iceberg.tables.evolve-schema-enabled", boolean, "false",
+        "Add columns and widen column types to fit the records."},
        {"iceberg.tables.schema-force-optional", boolean, "false", "Make all new columns optional."},
        {"iceberg.tables.schema-case-insensitive", boolean, "false", "Match fields to columns case-insensitively."},
        {create_prefix, string, unset, "Properties of new tables."},
@@ -44,12 +45,15 @@ void add_table_keys(std::vector<ConfigKey>& keys) {
        {"highwater.iceberg.buffer.bytes", int32, "67108864", "Memory for the open files of a task.", "", 1 << 20,
         1 << 30},
        {"highwater.iceberg.unknown.fields", string, "fail", "Action for a field with no column.", "fail,ignore"},
-       {"highwater.iceberg.unrouted.records", string, "fail", "Action for a record with no table.", "fail,ignore"},
+       {"highwater.iceberg.unrouted.records", string, "fail", "Action for a record that is not routed to any table.",
+        "fail,ignore"},
        {number_key, string, unset, "The type of new columns for numbers without a schema: double or decimal(P, S)."},
        {decimal_key, string, "decimal(38, 18)", "The type of new columns for Debezium's VariableScaleDecimal."},
        {"highwater.iceberg.time.type", string, "time", "The type of new columns for a time of day.", "time,long"},
        {"highwater.iceberg.expired.commits", string, "check",
-        "With trust, assume that expired history had no rollback.", "check,trust"}});
+        "Action if the snapshot of the connector's last commit has expired: check looks for signs of a rollback; trust "
+        "assumes that there was none.",
+        "check,trust"}});
   add_unused_keys(
       keys,
       {"iceberg.control.topic", "iceberg.control.group-id-prefix", "iceberg.control.commit.timeout-ms",
@@ -67,7 +71,8 @@ void add_change_keys(std::vector<ConfigKey>& keys) {
        {"iceberg.tables.cdc-field", string, unset, "Field with the operation (I, U or D); enables upsert mode."},
        older_key("iceberg.tables.cdcField", "iceberg.tables.cdc-field"),
        older_key("iceberg.tables.upsertModeEnabled", "iceberg.tables.upsert-mode-enabled"),
-       {"unavailable.value.placeholder", string, cdc::default_placeholder, "Marks an unchanged TOAST value."},
+       {"unavailable.value.placeholder", string, cdc::default_placeholder,
+        "Placeholder that the source sends for an unchanged PostgreSQL TOAST value."},
        {"highwater.iceberg.truncate.events", string, "apply", "Action for truncate events.", "apply,skip"},
        {"highwater.iceberg.compaction.delete.files", int32, "500",
         "Number of delete files at which the status recommends compaction.", "", 1}});
@@ -105,7 +110,8 @@ void add_catalog_keys(std::vector<ConfigKey>& keys) {
        {"iceberg.catalog.scope", string, unset, "OAuth 2 scope; default: catalog."},
        {"iceberg.catalog.audience", string, unset, "OAuth 2 audience."},
        {"iceberg.catalog.resource", string, unset, "OAuth 2 resource."},
-       {"iceberg.catalog.rest.auth.type", string, unset, "Login type; default: inferred.", "none,basic,oauth2,sigv4"},
+       {"iceberg.catalog.rest.auth.type", string, unset,
+        "Authentication type; default: inferred from the other settings.", "none,basic,oauth2,sigv4"},
        {"iceberg.catalog.rest.auth.basic.username", string, unset, "User name for rest.auth.type=basic."},
        {"iceberg.catalog.rest.auth.basic.password", password, unset, "Password for rest.auth.type=basic."},
        {"iceberg.catalog.header.", password, unset, "Headers of the requests to the catalog."},
@@ -142,7 +148,8 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
        older_key("iceberg.catalog.client.assume-role.region", "iceberg.catalog.client.region"),
        refused_key("iceberg.catalog.client.factory", "Java classes cannot be loaded.",
                    "org.apache.iceberg.aws.AssumeRoleAwsClientFactory"),
-       refused_key("iceberg.catalog.client.credentials-provider", "Leave it out to use the worker's AWS credentials.",
+       refused_key("iceberg.catalog.client.credentials-provider",
+                   "Remove this setting to use the worker's AWS credentials.",
                    "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider"),
        refused_key("iceberg.catalog.s3.remote-signing-enabled", "Use vended credentials.", "false"),
        refused_key("iceberg.catalog.s3.access-grants.enabled", "Use vended credentials.", "false"),
@@ -151,15 +158,16 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
        {"iceberg.catalog.gcs.service.host", string, unset, "Custom Google Cloud Storage endpoint."},
        {"iceberg.catalog.gcs.oauth2.token", password, unset, "GCS token; default: the catalog's or the worker's."},
        {"iceberg.catalog.gcs.no-auth", boolean, unset, "Send no token, as for an emulator."},
-       {"iceberg.catalog.gcs.project-id", unused, unset, "Objects need no project."},
+       {"iceberg.catalog.gcs.project-id", unused, unset, "Access to objects does not require a project id."},
        {"iceberg.catalog.adls.sas-token.", password, unset, "SAS token for the account named in the suffix."},
        {"iceberg.catalog.adls.connection-string.", password, unset, "Endpoint for the account named in the suffix."},
        {"iceberg.catalog.adls.auth.shared-key.account.name", string, unset, "The account of the shared key."},
-       {"iceberg.catalog.adls.auth.shared-key.account.key", password, unset, "Shared key, used without a SAS."}});
+       {"iceberg.catalog.adls.auth.shared-key.account.key", password, unset,
+        "Shared key of the storage account, used if there is no SAS token."}});
   add_refused_keys(
       keys,
       {"iceberg.catalog.gcs.encryption-key", "iceberg.catalog.gcs.decryption-key", "iceberg.catalog.gcs.kms-key-name"},
-      "Set a default key on the bucket.");
+      "Set a default encryption key on the bucket.");
   add_refused_keys(keys,
                    {"iceberg.catalog.gcs.user-project", "iceberg.catalog.gcs.impersonate.",
                     "iceberg.catalog.adls.token", "iceberg.catalog.adls.token-credential-provider"},
@@ -174,7 +182,7 @@ void validate_signing(Config& config) {
       config.warn(key, "has no effect without iceberg.catalog.rest.auth.type=sigv4");
   if (config.has("iceberg.catalog.rest.access-key-id") != config.has("iceberg.catalog.rest.secret-access-key"))
     config.reject("iceberg.catalog.rest.secret-access-key",
-                  "set both it and iceberg.catalog.rest.access-key-id, or neither");
+                  "set both this key and iceberg.catalog.rest.access-key-id, or neither");
 }
 
 void validate_number_types(Config& config) {
@@ -196,7 +204,7 @@ void validate_catalog(Config& config) {
       web::validate_url(config, key, config.text(key));
   if (config.has("iceberg.catalog.s3.access-key-id") != config.has("iceberg.catalog.s3.secret-access-key"))
     config.reject("iceberg.catalog.s3.secret-access-key",
-                  "set both it and iceberg.catalog.s3.access-key-id, or neither");
+                  "set both this key and iceberg.catalog.s3.access-key-id, or neither");
   validate_signing(config);
   const std::string& type_of_login = config.text("iceberg.catalog.rest.auth.type");
   const std::string& login =
@@ -224,14 +232,16 @@ void validate_table_key(Config& config, const std::string& key, std::string_view
     if (!is_change_mode(config))
       config.warn(key, "replaces no rows without iceberg.tables.upsert-mode-enabled or iceberg.tables.cdc-field");
   } else if (setting != "commit-branch") {
-    config.reject(key, "a table has the keys route-regex, partition-by, commit-branch and id-columns");
+    config.reject(
+        key,
+        "unknown table setting; the supported settings are route-regex, partition-by, commit-branch and id-columns");
   }
 }
 
 void validate_tables(Config& config) {
   const std::vector<std::string> tables = config.list("iceberg.tables");
   if (tables.empty() != config.flag(dynamic_key))
-    config.reject("iceberg.tables", "set either it or iceberg.tables.dynamic-enabled=true");
+    config.reject("iceberg.tables", "set either this key or iceberg.tables.dynamic-enabled=true");
   if (tables.size() > max_tables) config.reject("iceberg.tables", fmt::format("at most {} are allowed", max_tables));
   if (config.flag(dynamic_key) && !config.has(route_key)) config.reject(route_key, "is required for dynamic routing");
   for (const std::string& name : tables) {
@@ -286,7 +296,7 @@ void validate_sink(Config& config) {
   if (config.flag("iceberg.tables.evolve-schema-enabled") &&
       config.text("highwater.iceberg.unknown.fields") == "ignore")
     config.reject("highwater.iceberg.unknown.fields",
-                  "with iceberg.tables.evolve-schema-enabled, each field gets a column");
+                  "cannot be 'ignore' with iceberg.tables.evolve-schema-enabled, which adds a column for every field");
 }
 
 Result<void> check_table_name(std::string_view name) {

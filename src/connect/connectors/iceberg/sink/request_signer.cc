@@ -35,7 +35,7 @@ TaskResult<RequestSigner> RequestSigner::create(const Properties& settings, Sink
   if (signer.region_.empty()) signer.region_ = object_store::default_region(system);
   // The region also becomes part of a host name.
   if (http::escape(signer.region_) != signer.region_ || http::escape(signer.service_) != signer.service_)
-    return fatal("The region or the name for signing the catalog's requests is invalid");
+    return fatal("The region or the service name for signing the catalog's requests is invalid");
   object_store::CredentialOptions options{
       .keys = {text("rest.access-key-id"), text("rest.secret-access-key"), text("rest.session-token")},
       .region = signer.region_};

@@ -87,7 +87,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     }
     for (auto& [name, writer] : writers_)
       if (!writer.close(removed))
-        failure_ = retriable("The task has lost partitions whose records are in its open files");
+        failure_ = retriable("Partitions were revoked from the task while its open files contained their records");
   }
 
  private:

@@ -227,7 +227,8 @@ Result<void> Storage::check_visible(const std::string& location) const {
   if (!path) return {};
   HW_ASSIGN(const std::string resolved, context_.files().resolve(*path));
   if (::access(resolved.c_str(), F_OK) == 0) return {};
-  return failure(fmt::format("the worker does not see {}; it needs the same file system as the catalog", *path));
+  return failure(
+      fmt::format("the worker does not see {}; the worker and the catalog must use the same file system", *path));
 }
 
 }  // namespace highwater::connect::iceberg

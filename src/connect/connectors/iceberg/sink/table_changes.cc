@@ -60,8 +60,10 @@ TaskResult<> TableWriter::add_unpartitioned_spec(const TableMetadata& table) {
             table_->commit(Json::array({Json::object({{"type", "assert-table-uuid"}, {"uuid", table.uuid}})}),
                            Json::array({Json::object({{"action", "add-spec"}, {"spec", spec}})})));
   if (outcome.kind != CommitOutcome::Kind::invalid) return {};
-  return unusable("its key does not determine the partition, so its deletes need a partition spec without fields. " +
-                  outcome.text);
+  return unusable(
+      "its key does not determine the partition, so deletes require an unpartitioned spec (a partition spec without "
+      "fields). " +
+      outcome.text);
 }
 
 bool TableWriter::has_wider_key(const Record& record) const {
@@ -191,8 +193,8 @@ TableWriter::Applied TableWriter::apply_delete(const RowChange& change) {
   if (is_optional && has_plain_key) return Outcome(false);
   if (!options_.id_columns.empty() && has_only_key(record, change.event.row) && !key_in(record.key))
     return refusal(
-        {"the delete has no old values of the id columns, which are not in the record's key. Give a table "
-         "of PostgreSQL REPLICA IDENTITY FULL, or use its primary key",
+        {"the delete has no old values of the id columns, which are not in the record's key. For PostgreSQL, set "
+         "REPLICA IDENTITY FULL on the source table, or use its primary key as the id columns",
          true});
   Result<Value, RowError> key = key_in(change.event.row.value.is_null() ? record.key : change.event.row);
   if (!key && !change.event.row.value.is_null() && !has_plain_key) key = key_in(record.key);

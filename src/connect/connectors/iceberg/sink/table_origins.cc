@@ -171,14 +171,15 @@ TaskResult<TableOrigins> TableWriter::origins_after_commit(const State& state) {
   const bool drops_values = changes_->amends() && table.schema.id != layout_->schema.id;
   if (truncates_others || touches_others || drops_values ||
       (lacks_column && (!written_origins_.empty() || origin_column_in(table.schema)))) {
-    return retriable(fmt::format("Another origin has written to the table {}; its uncommitted records are read again",
-                                 options_.name));
+    return retriable(
+        fmt::format("Rows of another source table were written to the table {}; the uncommitted records are read again",
+                    options_.name));
   }
   const auto& topics = state.offsets.topics;
   if (changes_->truncates() && truncated_origin_.empty() && topics.begin()->first.name != topics.rbegin()->first.name) {
-    return unusable(fmt::format(
-        "a truncate event without its source table has arrived, but several topics are written to the table. {}",
-        truncate_remedy));
+    return unusable(
+        fmt::format("a truncate event does not name its source table, and several topics are written to the table. {}",
+                    truncate_remedy));
   }
   HW_TRY(check_adopted(table, next));
   return with_list_of(table.schema, std::move(next));

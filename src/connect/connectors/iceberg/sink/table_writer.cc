@@ -95,23 +95,24 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
       if (mark.uuid != uuid_ && options_.changes) {
         return unusable(fmt::format(
             "it was recreated, so it lacks the rows of topic {}, partition {} up to offset {}. Stop the connector. "
-            "Then "
-            "write the topics again with DELETE /connectors/NAME/offsets, or set the current offsets with PATCH and "
-            "send the rows with an incremental snapshot",
+            "Then, to write the topics again from the beginning, reset the offsets with DELETE "
+            "/connectors/NAME/offsets. Alternatively, confirm the current offsets with PATCH /connectors/NAME/offsets, "
+            "and resend the missing rows with an incremental snapshot of the source",
             topic.name, partition.index, mark.next - 1));
       }
       if (mark.uuid != uuid_) {
         task_.context.log().warn(
-            "The table {} was recreated, and the earlier one had topic {}, partition {} up to offset {}. To append "
-            "those records to the new one, stop the connector and reset its offsets",
+            "The table {} was recreated, and the earlier table had the records of topic {}, partition {} up to offset "
+            "{}. To append those records to the new table, stop the connector and reset its offsets",
             options_.name, topic.name, partition.index, mark.next - 1);
         marks.tables.erase(found);
       } else if (offsets.find(topic, partition.index) == nullptr &&
                  offsets.has_lost(topic, partition.index, mark.next)) {
         return unusable(fmt::format(
-            "it had topic {}, partition {} up to offset {}, and has no trace of that now. The catalog was restored "
-            "from a backup, or the table's offsets were removed. Stop the connector. Then append the missing records "
-            "with DELETE /connectors/NAME/offsets, or continue without them by setting the current offsets with PATCH",
+            "it had the records of topic {}, partition {} up to offset {}, but its metadata no longer shows them. The "
+            "catalog was restored from a backup, or the table's offsets were removed. Stop the connector. Then, to "
+            "append the missing records, reset the offsets with DELETE /connectors/NAME/offsets. To continue without "
+            "those records, confirm the current offsets with PATCH /connectors/NAME/offsets",
             topic.name, partition.index, mark.next - 1));
       }
     }
@@ -125,7 +126,7 @@ std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partiti
   if (marks.tables.size() >= max_tables && !std::exchange(task_.has_full_marks, true)) {
     task_.context.report_warning(
         fmt::format("Topic {}, partition {} feeds {} tables or more. The sink detects a catalog restore only for that "
-                    "many most recently written tables. Reset the offsets after a restore",
+                    "number of tables, those written most recently. Reset the offsets after a restore",
                     topic.name, partition, max_tables));
   }
   const auto found = marks.tables.find(options_.name);
@@ -159,7 +160,7 @@ TaskResult<> TableWriter::refresh() {
     HW_ASSIGN(const bool is_ready, state ? adopt(*state) : true);
     if (is_ready) break;
     if (attempt == attempts_at_once)
-      return unusable("the catalog does not keep the partition spec without fields that its deletes need");
+      return unusable("the catalog does not keep the unpartitioned spec that is required to write deletes");
     HW_TRY(add_unpartitioned_spec(state->metadata));
   }
   is_outdated_ = false;

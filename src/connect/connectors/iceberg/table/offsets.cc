@@ -116,11 +116,10 @@ Result<StoredOffsets> with_cherry_picks(const TableMetadata& table, std::vector<
     if (is_known ? !source->second.summary.contains(key) : current.summary_text() == latest.summary_text()) continue;
     if (!is_known || last_own(table.parent_of(source->second)) != last) {
       return failure(fmt::format(
-          "its snapshot {} was cherry-picked without the commits before it, so offsets cannot describe its rows. Roll "
-          "the table back to before the cherry-pick, and all missing records are written again. To keep the table as "
-          "it is, stop the connector, remove its table property highwater.offsets.BRANCH.CONNECTOR, and set the "
-          "current "
-          "offsets with PATCH /connectors/NAME/offsets",
+          "its snapshot {} was cherry-picked without the commits before it, so the sink cannot determine which offsets "
+          "the table contains. Roll the table back to before the cherry-pick, and all missing records are written "
+          "again. To keep the table as it is, stop the connector, remove its table property "
+          "highwater.offsets.BRANCH.CONNECTOR, and set the current offsets with PATCH /connectors/NAME/offsets",
           sources.back()));
     }
     last = &source->second;
@@ -167,11 +166,12 @@ Result<StoredOffsets> StoredOffsets::read(const TableMetadata& table, std::strin
         !latest.topics.empty() && (!latest.snapshot_id || oldest_ancestor->parent_id != latest.snapshot_id);
     return latest;
   }
-  return failure(fmt::format(
-      "its branch {} was rolled back or replaced, and has no snapshot of this connector left. Stop the connector and "
-      "remove the table property {}. Then write all records again with DELETE /connectors/NAME/offsets, or continue "
-      "without them by setting the current offsets with PATCH",
-      branch, property));
+  return failure(
+      fmt::format("its branch {} was rolled back or replaced, and has no snapshot of this connector left. Stop the "
+                  "connector and remove the table property {}. Then, to write all records again, reset the offsets "
+                  "with DELETE /connectors/NAME/offsets. To continue without those records, confirm the current "
+                  "offsets with PATCH /connectors/NAME/offsets",
+                  branch, property));
 }
 
 std::int64_t StoredOffsets::last_sequence_number() const {

@@ -169,11 +169,12 @@ RowConverter::Converted RowConverter::convert_struct(const Field& column, const 
     Converted converted = convert(column.children[*slot], member.value, member.schema);
     if (converted && omissions != nullptr && omissions->is_captured &&
         changes_text(column.children[*slot], member.value)) {
-      return std::unexpected(Mismatch{.path = joined(member.name, ""),
-                                      .reason = fmt::format("has a string that its column of type {} would change",
-                                                            column.children[*slot].type_name()),
-                                      .is_general = true,
-                                      .is_type = true});
+      return std::unexpected(
+          Mismatch{.path = joined(member.name, ""),
+                   .reason = fmt::format("has a string that its column of type {} cannot store unchanged",
+                                         column.children[*slot].type_name()),
+                   .is_general = true,
+                   .is_type = true});
     }
     if (!converted) {
       converted.error().path = joined(member.name, converted.error().path);
@@ -224,7 +225,7 @@ RowConverter::Converted RowConverter::convert_items(const Field& column, const V
   if (column.kind == Kind::list) return Value::array(std::move(slots));
   Value map = Value::map(std::move(slots));
   if (map.size() == value.size()) return map;
-  return std::unexpected(Mismatch{.reason = "has keys that are equal in the type of its column"});
+  return std::unexpected(Mismatch{.reason = "has map keys that become equal when converted to the column's type"});
 }
 
 }  // namespace highwater::connect::iceberg

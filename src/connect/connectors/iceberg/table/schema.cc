@@ -138,7 +138,8 @@ Result<void> collect_names(const Field& parent, const std::string& prefix, Colum
   for (const Field& child : parent.children) {
     const std::string name = prefix + child.name;
     if (child.name.empty() || name.size() > max_bytes)
-      return failure(fmt::format("the name of a field is empty, or longer than {} bytes with its parents", max_bytes));
+      return failure(fmt::format(
+          "the name of a field is empty, or longer than {} bytes including the names of its parent fields", max_bytes));
     if (!names.exact.insert(name).second) return failure(fmt::format("two columns would be named {}", printable(name)));
     const auto [other, is_new] = names.folded.emplace(folded_name(name), &child);
     if (!is_new && (child.id == no_id || other->second->id == no_id)) {

@@ -147,28 +147,30 @@ void add_address_keys(std::vector<ConfigKey>& keys) {
               {
                   {url_key, string, required, "JDBC URL: jdbc:postgresql://HOST:PORT/DATABASE, or mysql or mariadb."},
                   {"connection.password", password, unset, "The user's password."},
-                  {"highwater.silence.timeout.ms", int32, "60000", "Reconnect after this much silence.", "", 100},
+                  {"highwater.silence.timeout.ms", int32, "60000",
+                   "Reconnect after this time without a response from the server.", "", 100},
               });
 }
 
 void add_confluent_address_keys(std::vector<ConfigKey>& keys) {
   using enum KeyType;
   add_address_keys(keys);
-  keys.insert(
-      keys.end(),
-      {
-          {"connection.user", string, unset, "The database user."},
-          {"connection.sslpassword", password, unset, "The password of the client's key."},
-          {"db.timezone", string, "UTC", "Time zone for timestamp columns that have no zone."},
-          {"quote.sql.identifiers", string, "always", "With never, PostgreSQL names are lowercased.", "always,never"},
-          {"dialect.name", string, unset, "SQL dialect; must match connection.url."},
-          refused_key("jdbc.credentials.provider.class", "Use connection.password, with a config provider.",
-                      "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
-          {"date.calendar.system", unused, unset, "Dates are proleptic Gregorian, as in PostgreSQL."},
-          {"connection.attempts", unused, unset, "Use errors.retry.timeout."},
-          {"connection.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
-          {property_prefix, string, unset, "A parameter, as in connection.url."},
-      });
+  keys.insert(keys.end(),
+              {
+                  {"connection.user", string, unset, "The database user."},
+                  {"connection.sslpassword", password, unset, "The password of the client's key."},
+                  {"db.timezone", string, "UTC", "Time zone for timestamp columns that have no zone."},
+                  {"quote.sql.identifiers", string, "always",
+                   "Whether to quote identifiers; with 'never', names are lowercased in PostgreSQL.", "always,never"},
+                  {"dialect.name", string, unset, "SQL dialect; must match connection.url."},
+                  refused_key("jdbc.credentials.provider.class", "Use connection.password, with a config provider.",
+                              "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
+                  {"date.calendar.system", unused, unset, "Dates are proleptic Gregorian, as in PostgreSQL."},
+                  {"connection.attempts", unused, unset, "Use errors.retry.timeout."},
+                  {"connection.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
+                  {property_prefix, string, unset,
+                   "A connection parameter; equivalent to the same parameter in connection.url."},
+              });
 }
 
 Address read_address(Config& config, std::string_view user_key, Access access) {
@@ -187,7 +189,9 @@ Address read_address(Config& config, std::string_view user_key, Access access) {
   const std::string_view dialect = address.mysql ? "MySqlDatabaseDialect" : "PostgreSqlDatabaseDialect";
   const std::string& named = config.text("dialect.name");
   if (!named.empty() && !http::equals_ignoring_case(named.substr(named.rfind('.') + 1), dialect))
-    config.reject("dialect.name", fmt::format("connection.url needs {}; remove the key", dialect));
+    config.reject(
+        "dialect.name",
+        fmt::format("connection.url needs {}; remove this setting to select the dialect automatically", dialect));
   return address;
 }
 

@@ -167,7 +167,7 @@ class UrlReader {
       return false;
     if (name.contains("ssl") || name.contains("tls") || name.contains("keystore") || name.contains("truststore"))
       return failure(
-          "a parameter for TLS is not supported; use sslMode, trustCertificateKeyStoreUrl and "
+          "one of the TLS parameters is not supported; use sslMode, trustCertificateKeyStoreUrl and "
           "clientCertificateKeyStoreUrl");
     return false;
   }
@@ -215,7 +215,9 @@ Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds 
   HW_TRY(reader.finish(is_mariadb ? mysql::Flavor::mariadb : mysql::Flavor::mysql));
   const bool has_authorities = address.stores.contains("database.ssl.truststore") || !address.settings.ca_file.empty();
   if (has_authorities && address.settings.tls < TlsMode::verify_ca)
-    return failure("trusted certificates are given, but none is checked; set sslMode=VERIFY_CA or VERIFY_IDENTITY");
+    return failure(
+        "trusted CA certificates are configured, but this sslMode does not verify the server's certificate; set "
+        "sslMode=VERIFY_CA or VERIFY_IDENTITY");
   return address;
 }
 

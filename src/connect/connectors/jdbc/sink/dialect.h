@@ -129,9 +129,9 @@ inline const Dialect& dialect_of(const Options& options) {
 
 // The text of a gap. Topics are not ordered among each other, so a cascade can reach rows that the source has kept.
 inline constexpr std::string_view cascade_gap =
-    "Rows that reference it, directly or not, may be missing or changed: the sink has deleted from it, and a foreign "
-    "key has ON DELETE CASCADE, SET NULL or SET DEFAULT. Make that NO ACTION in the copy, and include the referencing "
-    "tables in the repair";
+    "Rows that reference this table, directly or indirectly, may be missing or changed: the sink has deleted rows from "
+    "this table, and a foreign key has ON DELETE CASCADE, SET NULL or SET DEFAULT. Change the foreign key to NO ACTION "
+    "in the target database, and include the referencing tables in the repair";
 
 // -- For the implementations --
 

@@ -372,7 +372,7 @@ class MysqlDatabase final : public Database {
     if (error.is_retriable() || !cause) return std::unexpected(error);
     Refusal refusal{.reason = error.text, .cause = *cause, .is_foreign_key = is_foreign_key_error(code)};
     if (options_.hides_values) refusal.reason = fmt::format("the server refused the row (error {})", code);
-    if (code == my::other_row_error) refusal.reason = "a row with another key has its value in a unique index";
+    if (code == my::other_row_error) refusal.reason = "a row with another key has the same value in a unique index";
     // An insert that is delivered again, unless the server has chosen the key.
     if (code == codes::duplicate_key && statement.mode == InsertMode::insert) {
       const bool is_generated =
@@ -580,7 +580,8 @@ class MysqlDatabase final : public Database {
       return {};
     }
     return fatal(
-        fmt::format("the table {} does not take the record's columns; two of them may have one name", statement.table));
+        fmt::format("the table {} does not accept the record's columns; two of the columns may have the same name",
+                    statement.table));
   }
 
   TypeRules type_rules() const {
@@ -660,8 +661,9 @@ Result<std::string> checked_mysql_name(std::string_view name, const Options& /*o
   const auto is_refused = [](char byte) { return byte == 0 || (byte & 0xf8) == 0xf0; };
   if (name.empty() || std::cmp_greater(characters, mysql::max_name_characters) || !is_utf8(name) ||
       name.ends_with(' ') || std::ranges::any_of(name, is_refused)) {
-    return failure(fmt::format("the name \"{}\" is not 1 to {} characters up to U+FFFF without a final space",
-                               printable(name.substr(0, 200)), mysql::max_name_characters));
+    return failure(
+        fmt::format("the name \"{}\" must have 1 to {} characters, none above U+FFFF, and must not end with a space",
+                    printable(name.substr(0, 200)), mysql::max_name_characters));
   }
   return std::string(name);
 }

@@ -99,7 +99,8 @@ class Literal {
   // Called for a value that the column cannot hold exactly.
   Result<void> round() const {
     if (options_.may_round && !target_.is_key) return {};
-    return failure(fmt::format("a column of type {} would round it; change the column", target_.type));
+    return failure(
+        fmt::format("a column of type {} would round it; change the column to a more precise type", target_.type));
   }
 
   Result<void> append_logical(const Value& value, const LogicalType& type) {

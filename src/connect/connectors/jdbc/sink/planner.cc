@@ -52,7 +52,8 @@ Result<std::optional<RowChange>> Planner::read(const Record& record) {
     // A tombstone names neither a table nor a row's fields. The delete event before it has done the work.
     const bool needs_event = names_source_ || options_.key_mode == KeyMode::record_value;
     if (!options_.deletes || (needs_event && record.value.value.is_null())) return std::nullopt;
-    if (options_.key_mode == KeyMode::record_value && row.value.is_null()) return failure("the delete has no old row");
+    if (options_.key_mode == KeyMode::record_value && row.value.is_null())
+      return failure("the delete event does not contain the old row");
   }
   if (action != Action::truncate && options_.key_mode == KeyMode::record_key && record.key.value.is_null())
     return failure("the key is null");
@@ -94,9 +95,9 @@ Result<const Statement*> Planner::without_missing(Planned& planned, RowChange& c
     if (column.source != Column::Source::value_field || !std::ranges::binary_search(fields, column.field)) continue;
     if (!replaces_rows && is_text(column.schema)) continue;
     if (!replaces_rows || i < statement.key_count) {
-      return failure(
-          fmt::format("the source did not send the unchanged value of {}; give its table REPLICA IDENTITY FULL",
-                      printable(column.name)));
+      return failure(fmt::format(
+          "the source did not send the unchanged value of {}; set REPLICA IDENTITY FULL on the source table",
+          printable(column.name)));
     }
     omitted.push_back(i);
     change.missing.push_back(column.field);

@@ -555,8 +555,8 @@ Refusal PostgresDatabase::refusal_of(const postgres::Rows& error, const Step& st
   refusal.reason += advice;
   if (error.sql_state() == "23502" && step.change && changes[*step.change].has_null_key())
     refusal.reason +=
-        ". Its key has a null, as the NULL group of a view does. Use COALESCE in the view, or give the table UNIQUE "
-        "NULLS NOT DISTINCT in place of its primary key and NOT NULL";
+        ". The record's key contains a null, for example from a view that groups by a nullable column. Use COALESCE in "
+        "the view, or give the table UNIQUE NULLS NOT DISTINCT in place of its primary key and NOT NULL";
   return refusal;
 }
 
@@ -603,7 +603,7 @@ TaskResult<PostgresDatabase::Attempt> PostgresDatabase::read_results(std::span<c
 
 Result<std::string> checked_name(std::string_view name, const Options& options) {
   if (name.empty() || name.size() > postgres::max_name_bytes || name.contains('\0') || !is_utf8(name))
-    return failure(fmt::format("the name \"{}\" is not 1 to {} bytes of text", printable(name.substr(0, 200)),
+    return failure(fmt::format("the name \"{}\" must be 1 to {} bytes of UTF-8 text", printable(name.substr(0, 200)),
                                postgres::max_name_bytes));
   return options.keeps_case ? std::string(name) : http::to_lower(name);
 }

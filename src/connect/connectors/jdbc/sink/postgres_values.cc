@@ -121,7 +121,7 @@ Result<void> append_point(std::string& out, const Value& point, const Schema& sc
   const auto x = schema.field_index("x");
   const auto y = schema.field_index("y");
   if (!x || !y || !serde::is_number(point[*x].type()) || !serde::is_number(point[*y].type()))
-    return failure("it is a point without x and y");
+    return failure("it is a point without the fields \"x\" and \"y\"");
   out += fmt::format("({},{})", serde::double_text(point[*x].as_double()), serde::double_text(point[*y].as_double()));
   return {};
 }
@@ -132,7 +132,8 @@ Result<void> append_geometry(std::string& out, const Value& value, const Schema&
   constexpr char has_system = 0x20;
   const auto wkb = schema.field_index("wkb");
   const auto srid = schema.field_index("srid");
-  if (!wkb || value[*wkb].as_string().size() < header_bytes) return failure("it is a geometry without wkb");
+  if (!wkb || value[*wkb].as_string().size() < header_bytes)
+    return failure("it is a geometry without the field \"wkb\"");
   std::string bytes(value[*wkb].as_string());
   const bool is_little_endian = bytes[0] != 0;
   char& flags = bytes[is_little_endian ? 4 : 1];
@@ -152,7 +153,7 @@ Result<void> append_sparse_vector(std::string& out, const Value& value, const Sc
   const auto dimensions = schema.field_index("dimensions");
   const auto vector = schema.field_index("vector");
   if (!dimensions || !vector || value[*vector].type() != Type::map)
-    return failure("it is a sparse vector without dimensions and vector");
+    return failure("it is a sparse vector without the fields \"dimensions\" and \"vector\"");
   const auto items = value[*vector].items();
   out += '{';
   for (std::size_t i = 0; i + 1 < items.size(); i += 2)
@@ -267,7 +268,8 @@ Result<void> append_logical(std::string& out, const Value& value, const Schema& 
       return {};
     case Form::bits:
       if (kind == Kind::bytea) break;
-      if (kind == Kind::number || kind == Kind::money || kind == Kind::json) return failure("bits are not numeric");
+      if (kind == Kind::number || kind == Kind::money || kind == Kind::json)
+        return failure("a bit string cannot be written to a numeric, money or JSON column");
       return append_bits(out, value.as_string(), kind == Kind::varbit ? 0 : fixed_length(schema).value_or(0));
     case Form::point:
       if (kind == Kind::other) return append_point(out, value, schema);
@@ -457,7 +459,7 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
                          : append_logical(out, value, schema, *type, target.kind, options));
   const bool is_same_float = target.limit == Target::Limit::single && value.type() == Type::float32;
   if (target.limit != Target::Limit::none && !is_same_float && is_rounded(std::string_view(out).substr(start), target))
-    return failure("its column would round it; change the column");
+    return failure("its column would round it; change the column to a more precise type");
   if (target.kind == Kind::money) localize_money(out, start, target.decimal_point);
   return {};
 }

@@ -61,7 +61,9 @@ Result<std::vector<Column>> key_columns(const Record& record, const Schema& row,
   const Schema& key = record.key.schema;
   if (key.type() == Type::structure && !key.fields().empty()) return named_fields(key, names, Source::key_field);
   if (!key || serde::is_container(key.type())) return failure("the primary key needs a record key with a schema");
-  if (names.size() != 1) return failure("a key that is not a struct needs exactly one primary key field as its name");
+  if (names.size() != 1)
+    return failure(
+        "the record key is not a struct, so exactly one primary key field must be configured to name its column");
   return std::vector<Column>{{names[0], key, Source::key}};
 }
 
@@ -152,7 +154,7 @@ Result<Statement> Statement::plan(Action action, std::string table, const Record
   for (Column& column : statement.columns) {
     HW_ASSIGN(auto name, dialect.checked_name(column.name, options));
     if (names.count(*names.insert(dialect.column_id(name))) > 1)
-      return failure(fmt::format("two fields are the column {}", printable(name)));
+      return failure(fmt::format("two fields map to the same column {}", printable(name)));
     column.name = std::move(name);
   }
   if (options.is_debezium) add_source_names(statement.columns, std::move(names), options);

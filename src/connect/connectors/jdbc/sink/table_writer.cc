@@ -149,8 +149,8 @@ TaskResult<bool> TableWriter::check_list(const std::string& name, Table& table) 
     has_changed = true;
   }
   if (answer.refusal)
-    context_.report_warning(fmt::format("Cannot use {}, which has the origins of the rows of {}: {}", table.list, name,
-                                        answer.refusal->reason));
+    context_.report_warning(fmt::format("Cannot use {}, which records the source table of each row of {}: {}",
+                                        table.list, name, answer.refusal->reason));
   if (!answer.refusal) table.list_keys = std::move(keys);
   return has_changed;
 }
@@ -178,10 +178,11 @@ TaskResult<std::string> TableWriter::create_list(const Statement& statement, con
   const KeyColumns keys = key_columns_of(statement, table.state, dialect_).value_or(KeyColumns());
   HW_ASSIGN(const Database::Answer answer, database_->run(create_list_sql(quoted, keys, dialect_)));
   if (!answer.refusal) return name;
-  context_.report_warning(fmt::format(
-      "The table {} has several origins, but a table with the origin of each row cannot be created: {}. So a delete "
-      "removes a row of any origin, and a truncate event only the rows that the topic still has",
-      statement.table, answer.refusal->reason));
+  context_.report_warning(
+      fmt::format("The table {} has several source tables, but the helper table that records the source of each row "
+                  "cannot be created: {}. As a result, a delete removes the row regardless of its source table, and a "
+                  "truncate event removes only the rows whose records are still in the topic",
+                  statement.table, answer.refusal->reason));
   return "";
 }
 
@@ -231,7 +232,8 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
     HW_TRY(gaps_.report_missing_list(name));
   }
   if (is_stored && wanted.first != change.origin.name && !table.origins.is_shared)
-    context_.log().info("The table {} has rows of {}, and now also of {}", name, wanted.first, change.origin.name);
+    context_.log().info("The table {} has rows of {}, and now also receives rows of {}", name, wanted.first,
+                        change.origin.name);
   if (is_stored) HW_TRY(database_->inspect(name));
   return is_stored;
 }

@@ -19,8 +19,9 @@ FROM pg_settings WHERE name = 'TimeZone')";
 TaskResult<std::string> check_row_security(postgres::Connection& connection) {
   HW_ASSIGN(const std::string secured, postgres_catalog::list_secured_relations(connection));
   if (secured.empty()) return "";
-  return fmt::format("Row-level security on {} may hide rows from the connector's user. To read all, give it BYPASSRLS",
-                     secured);
+  return fmt::format(
+      "Row-level security on {} may hide rows from the connector's user. To read all rows, give the user BYPASSRLS",
+      secured);
 }
 
 TaskResult<ServerZone> server_zone(postgres::Connection& connection, const Options& options) {

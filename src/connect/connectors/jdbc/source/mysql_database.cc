@@ -216,7 +216,7 @@ class MysqlReader final : public TableReader {
     if (found->uncommitted) last = keys_->last_before(*found->uncommitted);
     const auto awaited = found->uncommitted ? std::optional(last) : std::nullopt;
     if (std::exchange(awaited_, awaited) != awaited) awaited_since_ms_ = now_ms;
-    if (awaited_) wait_for("a transaction that has written to it", now_ms - awaited_since_ms_, now_ms);
+    if (awaited_) wait_for("a transaction that has written to the table", now_ms - awaited_since_ms_, now_ms);
     const std::string missed = keys_->among(found->missed);
     // New rows would push the other missed ones out of the recent keys.
     if (found->missed.size() == RecentRows::max_missed) wait_for("", 0, now_ms);
@@ -373,8 +373,8 @@ class MysqlDatabase final : public Database {
     if (!probe && probe.error().is_retriable()) return std::unexpected(probe.error());
     if (!probe) {
       context_.log().warn(
-          "The user lacks the PROCESS privilege, so the source cannot wait for running statements. It misses the rows "
-          "of one that runs for over {} ms before it writes them; grant PROCESS, or use timestamp.delay.interval.ms",
+          "The user lacks the PROCESS privilege, so the source cannot wait for running statements. Rows are missed if "
+          "a statement runs for over {} ms before it writes them; grant PROCESS, or use timestamp.delay.interval.ms",
           options_.open_transaction_wait_ms);
     }
     return {};

@@ -154,7 +154,8 @@ Options read_options(Config& config) {
   if (config.has("query.masked") && !config.text("query").empty())
     config.reject("query", "cannot be combined with query.masked");
   if (!options.query.empty() && options.topic_prefix.empty())
-    config.warn("topic.prefix", "is the topic of the query; without it, a transform must name one");
+    config.warn("topic.prefix",
+                "is empty, but names the topic for the query's rows; set it, or set the topic with a transform");
   if (const auto zone = datetime::TimeZone::find(config.text("db.timezone"))) {
     options.zone = *zone;
   } else {

@@ -158,8 +158,9 @@ class PostgresReader final : public TableReader {
         parse_instant(xids.text(0, 2), {}).value_or(0) - ((verdict.waited_ms - margin_ms) * 1000);
     for (const OpenTransaction& transaction : verdict.abandoned) {
       if (is_abandoned(transaction)) continue;
-      context_->log().info("No longer waiting for {}. Rows that it still writes to {} are read when it ends",
-                           describe_transaction(transaction), title_);
+      context_->log().info(
+          "No longer waiting for {}. Rows that this transaction writes to {} later are read when it ends",
+          describe_transaction(transaction), title_);
       abandoned_.push_back({transaction.id, delivered_.time_us, seen_us, xids.integer(0, 0)});
     }
   }
@@ -242,8 +243,9 @@ class PostgresDatabase final : public Database {
     HW_ASSIGN(const postgres::Rows standby, connection_->query("SELECT pg_is_in_recovery()"));
     if (standby.flag(0, 0) && !options_.is_bulk() && options_.delay_ms == 0) {
       context_.log().warn(
-          "The server is a standby, which sees a transaction only once it has written. Rows whose id or time was taken "
-          "long before that are not read; use timestamp.delay.interval.ms, or the primary");
+          "The server is a standby, which sees a transaction only after the transaction's first write. Rows whose id "
+          "or timestamp was assigned long before that write are not read; use timestamp.delay.interval.ms, or the "
+          "primary");
     }
     return cursor_.check_server(*connection_, context_.log());
   }

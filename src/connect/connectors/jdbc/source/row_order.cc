@@ -30,9 +30,10 @@ Result<const ResultColumn*> column_named(std::span<const ResultColumn> columns, 
 }
 
 auto admits_null(std::string_view name) {
-  return failure(fmt::format(
-      "its column {} is nullable, and such rows would not be read; make it NOT NULL, or set validate.non.null=false",
-      name));
+  return failure(
+      fmt::format("its column {} is nullable, and rows with NULL in that column would not be read; make it NOT NULL, "
+                  "or set validate.non.null=false",
+                  name));
 }
 
 }  // namespace
@@ -72,7 +73,7 @@ Result<void> RowOrder::find_time(std::span<const ResultColumn> columns, const Ta
 Result<void> RowOrder::find_id(std::span<const ResultColumn> columns, const TableName& table) {
   const std::vector<std::string>& names = options_->id_column.of(table);
   const auto serial = std::ranges::find_if(columns, &ResultColumn::is_serial);
-  if (names.size() > 1) return failure("only one column can be the incrementing one");
+  if (names.size() > 1) return failure("only one incrementing column is allowed");
   if (names.empty() && serial == columns.end()) return failure("it has no serial column; set incrementing.column.name");
   HW_ASSIGN(const ResultColumn* const column, column_named(columns, names.empty() ? serial->name : names.front()));
   if (!jdbc::is_in("int1,int2,int4,int8,numeric", column->type))

@@ -59,9 +59,11 @@ std::unexpected<TaskError> TableReader::cannot_read(TaskError error) const {
 }
 
 std::unexpected<TaskError> TableReader::ids_began_again(std::string_view evidence) const {
-  return cannot_read({.text = fmt::format("the offset is {}, but {}, so the table was restarted or restored; reset the "
-                                          "connector's offsets, or PATCH this one to the last id that is delivered",
-                                          *delivered_.id, evidence)});
+  return cannot_read(
+      {.text = fmt::format(
+           "the offset is {}, but {}, so the table was restarted or restored; reset the connector's offsets, or set "
+           "this table's offset to the last delivered id with PATCH /connectors/NAME/offsets",
+           *delivered_.id, evidence)});
 }
 
 TaskResult<> TableReader::follow_samples(RowSamples now, std::int64_t server_start, IdIssuer issuer) {
@@ -189,7 +191,8 @@ TaskResult<bool> TableReader::read(SourceBatch& batch, std::int64_t now_ms) {
 
 TaskResult<> TableReader::append_row(const std::optional<Position>& position, SourceBatch& batch) {
   if (order_ && !position)
-    return context_->reject(fmt::format("A row of {} has a timestamp or id that no offset can hold", title_));
+    return context_->reject(
+        fmt::format("A row of {} has a timestamp or id that cannot be stored in an offset", title_));
   auto value = format_->read(cells_);
   if (!value) {
     return context_->reject(fmt::format("A row of {}{}: {}", title_,

@@ -260,7 +260,7 @@ Result<void> Decoder::State::read_other_body(Cursor& in) {
       return yield(Ignored{});
     default:
       if ((event_.header.flags & ignorable_flag) != 0) return yield(Ignored{});
-      return failure("the type is unknown, and may hold changes");
+      return failure("the event type is unknown, and the event may contain changes");
   }
 }
 

@@ -41,8 +41,8 @@ std::string json_text(const std::string& binary, const std::string& changes = ""
 
 TEST_CASE("an unknown event fails unless it is flagged as ignorable") {
   CHECK(problem_of({event_of(99, "x")}) ==
-        "the binlog event of type 99 that ends at position 500 cannot be read: the type is unknown, and may hold "
-        "changes");
+        "the binlog event of type 99 that ends at position 500 cannot be read: the event type is unknown, and the "
+        "event may contain changes");
   CHECK(problem_of({event_of(99, "x", 0x80)}) == "none");
 }
 

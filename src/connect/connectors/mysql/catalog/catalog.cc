@@ -50,7 +50,8 @@ TaskResult<std::string> describe_unsynced_commits(mysql::Connection& connection)
   }
   if (settings.empty()) return "";
   return fmt::format(
-      "The server has {}, so a crash can undo commits that this source has already sent. With 1, it syncs each commit",
+      "The server has {}, so a crash can undo commits that this source has already sent. Set the value to 1 to sync "
+      "each commit to disk",
       settings);
 }
 

@@ -355,8 +355,8 @@ std::unexpected<TaskError> Connection::Session::error() {
   if (wait_error_) return std::unexpected(*wait_error_);
   if (last_code != CR_PLUGIN_NOT_ALLOWED) return reported;
   return fatal(
-      "MySQL: the account's authentication plug-in is not supported. One that needs the password in clear text works "
-      "only with the TLS mode required or above");
+      "MySQL: the account's authentication plug-in is not supported. A plug-in that needs the password in clear text "
+      "works only with the TLS mode 'required' or a stricter one");
 }
 
 std::unexpected<TaskError> Connection::Session::server_error(unsigned code, std::string_view state,

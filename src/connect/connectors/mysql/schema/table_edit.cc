@@ -44,7 +44,8 @@ bool is_filled(const Column& column) {
 }
 
 std::unexpected<Failure> no_column(std::string_view name) {
-  return failure("the statement names the column " + printable(name) + ", which the known definition lacks");
+  return failure("the statement names the column " + printable(name) +
+                 ", which is not in the connector's definition of the table");
 }
 
 bool starts_with_parts(const Index& index, const Index& start) {
@@ -187,7 +188,8 @@ class Editor {
   // CONVERT TO keeps the labels, as in Debezium. The servers keep their bytes instead, which garbles non-ASCII labels.
   Result<void> finish_columns() {
     for (const Slot& slot : slots_) {
-      if (table_.find(slot.name)) return failure("the known definition already has a column " + printable(slot.name));
+      if (table_.find(slot.name))
+        return failure("the connector's definition of the table already has a column " + printable(slot.name));
       Column& column = table_.columns.emplace_back(*slot.column);
       column.name = slot.name;
       if (column.charset.empty()) set_charset(column, table_.charset);
@@ -236,7 +238,7 @@ class Editor {
     table_.row_start = "row_start";
     table_.row_end = "row_end";
     for (const std::string& name : {table_.row_start, table_.row_end}) {
-      if (table_.find(name)) return failure("the known definition already has a column " + name);
+      if (table_.find(name)) return failure("the connector's definition of the table already has a column " + name);
       table_.columns.push_back({.name = name,
                                 .type = DataType::timestamp,
                                 .type_name = "TIMESTAMP",
@@ -254,7 +256,8 @@ class Editor {
     for (const TableEdit::Drop& drop : edit_.dropped_indexes) {
       // Only a key's index matters, so a name that the server chose differently is otherwise harmless.
       if (unique_key_identifies && !drop.conditional && !find_named(old_.indexes, drop.name, &Index::name)) {
-        return failure("the statement drops the index " + printable(drop.name) + ", which the known definition lacks");
+        return failure("the statement drops the index " + printable(drop.name) +
+                       ", which is not in the connector's definition of the table");
       }
     }
     for (Index index : old_.indexes) {

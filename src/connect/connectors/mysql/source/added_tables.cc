@@ -45,15 +45,16 @@ TaskResult<> follow_filters(const capture::StoredFilters& filters, const Positio
     const std::string name = id.to_string();
     if (filters.left_out_table(name, "database")) {
       if (earlier.may_have(name, options) && options.snapshot_mode != "no_data")
-        HW_TRY(incremental.on_event(id, doubtful_rows, name + " may have changed while the filters left it out"));
+        HW_TRY(incremental.on_event(id, doubtful_rows, name + " may have changed while the table filters excluded it"));
       const bool is_in_snapshot = options.snapshot_tables.empty() || options.snapshot_tables.matches(name);
       if (is_in_snapshot && may_have_rows(connection, id) && capture::reads_added_table(name, gaps))
         HW_TRY(incremental.on_event(id, gained_rows, name + " has rows from before it was added to the filters"));
     } else if (const auto definition = schemas.catalog().find(id); definition && filters.have_other_columns()) {
       const auto columns = map_items(definition->columns, &mysql_schema::Column::name);
       if (filters.left_out_any(name, columns))
-        HW_TRY(incremental.on_event(id, altered_values,
-                                    "The earlier events of " + name + " lack a column that the filters have now"));
+        HW_TRY(incremental.on_event(
+            id, altered_values,
+            "The earlier events of " + name + " lack a column that the column filters now include"));
     }
   }
   return {};

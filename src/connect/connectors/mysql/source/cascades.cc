@@ -57,7 +57,9 @@ TaskResult<> Cascades::add_child(const TableId& id) {
     children_.erase(id);
   } else if (options_.captures(id) && children_.insert(id).second) {
     context_.log().warn("{}{}", unlogged_key(id),
-                        is_read_again(id, options_) ? "; it is read again when the key may have cascaded" : "");
+                        is_read_again(id, options_)
+                            ? "; the table is read again whenever the foreign key may have changed its rows"
+                            : "");
   }
   return {};
 }

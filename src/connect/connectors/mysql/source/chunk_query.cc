@@ -236,7 +236,8 @@ TaskResult<> ChunkQuery::read_keys(const std::string& query, Chunk& chunk) {
     HW_ASSIGN(const std::span<const mysql::TextCell> cells, connection_->next_row());
     if (cells.empty()) return {};
     // The key of message.key.columns need not be unique.
-    if (chunk.keys->size() == 100 * capture::KeyList::max_keys) return fatal("too many rows have the signal's keys");
+    if (chunk.keys->size() == 100 * capture::KeyList::max_keys)
+      return fatal("too many rows match the keys that the signal lists");
     chunk.keys->emplace_back(cells.begin(), cells.end());
   }
 }

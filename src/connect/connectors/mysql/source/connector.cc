@@ -67,7 +67,8 @@ Keys capture_keys() {
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},
       {"boolean.type", string, unset, "The class TinyIntOneToBooleanConverter."},
       {"boolean.selector", list, unset, "Regexes for the columns to convert to boolean; default: all."},
-      {"boolean.length.checker", boolean, "true", "With false, a TINYINT of any length is converted."},
+      {"boolean.length.checker", boolean, "true",
+       "If false, a TINYINT of any length is converted to boolean, not only TINYINT(1)."},
   };
 }
 
@@ -107,9 +108,10 @@ Keys refused_keys() {
       {"database.trustCertificateKeyStoreUrl", "database.clientCertificateKeyStoreUrl", "database.serverSslCert",
        "database.serverRSAPublicKeyFile", "database.tlsVersions", "database.enabledTLSProtocols"},
       tls);
-  add_refused_keys(keys, {"database.socketFactory", "database.authenticationPlugins"},
-                   "Log in with database.password or database.ssl.keystore, if need be through the provider's proxy.");
-  keys.push_back(refused_key("driver.", "Use the keys that begin with database."));
+  add_refused_keys(
+      keys, {"database.socketFactory", "database.authenticationPlugins"},
+      "Log in with database.password or database.ssl.keystore, if necessary through the cloud provider's proxy.");
+  keys.push_back(refused_key("driver.", "Use the database.* settings instead."));
   return keys;
 }
 
@@ -127,9 +129,10 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"snapshot.max.threads", "snapshot.locking.mode.custom.name", "snapshot.tables.order.by.row.count",
                    "min.row.count.to.stream.results"},
-                  "A snapshot streams the tables by name in one transaction.");
+                  "A snapshot streams the tables in order of name, in one transaction.");
   add_unused_keys(keys, {"snapshot.new.tables"}, "Read a newly captured table with an incremental snapshot.");
-  add_unused_keys(keys, {"incremental.snapshot.allow.schema.changes"}, "Changes of columns are always followed.");
+  add_unused_keys(keys, {"incremental.snapshot.allow.schema.changes"},
+                  "Schema changes are always supported during an incremental snapshot.");
   add_unused_keys(keys, {"binlog.buffer.size"}, "Rows that were rolled back are always left out.");
   add_unused_keys(keys, {"event.deserialization.failure.handling.mode", "inconsistent.schema.handling.mode"},
                   "Rows of a captured table that cannot be read always fail the task.");
@@ -139,11 +142,11 @@ Keys unused_keys() {
       "TIMESTAMP is always read in UTC.");
   add_unused_keys(
       keys, {"driver.characterEncoding", "driver.useUnicode", "driver.zeroDateTimeBehavior", "driver.tinyInt1isBit"},
-      "Values are read by the definitions of their columns.");
+      "Values are decoded according to their column definitions.");
   add_unused_keys(keys, {"database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval"},
                   "Set database.ssl.mode to verify the server.");
   add_unused_keys(keys, {"database.dbname", "schema.include.list", "schema.exclude.list", "schema.whitelist"},
-                  "Debezium ignores it for MySQL too; see database.include.list.");
+                  "Debezium ignores this setting for MySQL too; see database.include.list.");
   add_unused_keys(keys, {"include.unknown.datatypes"}, "Every type is captured.");
   add_unused_keys(keys,
                   {"database.jdbc.driver", "database.server.id.offset", "connector.adapter",

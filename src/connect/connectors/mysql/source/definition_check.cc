@@ -77,8 +77,8 @@ TaskResult<> DefinitionCheck::read_statements(const Position& from, const Coordi
                   {.on_statement = on_statement}, options_, context_));
   searched_ = to;
   if (later_bytes_ <= max_later_bytes) return {};
-  return fatal("A definition cannot be checked, because more than 256 MiB of DDL follow " + from.at.text() + "; " +
-               std::string(capture::reset_remedy));
+  return fatal("A table definition cannot be checked, because more than 256 MiB of DDL follow " + from.at.text() +
+               "; " + std::string(capture::reset_remedy));
 }
 
 DefinitionCheck::Verdict DefinitionCheck::judge(mysql_schema::Catalog catalog, TemporaryTables temporary_tables) const {

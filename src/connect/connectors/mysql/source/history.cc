@@ -62,7 +62,7 @@ TaskResult<> History::recover(const Offset& offset, mysql_schema::Catalog& catal
     if (effect) cascades.follow(record.ddl, catalog.server(), record.session, *effect);
     if (effect || options_.skips_unreadable_ddl) return {};
     return unusable(
-        fmt::format("has a statement at offset {} that cannot be followed: {}", received.offset, effect.error().text));
+        fmt::format("has a statement at offset {} that cannot be applied: {}", received.offset, effect.error().text));
   }));
   catalog.set_version(release);
   if (applied != selection->numbers.size()) return unusable("lost records while it was read");
@@ -141,7 +141,7 @@ TaskResult<> History::flush() {
   if (std::exchange(was_recreated_, false))
     context_.log().error(
         "The schema history topic {} has lost its records, as after a deletion. The task continues, but its next start "
-        "needs snapshot.mode=recovery; set that before a captured table is altered while the task is down",
+        "needs snapshot.mode=recovery; if the task stops, restart it in that mode before any captured table is altered",
         options_.history_topic);
   return {};
 }

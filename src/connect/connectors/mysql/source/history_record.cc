@@ -25,7 +25,8 @@ std::optional<HistoryId> parse_history_id(std::string_view text) {
 
 Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   HW_ASSIGN(const Json json, Json::parse(text));
-  if (!json["source"].is_object() || !json["position"].is_object()) return failure("it lacks source or position");
+  if (!json["source"].is_object() || !json["position"].is_object())
+    return failure("it lacks the field \"source\" or \"position\"");
   HistoryRecord record{.prefix = json["source"]["server"].text(),
                        .is_snapshot = json["position"].contains("snapshot"),
                        .ddl = json["ddl"].text(),

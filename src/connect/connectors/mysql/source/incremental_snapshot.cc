@@ -46,7 +46,7 @@ TaskResult<Cells> order_cells(const Table& table, const std::string& surrogate_k
   Cells cells = definition.key.empty() ? event_key_cells(table) : unique_cells(definition);
   if (!surrogate_key.empty()) {
     const auto cell = definition.find(replace_all(replace_all(surrogate_key, "`", ""), "\"", ""));
-    if (!cell) return fatal(TaskError::Cause::no_row_order, "its surrogate-key is not a column");
+    if (!cell) return fatal(TaskError::Cause::no_row_order, "the signal's surrogate-key is not a column of the table");
     cells = {*cell};
   }
   if (cells.empty())
@@ -382,7 +382,7 @@ TaskResult<> IncrementalSnapshot::advance_scan(const Position& position, SourceB
   scan_->on_batch(position, batch);
   if (scan_->phase() == spoiled) {
     discard_window();
-    delay("a pause in writes to it, or for the read lock");
+    delay("a pause in writes to the table, or for the read lock");
     return {};
   }
   if (scan_->phase() == ready) {

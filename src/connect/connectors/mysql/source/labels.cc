@@ -45,7 +45,8 @@ TaskResult<std::vector<std::string>> read_labels(mysql::Connection& connection, 
       query += copy;
     }
     HW_ASSIGN(const mysql::Rows rows, connection.query(query));
-    if (as_printed(rows.text(0, 0)) != as_printed(labels[i])) return fatal("The labels have changed on the server");
+    if (as_printed(rows.text(0, 0)) != as_printed(labels[i]))
+      return fatal("The ENUM or SET labels have changed on the server");
     labels[i] = rows.text(0, 0);
   }
   return labels;

@@ -38,7 +38,8 @@ class ObstacleSearch {
     // The source can read those tables again, so only an explicit highwater.copy is refused.
     add(options_.has_copy_setting ? found_.obstacles : found_.risks, cascading_,
         "A foreign key changes rows of {} when a parent row is deleted, and the server does not write those changes to "
-        "the binlog; remove the action, use MySQL 9.6, or add the tables to highwater.incomplete.tables");
+        "the binlog; remove the foreign key's ON DELETE action, use MySQL 9.6, or add the tables to "
+        "highwater.incomplete.tables");
     if (!options_.is_copy) return std::move(found_);
     add(found_.risks, keyless_, "A sink can apply only inserts to a table without a key: {}");
     add(found_.risks, unsigned_columns_,

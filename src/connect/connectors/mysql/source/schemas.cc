@@ -170,11 +170,10 @@ TaskResult<> Schemas::check_inherited_charset(const Statement& statement, const 
     return catalog.apply(statement.sql, session) ? catalog.find(id) : nullptr;
   };
   if (!options_.captures(id) || has_same_rows(created_with("latin1").get(), created_with("utf8mb4").get())) return {};
-  return gaps_.report(
-      id.to_string(),
-      fmt::format("The text of {} has the character set of its database, which is gone or hidden from the user, and "
-                  "may differ from the server's",
-                  id.to_string()));
+  return gaps_.report(id.to_string(),
+                      fmt::format("The text columns of {} may be decoded incorrectly: they use the default character "
+                                  "set of their database, which was dropped or is hidden from the user",
+                                  id.to_string()));
 }
 
 TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates& at, const Position& after,
@@ -288,9 +287,9 @@ TaskResult<> Schemas::adopt_labels(const mysql_binlog::TableMap& map, const Posi
     const TaskResult<> fetched = fetch_labels(id, column, position);
     if (fetched) continue;
     const std::string problem = fmt::format(
-        "A label of {} has a '?', which the server also prints for a character beyond U+FFFF. If it is a '?', add the "
-        "column to highwater.literal.label.columns. Reading the label, for which MySQL needs the CREATE TEMPORARY "
-        "TABLES privilege, failed: {}",
+        "An ENUM or SET label of {} has a '?', which the server also prints for a character beyond U+FFFF. If the "
+        "label really contains a '?', add the column to highwater.literal.label.columns. Reading the label, for which "
+        "MySQL needs the CREATE TEMPORARY TABLES privilege, failed: {}",
         name, fetched.error().text);
     if (fetched.error().is_retriable()) return retriable(problem);
     HW_TRY(gaps_.report(id.to_string(), problem));

@@ -84,8 +84,8 @@ TaskResult<> Snapshot::start_table(const TableId& id, std::vector<Record>& recor
   if (key == capture::HasKey::no && (is_unlocked || view_.sees_later_commits)) has_later_keyless_rows_ = true;
   if (is_unlocked)
     context_.log().warn(
-        "The table {} has no transactions, so its rows can include changes that the stream then "
-        "repeats; snapshot.locking.mode=extended prevents that",
+        "The table {} is not transactional, so its snapshot can include changes that are then sent again from the "
+        "binlog; snapshot.locking.mode=extended prevents that",
         name);
   std::string source = mysql::quote_name(id.database, id.table);
   if (const auto query = options_.snapshot_queries.find(name); query != options_.snapshot_queries.end()) {

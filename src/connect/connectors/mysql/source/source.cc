@@ -183,8 +183,8 @@ class BinlogSource final : public CaptureTask {
   }
 
   bool give_up_offset(const TaskError& cause) const {
-    context_.log().warn("Taking a new snapshot{}. {}", options_.is_copy ? "" : ", which does not show deleted rows",
-                        cause.text);
+    context_.log().warn("Taking a new snapshot{}. {}",
+                        options_.is_copy ? "" : ", which sends no events for deleted rows", cause.text);
     return false;
   }
 
@@ -251,7 +251,8 @@ class BinlogSource final : public CaptureTask {
     if (!options_.is_copy) {
       if (!options_.skips('d'))
         HW_TRY(gaps_.report(capture::Gaps::all_tables,
-                            "A new snapshot has replaced a lost part of the binlog, and does not show deleted rows"));
+                            "A new snapshot has replaced a lost part of the binlog, and sends no events for the rows "
+                            "that were deleted in that part"));
       return start_anew(connection);
     }
     const TaskResult<> recovered = schemas_->recover(stored);

@@ -133,7 +133,7 @@ Result<std::vector<mysql_binlog::ColumnFormat>> Table::formats_for(const mysql_b
   for (std::size_t cell = 0; cell < columns.size(); ++cell) {
     mysql_binlog::ColumnFormat& format = formats[cell];
     if (map.has_names && definition_->find(format.name) != cell)
-      return in_column(columns[cell].name, {"the binlog calls it " + printable(format.name)});
+      return in_column(columns[cell].name, {"its name in the binlog is " + printable(format.name)});
     if (format.type == old_time || format.type == old_datetime || format.type == old_timestamp)
       format.scale = static_cast<std::uint8_t>(columns[cell].length.value_or(0));
     if (!types_[cell]) continue;

@@ -100,7 +100,7 @@ TaskResult<> TemporaryTables::forget_one(const Coordinates& at) {
   return report(id,
                 fmt::format("At {}, the binlog has more than {} temporary tables with captured names such as {}",
                             at.text(), max_tables, id.to_string()),
-                "set the connector's offset to its file and pos alone");
+                "edit the connector's offset so that it has only the fields \"file\" and \"pos\"");
 }
 
 TaskResult<> TemporaryTables::refuse_if_captured(const Effect& effect, const Coordinates& at) {

@@ -72,7 +72,7 @@ void add_moves(const mysql_schema::Effect& effect, const std::string& at, std::v
     } else if (definition_before(effect, to)) {
       found.push_back({to, TableEvent::replaced, problem + ", and the earlier rows get no delete events"});
     } else {
-      found.push_back({to, TableEvent::gained_rows, problem + ", with rows that have no events"});
+      found.push_back({to, TableEvent::gained_rows, problem + ", and its existing rows were not sent to Kafka"});
     }
   }
 }

@@ -159,7 +159,8 @@ Result<Value> ColumnType::convert(mysql_binlog::Bits bits) const {
 }
 
 Result<Value> ColumnType::convert(mysql_binlog::EnumIndex label) const {
-  if (label.index > column_.labels.size()) return failure("the value is a label that the definition lacks");
+  if (label.index > column_.labels.size())
+    return failure("the value is an ENUM label that is not in the column's definition");
   return Value::string(label.index == 0 ? std::string_view() : column_.labels[label.index - 1U]);
 }
 
@@ -167,7 +168,8 @@ Result<Value> ColumnType::convert(mysql_binlog::SetMembers members) const {
   std::string text;
   for (std::uint64_t mask = members.mask; mask != 0; mask &= mask - 1) {
     const auto index = static_cast<std::size_t>(std::countr_zero(mask));
-    if (index >= column_.labels.size()) return failure("the value has a member that the definition lacks");
+    if (index >= column_.labels.size())
+      return failure("the value has a SET member that is not in the column's definition");
     if (!text.empty()) text += ',';
     text += column_.labels[index];
   }

@@ -40,11 +40,11 @@ TaskResult<> check_generated_columns(const Relation& relation, const Attributes&
     const std::string& name = attribute.column.name;
     if (!attribute.is_generated || has_column(relation, attribute)) continue;
     if (!options.key_cells(table, {&name, 1}).empty())
-      return fatal(fmt::format("message.key.columns names {}, which is no replicated column of {}", name, table));
+      return fatal(fmt::format("message.key.columns names {}, which is not a replicated column of {}", name, table));
     if (options.columns.admits(table + "." + name))
       log.warn(
-          "Leaving out the generated column {}.{}. PostgreSQL publishes stored ones since release 18, if the "
-          "publication has publish_generated_columns = stored",
+          "Leaving out the generated column {}.{}. PostgreSQL publishes stored generated columns since release 18, if "
+          "the publication has publish_generated_columns = stored",
           table, name);
   }
   return {};
@@ -171,8 +171,9 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
     if (const auto first = create(KeyFormat::first);
         first && first->events().key_schema() != table.events().key_schema())
       return fatal(
-          fmt::format("the keys of {} depend on highwater.key.format, which the edited offset does not specify; set it "
-                      "to the key_format of the earlier offset, to 1 if that had none, or to 2 if it was Debezium's",
+          fmt::format("the keys of {} depend on highwater.key.format, which the edited offset does not specify; set "
+                      "highwater.key.format to the earlier offset's \"key_format\", to 1 if that offset had no such "
+                      "field, or to 2 if Debezium wrote that offset",
                       full_name(relation)));
   }
   return table;

@@ -101,7 +101,7 @@ TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connectio
     HW_ASSIGN(const postgres::Rows any, connection.query(whole_query() + " LIMIT 1"));
     if (any.size() == 0 && request_.is_required) return "";
     return fatal(TaskError::Cause::no_row_order,
-                 !request_.surrogate_key.empty() ? "its surrogate-key is not a NOT NULL column"
+                 !request_.surrogate_key.empty() ? "the signal's surrogate-key is not a NOT NULL column"
                  : request_.is_required          ? "it has no key, so consumers would get rows twice"
                                                  : "it has no key; name a column as the signal's surrogate-key");
   }

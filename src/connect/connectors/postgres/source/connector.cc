@@ -30,7 +30,7 @@ Keys server_keys() {
        "pgoutput,decoderbufs,wal2json,wal2json_rds,wal2json_streaming,wal2json_rds_streaming"},
       {"slot.name", string, "debezium", "The replication slot. Each connector needs its own."},
       {"slot.failover", boolean, "false", "Create a slot that PostgreSQL 17 and later copy to standbys."},
-      {"slot.drop.on.stop", boolean, "false", "The slot is always kept."},
+      {"slot.drop.on.stop", boolean, "false", "Has no effect: the replication slot is kept when the connector stops."},
       {"publication.name", string, "dbz_publication", "Publication name."},
       {"publication.autocreate.mode", string, "all_tables", "What a new publication contains.",
        "all_tables,filtered,no_tables,disabled"},
@@ -56,7 +56,8 @@ Keys capture_keys() {
       {"interval.handling.mode", string, "numeric", "How intervals are represented.", "numeric,string"},
       {"hstore.handling.mode", string, "json", "How hstore is represented.", "json,map"},
       {"highwater.text.types", list, unset, "Regexes for the types to emit as text, as in timetz,_int4."},
-      {"unavailable.value.placeholder", string, cdc::default_placeholder, "Marks an unchanged TOAST value."},
+      {"unavailable.value.placeholder", string, cdc::default_placeholder,
+       "Placeholder that is sent for an unchanged TOAST value."},
   };
 }
 
@@ -90,7 +91,7 @@ Keys refused_keys() {
       refused_key("post.processors", "For unchanged TOAST values, set REPLICA IDENTITY FULL."),
       refused_key("message.prefix.include.list", "Logical messages are not read; use an outbox table."),
       refused_key("slot.stream.params", "Choose tables with the publication and table.include.list."),
-      refused_key("driver.", "Use the keys that begin with database."),
+      refused_key("driver.", "Use the database.* settings instead."),
   };
   add_refused_keys(keys,
                    {"database.sslhostnameverifier", "database.sslpasswordcallback", "database.sslfactoryarg",
@@ -98,7 +99,7 @@ Keys refused_keys() {
                    tls);
   add_refused_keys(
       keys, {"database.socketFactory", "database.authenticationPluginClassName", "database.connection.factory.class"},
-      "Log in with database.password or database.sslcert, if need be through the provider's proxy.");
+      "Log in with database.password or database.sslcert, if necessary through the cloud provider's proxy.");
   return keys;
 }
 
@@ -114,10 +115,10 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"snapshot.max.threads", "snapshot.locking.mode", "snapshot.locking.mode.custom.name",
                    "snapshot.isolation.mode", "snapshot.tables.order.by.row.count"},
-                  "A snapshot reads the tables by name in one transaction, and blocks no writes.");
+                  "A snapshot reads the tables in order of name, in one transaction, and blocks no writes.");
   add_unused_keys(
       keys, {"read.only", "incremental.snapshot.watermarking.strategy", "incremental.snapshot.allow.schema.changes"},
-      "Incremental snapshots never write to the database, and follow changes of columns.");
+      "Incremental snapshots never write to the database, and always support schema changes.");
   add_unused_keys(keys,
                   {"include.schema.changes", "include.schema.comments", "schema.history.", "database.history",
                    "database.history.", "schema.refresh.mode"},
@@ -125,7 +126,7 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"database.server.id", "database.include.list", "database.exclude.list", "database.whitelist",
                    "database.blacklist", "database.schema"},
-                  "Debezium ignores it for PostgreSQL too; see database.dbname and schema.include.list.");
+                  "Debezium ignores this setting for PostgreSQL too; see database.dbname and schema.include.list.");
   add_unused_keys(keys, {"xmin.fetch.interval.ms"}, "See the connector's status, offsets and log.");
   add_unused_keys(keys, {"message.prefix.exclude.list"}, "Logical messages are not read.");
   return keys;

@@ -81,7 +81,8 @@ class SlotHandover {
     }
     if (offset_ == nullptr && options_.snapshot_mode != "no_data")
       handover_.notes.emplace_back(
-          "The connector has no committed offset. Unless it commits one on stopping, it takes a snapshot.");
+          "The connector has no committed offset. Unless it commits an offset when it stops, it will take a snapshot "
+          "after the migration.");
     // The validation of the configuration reports the risks.
     Findings findings;
     Options resumed = options_;
@@ -90,8 +91,9 @@ class SlotHandover {
     for (const std::string& text : findings.obstacles) handover_.obstacles.push_back(text + ".");
     if (findings.obstacles.empty()) HW_TRY(check_position());
     if (!has_other_plugin()) return {};
-    handover_.notes.push_back(fmt::format("The publication {} is set up, and the slot {} is converted from {}.",
-                                          options_.publication, options_.slot, slot_->plugin));
+    handover_.notes.push_back(
+        fmt::format("The migration sets up the publication {}, and converts the slot {} from {} to pgoutput.",
+                    options_.publication, options_.slot, slot_->plugin));
     return check_conversion();
   }
 
@@ -107,10 +109,11 @@ class SlotHandover {
     const bool is_passed = !stored->is_own && stored->lsn < slot_->restart;
     if (gap.empty() && is_passed)
       handover_.notes.emplace_back(
-          "It continues at its slot, which is beyond its offset. That is normal for idle tables; but if the slot was "
-          "created again while they changed, those changes are missing.");
+          "The connector will continue at the position of its replication slot, which is beyond its offset. This is "
+          "normal for idle tables, but if the slot was recreated while the tables changed, those changes are missing.");
     if (gap.empty()) return {};
-    std::string& text = handover_.obstacles.emplace_back(fmt::format("It could not continue, because {}.", gap));
+    std::string& text = handover_.obstacles.emplace_back(
+        fmt::format("The connector would be unable to resume from its offset, because {}.", gap));
     if (is_passed)
       text += fmt::format(
           R"( If its tables were only idle in between, stop it and set its offset to {{"lsn": {}, "ts_usec": 0}}.)",
@@ -138,7 +141,8 @@ class SlotHandover {
   TaskResult<> check_conversion() {
     HW_ASSIGN(const auto publication, postgres_catalog::find_publication(connection_, options_.publication));
     if (!publication && options_.publication_mode == "all_tables")
-      handover_.obstacles.emplace_back("It would publish all tables; set publication.autocreate.mode=filtered.");
+      handover_.obstacles.emplace_back(
+          "The connector would publish all tables; set publication.autocreate.mode=filtered.");
     const bool adds_tables = options_.publication_mode == "filtered";
     HW_ASSIGN(const std::vector<CapturedTable> tables, list_tables(connection_, options_));
     for (const CapturedTable& table : tables)
@@ -152,7 +156,8 @@ class SlotHandover {
     HW_ASSIGN(const auto full, connection_.query("SELECT count(*) >= current_setting('max_replication_slots')::int "
                                                  "FROM pg_replication_slots"));
     if (full.flag(0, 0))
-      handover_.obstacles.emplace_back("The conversion needs a free slot; raise max_replication_slots.");
+      handover_.obstacles.emplace_back(
+          "The conversion to pgoutput needs a free replication slot; raise max_replication_slots.");
     return {};
   }
 
@@ -202,8 +207,9 @@ class SlotHandover {
                                             fmt::arg("operations", operations), fmt::arg("tables", ids))));
     if (undelivered.size() > 0)
       handover_.awaited =
-          "the old connector to commit the changes that are older than the publication. It must be running, and "
-          "commits every offset.flush.interval.ms. If a transform dropped its last event, change a captured row";
+          "the old connector to commit the changes that are older than the publication. That connector must be "
+          "running, and commits every offset.flush.interval.ms. If a transform dropped its last event, change a row of "
+          "a captured table to produce a new event";
     return drop(probe);
   }
 
@@ -285,8 +291,9 @@ class SlotHandover {
       // A failure must not block the way back.
       const auto sent = find_sent_change(*stored);
       if (!sent)
-        handover_.notes.push_back("Debezium repeats the start of a transaction, which cannot be read: " +
-                                  sent.error().text);
+        handover_.notes.push_back(
+            "Debezium will send the start of a transaction again, because that transaction cannot be read: " +
+            sent.error().text);
       set_offset(stored->lsn, sent.value_or(std::nullopt));
     }
     std::erase_if(handover_.offsets, [](const SourceOffset& entry) { return entry.partition.contains("tables_of"); });

@@ -250,7 +250,7 @@ void IncrementalSnapshot::wait(Wait reason) {
   if (reason == Wait::lock) cause = "a lock";
   if (reason == Wait::commit) cause = "a commit to become visible";
   if (reason == Wait::standby) cause = "a pause in the standby's WAL replay";
-  if (reason == Wait::writers && is_repeated) cause = "the end of a transaction that has written to it";
+  if (reason == Wait::writers && is_repeated) cause = "the end of a transaction that has written to the table";
   context_.report_waiting(
       cause.empty() ? queue_.refusal
                     : fmt::format("The incremental snapshot of {} waits for {}", queue_.requests.front().table, cause));
@@ -289,8 +289,9 @@ TaskResult<> IncrementalSnapshot::on_failure(const TaskError& error) {
   if (request.is_required && is_missing) {
     postpone_first("");
   } else if (request.is_required && options_.is_copy && error.sql_state == states::insufficient_privilege) {
-    postpone_first(fmt::format("{} has rows without events, which are sent once the connector's user may read them: {}",
-                               request.table, error.text));
+    postpone_first(fmt::format(
+        "{} has rows that were not sent to Kafka; they are sent once the connector's user may read them: {}",
+        request.table, error.text));
   } else if (is_missing) {
     queue_.skip_first(context_.log());
     on_queue_change();

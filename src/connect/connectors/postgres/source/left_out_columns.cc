@@ -18,8 +18,8 @@ std::vector<std::string> describe_left_out_columns(const CapturedTable& table, c
     if (std::ranges::any_of(options.masks, [&](const auto& mask) { return mask.columns.matches(column); })) continue;
     if (sent == published.end() && attribute.is_generated)
       problems.push_back(fmt::format(
-          "The generated column {} is not published. That needs PostgreSQL 18 and publish_generated_columns = stored; "
-          "otherwise generate it in the copy too, and list it in column.exclude.list",
+          "The generated column {} is not published. Publishing it needs PostgreSQL 18 and publish_generated_columns = "
+          "stored; otherwise generate the column in the target table too, and list it in column.exclude.list",
           column));
     if (sent != published.end() && !events.uses(static_cast<std::size_t>(sent - published.begin())))
       problems.push_back(fmt::format(

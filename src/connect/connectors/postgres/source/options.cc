@@ -19,7 +19,7 @@ std::vector<TableRule> read_replica_identities(Config& config) {
     for (std::size_t i = 0; i < value.size() && value[i] != ' '; ++i)
       value[i] = static_cast<char>(std::toupper(static_cast<unsigned char>(value[i])));
     if (value != "DEFAULT" && value != "FULL" && value != "NOTHING" && !value.starts_with("INDEX "))
-      config.reject(key, "an identity is DEFAULT, FULL, NOTHING or INDEX NAME");
+      config.reject(key, "a replica identity must be DEFAULT, FULL, NOTHING or INDEX NAME");
   }
   return rules;
 }
@@ -85,7 +85,7 @@ Options::Options(Config& config)
     config.warn("slot.drop.on.stop",
                 "has no effect. The slot retains the log until you call pg_drop_replication_slot.");
   if (types.placeholder.starts_with("hex:"))
-    config.reject("unavailable.value.placeholder", "hex: is not supported; use a text");
+    config.reject("unavailable.value.placeholder", "the prefix 'hex:' is not supported; use plain text");
 }
 
 bool Options::captures(const std::string& schema, const std::string& table) const {

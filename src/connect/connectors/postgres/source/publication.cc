@@ -151,7 +151,8 @@ TaskResult<> add_member(Connection& connection, const CatalogTable& table, const
   // The owner may have published the partitions for a user who cannot alter the publication.
   if (added || added.error().is_retriable() || !table.is_partitioned || table.published_leaves < table.leaves)
     return added;
-  log.warn("Later partitions of {} will not be published: {}", full_name(table.relation), added.error().text);
+  log.warn("Partitions that are added to {} later will not be published: {}", full_name(table.relation),
+           added.error().text);
   return {};
 }
 
@@ -209,8 +210,9 @@ std::string naming_problem(const CatalogTable& table, const CatalogTables& table
   const std::string name = full_name(table.relation);
   const CatalogTable& owner = owner_of(table, tables, options);
   if (!owner.is_captured && options.tables.is_include_list())
-    return fmt::format("The changes of the partition {} are published as those of {}; add that to table.include.list",
-                       name, full_name(owner.relation));
+    return fmt::format(
+        "The changes of the partition {} are published as those of {}; add the latter table to table.include.list",
+        name, full_name(owner.relation));
   if (!owner.is_published && table.leaves > 0 && table.captured_leaves == 0 &&
       (table.published_leaves > 0 || (options.publication_mode == "filtered" && !options.publishes_via_root)))
     return fmt::format(

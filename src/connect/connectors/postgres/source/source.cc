@@ -202,7 +202,7 @@ class ChangeSource final : public CaptureTask {
                             earlier_slot),
           capture::lost_log_remedy));
     context_.log().warn("Taking a new snapshot{}, because {}",
-                        options_.is_copy ? "" : ", which does not show deleted rows", gap);
+                        options_.is_copy ? "" : ", which sends no events for deleted rows", gap);
     return {};
   }
 

@@ -107,7 +107,7 @@ TaskResult<> StreamTables::fill_moved_row(const StreamTable& table, std::uint32_
   if (is_dropped || (rows && !rows->flag(0, 1))) return {};
   if (!rows)
     return gaps_->report(full_name(relation),
-                         fmt::format("Cannot read the large values of a row of {} with a new key: {}",
+                         fmt::format("Cannot read the large values of a row of {} whose key was changed: {}",
                                      full_name(relation), rows.error().text));
   filled_.resize(missing.size());
   for (std::size_t i = 0; i < missing.size(); ++i) {

@@ -124,8 +124,9 @@ Result<Value> Table::read_cell(const capture::Column& column, const Cell& cell) 
   } else if (auto value = known.type->parse(cell.text)) {
     return std::move(*value);
   }
-  return failure(fmt::format("the value of the column {} does not fit {}; highwater.text.types={} would send its text",
-                             printable(column.name), field.with_optional(false).to_string(), known.name));
+  return failure(
+      fmt::format("the value of the column {} does not fit {}; set highwater.text.types={} to send the value as text",
+                  printable(column.name), field.with_optional(false).to_string(), known.name));
 }
 
 Result<Value> Table::read_value(const Tuple* tuple, const Tuple* previous) const {
@@ -239,8 +240,8 @@ Result<void> Table::append_events(const Change& change, const Origin& origin, st
     if (converted && loss_.empty() && change.after != nullptr && (*change.after)[cell].kind == Cell::Kind::text &&
         cells_[cell].type->loses((*change.after)[cell].text))
       loss_ = fmt::format(
-          "Events of {} lack the months, the zone or the leading zeros of the column {}; list {} in "
-          "highwater.text.types",
+          "Events of {} lack the months, the time zone or the leading zeros of values in the column {}; to send the "
+          "exact values as text, list {} in highwater.text.types",
           full_name(), printable(column), cells_[cell].name);
   if (converted || !options_->substitutes_values) return converted;
   const Tuple before = without_bad_values(change.before);
@@ -248,8 +249,9 @@ Result<void> Table::append_events(const Change& change, const Origin& origin, st
   const Result<void> repeated = convert({change.operation, change.before == nullptr ? nullptr : &before,
                                          change.after == nullptr ? nullptr : &after, change.is_before_partial},
                                         origin, records);
-  loss_ = repeated ? fmt::format("An event of {} has null, because {}", full_name(), converted.error().text)
-                   : fmt::format("A row of {} has no event, because {}", full_name(), repeated.error().text);
+  loss_ = repeated ? fmt::format("An event of {} has null in place of a value, because {}", full_name(),
+                                 converted.error().text)
+                   : fmt::format("No event was sent for a row of {}, because {}", full_name(), repeated.error().text);
   return {};
 }
 

@@ -40,7 +40,7 @@ bool was_away(const postgres_catalog::Versions& known, const postgres_catalog::V
 }
 
 std::string describe_lost_partition(const std::string& table) {
-  return table + " has lost a partition, whose rows get no events";
+  return table + " has lost a partition, and no delete events are sent for that partition's rows";
 }
 
 std::string describe_new_file(const CapturedTable& table) {
@@ -290,13 +290,13 @@ TaskResult<> TableWatch::check_settings(Check& check, std::span<const CapturedTa
     const std::string name = full_name(table.relation);
     if (was_changed && table.is_published)
       HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
-                      "The publication had other settings for a while, and may have left out changes of " + name));
+                      "The publication temporarily had other settings, and may have left out changes of " + name));
     if (!filters_ || !filters_->have_other_columns() || !table.is_published) continue;
     HW_ASSIGN(const Attributes attributes, list_attributes(check.connection, table.relation));
     const auto columns = map_items(attributes, [&](const Attribute& attribute) { return attribute.column.name; });
     if (filters_->left_out_any(name, columns))
       HW_TRY(on_event(check.connection, table, TableEvent::altered_values,
-                      "The earlier events of " + name + " lack a column that the filters have now"));
+                      "The earlier events of " + name + " lack a column that the column filters now include"));
   }
   if (std::exchange(publication_version_, version) != version) has_changed_ = true;
   return {};
@@ -453,7 +453,7 @@ TaskResult<> TableWatch::follow(postgres::Connection& connection, const Captured
   }
   if (table.is_published && known.has_events) {
     HW_TRY(on_event(connection, table, TableEvent::replaced,
-                    is_same ? name + " had another name, or was not published, for a while"
+                    is_same ? name + " temporarily had another name, or was not published"
                             : "Another table now has the name " + name));
   } else if (table.is_published) {
     HW_TRY(on_new_rows(connection, table));
@@ -486,7 +486,7 @@ TaskResult<> TableWatch::follow_streamed(Check& check, const CapturedTable& tabl
       HW_TRY(on_event(check.connection, table, TableEvent::replaced, "Another table has had the name " + name));
     } else if (change.partition == StreamedTable::under_other_name) {
       HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
-                      name + " was a partition for a while, and its events had another table's name"));
+                      name + " was temporarily a partition of another table, and its events had another table's name"));
     } else if (change.is_truncate) {
       known.files.on_truncate(transaction);
     } else if (change.partition != 0 && std::ranges::count(table.partitions, change.partition) == 0) {
@@ -507,7 +507,7 @@ TaskResult<bool> TableWatch::follow_files(Check& check, const CapturedTable& tab
   const bool was_detached = is_followed && files.follow_partitions(table.heaps, check.blank);
   if (was_detached)
     HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
-                    "A partition of " + name + " was detached for a while, and may have changed without events"));
+                    "A partition of " + name + " was temporarily detached, and may have changed without events"));
   if (!is_followed || was_detached) files.adopt(table.heaps, check.blank);
   known.files = std::move(files);
   HW_TRY(follow_streamed(check, table, known));
@@ -619,7 +619,7 @@ TaskResult<> TableWatch::on_added_to_filters(Check& check, const CapturedTable& 
   }
   if (check.earlier_events->may_have(name, options_))
     HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
-                    name + " may have changed while the filters left it out"));
+                    name + " may have changed while the table filters excluded it"));
   // A lock on it must not hold up the start.
   if (!options_.is_in_snapshot(name) || (!options_.is_copy && !has_rows(check.connection, table).value_or(true)) ||
       !capture::reads_added_table(name, gaps_))

@@ -60,7 +60,7 @@ void validate_url(Config& config, std::string_view key, std::string_view url) {
 void validate_tls_versions(Config& config, const std::string& tls_prefix) {
   const std::string key = tls_prefix + "ssl.enabled.protocols";
   if (const auto versions = config.list(key); !versions.empty() && std::ranges::count(versions, "TLSv1.2") == 0)
-    config.reject(key, "TLSv1.2 cannot be switched off here; do that at the server");
+    config.reject(key, "TLSv1.2 cannot be disabled in the connector; disable it on the server");
 }
 
 std::string proxy_url(const Config& config, const std::string& prefix, std::string_view user_key) {

@@ -119,9 +119,9 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
   TaskResult<bool> writes_truncate(const RowChange& change) override {
     const auto written = index_of_topic_.find(std::string(change.record->origin->topic));
     if (written != index_of_topic_.end() && written->second != change.table)
-      HW_TRY(gaps().report_rows(
-          written->first, "routed",
-          "Old documents may remain after a truncate event: the topic's records go to other indexes than that event"));
+      HW_TRY(gaps().report_rows(written->first, "routed",
+                                "Old documents may remain after a truncate event: the event was routed to a different "
+                                "index than the topic's other records"));
     return false;
   }
 
@@ -217,15 +217,17 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
       HW_ASSIGN(fields, IndexFields::read(servers_, index, record.value.schema));
     }
     if (!fields.refusal.empty()) {
-      context_.report_warning(fmt::format(
-          "Cannot read the mapping of the index {}: {}. So dates are written in days, which a date field reads as "
-          "milliseconds, and changed types are not noticed. Grant view_index_metadata, and restart the task",
-          index, fields.refusal));
+      context_.report_warning(
+          fmt::format("Cannot read the mapping of the index {}: {}. As a result, dates are written in days since 1970, "
+                      "which a date field reads as milliseconds, and type changes are not detected. Grant "
+                      "view_index_metadata, and restart the task",
+                      index, fields.refusal));
     }
     for (const std::string& path : fields.dates_in_days) {
       context_.report_warning(
-          fmt::format("The date {} is written in days, because the index {} has such dates or the sink may not search "
-                      "it. Unless an ingest pipeline converts them, searches read them as milliseconds. {}",
+          fmt::format("The date {} is written in days since 1970, because the index {} already has dates in that form "
+                      "or the sink is not allowed to search the index. Unless an ingest pipeline converts these "
+                      "values, searches read them as milliseconds. {}",
                       printable(path), index, rebuild_advice));
     }
     if (++learned_schemas_ % max_known_schemas == 0) indexes_.clear();

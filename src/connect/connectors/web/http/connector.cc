@@ -30,13 +30,15 @@ std::vector<ConfigKey> http_sink_keys() {
       {"oauth2.client.id", string, unset, "Client id for OAUTH2."},
       {"oauth2.client.secret", password, unset, "Client secret for OAUTH2."},
       {"oauth2.client.scope", string, unset, "Scope of the token."},
-      {"oauth2.client.auth.mode", string, "header", "Send id and secret in a header or in the form.", "header,url"},
+      {"oauth2.client.auth.mode", string, "header",
+       "Whether the client id and secret are sent in a header or in the request body.", "header,url"},
       {"oauth2.token.property", string, "access_token", "Response field that contains the token."},
       HW_CONNECTOR_TLS_KEYS("https."),
       HW_CONNECTOR_JAVA_TLS_KEYS("https."),
       {"behavior.on.error", string, "fail", "Whether a rejected record fails the task (fail) or is skipped.",
        "fail,log,ignore"},
-      {"batch.key.pattern", string, unset, "Batch only records for which this ${topic}/${key} pattern is equal."},
+      {"batch.key.pattern", string, unset,
+       "A pattern with ${topic} and ${key}; only records for which it expands to the same text are batched together."},
       {"regex.patterns", string, unset, "Regular expressions whose matches in each value are replaced."},
       {"regex.replacements", string, unset, "One replacement per pattern; may use $1, ${topic} and ${key}."},
       {"regex.separator", string, "~", "Separator for regex.patterns and regex.replacements."},
@@ -46,11 +48,11 @@ std::vector<ConfigKey> http_sink_keys() {
       {"http.proxy.password", password, unset, "Password for the proxy."},
       {"oauth2.client.headers", password, unset, "Headers for the token endpoint, as name:value."},
       {"oauth2.client.header.separator", string, "|", "Separator for oauth2.client.headers."},
-      refused_key("sensitive.headers", "Use headers, whose value is hidden too."),
+      refused_key("sensitive.headers", "Use the setting 'headers', whose value is also hidden."),
       refused_key("oauth2.jwt.enabled", "Use oauth2.client.secret.", "false"),
       refused_key("https.host.verifier.enabled", "Set https.ssl.endpoint.identification.algorithm to the empty value.",
                   "true"),
-      {"oauth2.jwt.", unused, unset, "It applies only to oauth2.jwt.enabled."},
+      {"oauth2.jwt.", unused, unset, "This setting applies only to oauth2.jwt.enabled."},
       {"report.errors.as", unused, unset, "Refused records go to the dead letter queue."},
       {"retry.backoff.policy", unused, unset, "The back-off doubles up to errors.retry.delay.max.ms."},
       {"max.retries", unused, unset, "Use errors.retry.timeout."},
@@ -87,7 +89,7 @@ void validate_http_sink(Config& config) {
   if (const auto statuses = http_sink::parse_statuses(config.text("retry.on.status.codes")); !statuses)
     config.reject("retry.on.status.codes", statuses.error().text);
   if (config.text("behavior.on.null.values") == "delete" && !url.contains("${key}"))
-    config.reject("behavior.on.null.values", "delete needs ${key} in http.api.url");
+    config.reject("behavior.on.null.values", "the value 'delete' needs ${key} in http.api.url");
   validate_login(config, "BASIC", {"connection.user", "connection.password"});
   validate_login(config, "OAUTH2", {"oauth2.token.url", "oauth2.client.id", "oauth2.client.secret"});
   if (config.text("auth.type") == "OAUTH2")

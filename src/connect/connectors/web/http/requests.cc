@@ -42,7 +42,8 @@ Result<std::string> expand_url(std::string_view pattern, const Record& record) {
   if (!url.contains("${key}")) return url;
   const std::string key = key_text(record);
   // Servers resolve dot segments even when they are encoded.
-  if (key.empty() || key == "." || key == "..") return failure("the URL needs a key that is not null, empty or dots");
+  if (key.empty() || key == "." || key == "..")
+    return failure("the URL needs a key, and the record key must not be null, empty, '.' or '..'");
   return replace_all(url, "${key}", http::escape(key));
 }
 
