@@ -35,7 +35,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return "the database ignores case or accents, but comparisons, joins and groups here do not. Use LOWER() on both "
              "sides.";
     case enumeration:
-      return "the database orders an enum as it was declared, but here it is ordered as text. Order by a CASE.";
+      return "the database orders an enum as it was declared, but here it is ordered as text. To get the declared "
+             "order, order by a CASE expression.";
     case money:
       return "the database rounds products and quotients of money to cents. Use ROUND() here.";
     case interval:

@@ -107,7 +107,7 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
     // INSERT ... VALUES and the stores of ksqlDB's queries go by position.
     if (after == nullptr || after->role != before.role || after->header_key != before.header_key ||
         (static_cast<std::size_t>(after - replacement.columns.data()) != i && !(may_move && existing.is_view)))
-      return invalid("only value columns may be added, after " + schema_text(existing.columns));
+      return invalid("only value columns may be added, after the existing columns " + schema_text(existing.columns));
     if (existing.is_view && existing.kind == SourceKind::table && is_sum_with_larger_scale(before.type, after->type))
       continue;
     if (before.role != ColumnRole::key && !is_readable_as(before.type, after->type, format))

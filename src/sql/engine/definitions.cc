@@ -22,7 +22,8 @@ SqlResult<char> parse_delimiter(const std::string& text, Position position) {
   if (text == "TAB") return '\t';
   if (text == "SPACE") return ' ';
   if (text.size() == 1 && text[0] > ' ' && text[0] != '"') return text[0];
-  return invalid("A delimiter is 'TAB', 'SPACE' or one visible ASCII character other than a double quote.", position);
+  return invalid("A delimiter must be 'TAB', 'SPACE' or one visible ASCII character other than a double quote.",
+                 position);
 }
 
 SqlResult<void> read_format_options(const WithClause& with, RecordPart part, DataFormat& format) {
@@ -53,7 +54,8 @@ SqlResult<std::optional<SourceWindow>> read_source_window(const WithClause& with
   if (!with.has("WINDOW_TYPE") && !with.has("WINDOW_SIZE")) return std::nullopt;
   HW_ASSIGN(const WindowKind kind, parse_window_kind(with.text("WINDOW_TYPE"), with.position("WINDOW_TYPE")));
   if (kind == WindowKind::session) {
-    if (with.has("WINDOW_SIZE")) return invalid("Session windows have no WINDOW_SIZE.", with.position("WINDOW_SIZE"));
+    if (with.has("WINDOW_SIZE"))
+      return invalid("WINDOW_SIZE cannot be set for session windows.", with.position("WINDOW_SIZE"));
     return SourceWindow{kind, 0};
   }
   const std::int64_t size = parse_duration(with.text("WINDOW_SIZE")).value_or(0);
@@ -68,7 +70,8 @@ SqlResult<void> check_column_definitions(const Statement& statement) {
   for (const ColumnDefinition& column : statement.columns) {
     if (is_system_column(column.name)) return invalid(column.name + " is a reserved column name.", column.position);
     if (column.role == (table ? ColumnRole::key : ColumnRole::primary_key)) {
-      return invalid("A stream has KEY columns, and a table has PRIMARY KEY columns.", column.position);
+      return invalid("Key columns must be declared with KEY in a stream, and with PRIMARY KEY in a table.",
+                     column.position);
     }
   }
   return {};
@@ -260,7 +263,7 @@ class SourceBuilder {
     HW_TRY(check_topic_name(source_.topic, with_.position("KAFKA_TOPIC")));
     const bool expires = source_.kind == SourceKind::stream || source_.window;
     if (!expires && with_.has("RETENTION_MS"))
-      return invalid("A table without windows has no RETENTION_MS.", with_.position("RETENTION_MS"));
+      return invalid("RETENTION_MS cannot be set for a table without windows.", with_.position("RETENTION_MS"));
     std::string policy = expires ? "compact,delete" : "compact";
     // A compacted topic would refuse truncate events, which have no key.
     if (source_.kind == SourceKind::stream || source_.has_envelope) policy = "delete";
@@ -274,11 +277,11 @@ class SourceBuilder {
     HW_ASSIGN(const auto existing, std::move(described));
     if (existing) return use_topic(*existing);
     if (!inherited && !with_.has("PARTITIONS")) {
-      const char* remedy =
-          source_.has_envelope
-              ? "A source connector creates it with the table's first row, or with highwater.copy=true during its "
-                "snapshot. Until then, list the table's columns and set PARTITIONS."
-              : "To create it, set PARTITIONS.";
+      const char* remedy = source_.has_envelope
+                               ? "A source connector creates the topic when it sends the table's first row or, with "
+                                 "highwater.copy=true, during its snapshot. To declare the table before then, list the "
+                                 "table's columns and set PARTITIONS."
+                               : "To create it, set PARTITIONS.";
       return invalid(fmt::format("Topic '{}' does not exist. {}", source_.topic, remedy),
                      with_.position("KAFKA_TOPIC"));
     }

@@ -611,8 +611,9 @@ SqlResult<Applied> Engine::change_owner(const Command& command) {
   if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
   PersistentQuery& query = found->second;
   if (query.successor && command.user != query.creator)
-    return invalid(
-        fmt::format("Query {} is being replaced. Change its owner afterwards, or replace it again.", query.id));
+    return invalid(fmt::format(
+        "Query {} is being replaced. Change its owner after the replacement has finished, or replace the query again.",
+        query.id));
   if (query.kind == PersistentQuery::Kind::create_as_select && source_owner(query.target->name) == query.creator)
     source_owners_[query.target->name] = command.user;
   query.creator = command.user;

@@ -206,7 +206,7 @@ class LookupChooser {
         return invalid(fmt::format("topic '{}' no longer has all of the table's input records.", source->topic));
     }
     if (!is_persistent_ && !reads_history_ && gap != VersionGap::merged && records > max_pushed_history)
-      return invalid("it has too many records.");
+      return invalid("its input has too many records.");
     return {};
   }
 
@@ -252,9 +252,10 @@ SqlResult<void> add_recomputed_tables(Plan& plan, const LookupModes& modes, cons
 SqlResult<void> check_not_recomputed(const std::string& table, const Engine& engine) {
   for (const auto& [id, query] : engine.queries()) {
     if (!query.plan->recomputed.contains(table)) continue;
-    return invalid(fmt::format(
-        "Query {} recomputes {} to look up its versions, and would not reflect the change. Terminate that query first.",
-        id, quote_identifier(table)));
+    return invalid(
+        fmt::format("Query {} computes its own copy of {} to join earlier versions of the rows, and would not reflect "
+                    "the change. Terminate that query first.",
+                    id, quote_identifier(table)));
   }
   return {};
 }

@@ -125,7 +125,7 @@ SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment
     if (!topic || topic->partitions <= source->partitions) continue;
     // These are routed instead.
     if (source->derived || source->window)
-      return invalid(fmt::format("{} is a query's result, or has windows.", quote_identifier(source->name)));
+      return invalid(fmt::format("{} is the result of another query, or is windowed.", quote_identifier(source->name)));
     has_grown = true;
   }
   return has_grown ? SqlResult<void>() : invalid("None of its sources has more partitions than before.");

@@ -132,10 +132,11 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, cons
   const Source& source = *before.sources[0].source;
   if (only_filters_table(running) && only_filters_table(replacement)) {
     if (text_without_filters(running) == text_without_filters(replacement)) return {};
-    return refuse("it stores only the columns that it reads: WHERE may change, if the query reads the same columns");
+    return refuse(
+        "it stores only the columns that it reads: WHERE may change only if the new query reads the same columns");
   }
   if ((running.is_relational || replacement.is_relational) && !(running.is_stateless() && replacement.is_stateless()))
-    return refuse("it has state, and is outside ksqlDB's dialect");
+    return refuse("it has state, and uses SQL features beyond ksqlDB's dialect");
   if (!before.joins.empty() || !after.joins.empty()) return refuse("it has a join");
   if (before.query.window || after.query.window) return refuse("it has a window");
   if (!replacement.reads(source.name)) return refuse("its source differs");

@@ -144,10 +144,9 @@ class TableCopy {
     if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
       change.data = with_earlier_values(change.data, stored->data);
     if (has_unavailable(change.data)) {
-      log_({.text =
-                fmt::format("An update omits a large value, which is NULL until the query reads an event that has it "
-                            "(input {}-{}, offset {})",
-                            table_.source->topic, change.partition, change.offset),
+      log_({.text = fmt::format("An update event omits a large value that did not change; the column is NULL until the "
+                                "query reads an event that contains the value (input {}-{}, offset {})",
+                                table_.source->topic, change.partition, change.offset),
             .is_of_value = true});
     }
     write(name, &change, event.timestamp);

@@ -28,7 +28,9 @@ Delay delay_of(const streams::NodeSpec& node, const BuiltStep& step) {
   const std::string span = span_text(milliseconds);
   if (node.kind == "sort") {
     return {Delay::Kind::sorting, step.name, milliseconds,
-            fmt::format("Rows wait for {} of event time to be sorted, because {}.", span, step.order.cause)};
+            fmt::format("Rows are buffered until event time has advanced by {}, so that they can be sorted by time. "
+                        "This is necessary because {}.",
+                        span, step.order.cause)};
   }
   if (node.kind == "join") {
     return {Delay::Kind::no_partner, step.name, milliseconds,

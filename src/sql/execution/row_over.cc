@@ -221,8 +221,9 @@ class OverOperator {
 
   bool has_room(const std::vector<Entry>& entries) {
     if (entries.size() < max_touched_rows) return true;
-    context_.fail(fmt::format("A row changes the OVER result of more than {} other rows. Use smaller partitions.",
-                              max_touched_rows));
+    context_.fail(fmt::format(
+        "A row changes the OVER result of more than {} other rows. Use a PARTITION BY that yields smaller partitions.",
+        max_touched_rows));
     return false;
   }
 

@@ -167,7 +167,7 @@ NodePtr number_literal(std::string_view text) {
 }
 
 SqlResult<NodePtr> bind_sign(char sign, const NodePtr& operand, Overflow overflow) {
-  if (!operand->type().is_numeric()) return invalid("A sign needs a number, not " + operand->type().text() + ".");
+  if (!operand->type().is_numeric()) return invalid("Unary + and - need a number, not " + operand->type().text() + ".");
   if (sign == '+') return operand;
   return make_node(operand->type(), [operand, overflow, kind = operand->type().kind()](EvalFrame& frame) {
     const Value value = operand->evaluate(frame);

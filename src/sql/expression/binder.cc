@@ -427,7 +427,7 @@ class Binder {
       case ExprKind::in_query:
       case ExprKind::exists_query:
       case ExprKind::scalar_query:
-        return invalid("A subquery cannot be used here. Select its result in a subquery of FROM.");
+        return invalid("A subquery cannot be used here. Select its result in a subquery in the FROM clause.");
       case ExprKind::single_value:
         return single_value_node(args[0], args[1]);
       case ExprKind::column:

@@ -20,7 +20,8 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
     const SqlResult<Value> given = evaluate_as(*call.args[1], TypeKind::bigint);
     distance = given && !given->is_null() ? given->as_int() : -1;
     if (distance < 0 || distance > max_neighbour_distance)
-      return invalid("The distance of " + call.text + " must be a constant from 0 to 100000.", call.args[1]->position);
+      return invalid("The offset argument of " + call.text + " must be a constant from 0 to 100000.",
+                     call.args[1]->position);
   }
   if (call.text == "LAG") distance = -distance;
   std::vector<ExprPtr> values{call.args[0]};
@@ -45,15 +46,17 @@ SqlResult<void> check_frame(const OverCall& over, const Scope& scope) {
   const auto& [is_range, start, end] = over.frame;
   const Position at = over.call->position;
   if (start && !end)
-    return invalid("A frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the order.",
-                   at);
+    return invalid(
+        "A frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the ORDER BY direction "
+        "and the frame instead.",
+        at);
   if (!is_range || (start.value_or(0) == 0 && end.value_or(0) == 0)) return {};
   if (over.window.order_by.size() == 1) {
     HW_ASSIGN(const BoundExpr order, bind_expression(*over.window.order_by[0].expr, scope));
     const Type& type = order.type();
     if (type.is(TypeKind::integer) || type.is(TypeKind::bigint) || type.is(TypeKind::timestamp)) return {};
   }
-  return invalid("RANGE with a distance needs ORDER BY one INTEGER, BIGINT or TIMESTAMP.", at);
+  return invalid("RANGE with an offset needs ORDER BY with exactly one INTEGER, BIGINT or TIMESTAMP expression.", at);
 }
 
 SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {

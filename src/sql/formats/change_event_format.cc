@@ -314,9 +314,10 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   serde::Result<Value> convert_member(const cdc::Member& member, const serde::Schema& target) const {
     const bool is_time = target.type() == serde::Type::timestamp || target.type() == serde::Type::time;
     if (unwraps_ && is_time && serde::is_integer(member.value.type()) && !cdc::time_type_of(member.schema))
-      return serde::record_error("no schema gives the unit of this time; declare it as BIGINT");
+      return serde::record_error(
+          "the unit of this time value is unknown without a schema; declare the column as BIGINT");
     if (part_ == RecordPart::key && would_be_rounded(member, target))
-      return serde::record_error("a key cannot be rounded; declare it as STRING");
+      return serde::record_error("a key cannot be rounded to fit the column's type; declare the column as STRING");
     return convert_captured(member.value, member.schema, target);
   }
 

@@ -111,7 +111,7 @@ Value uuid_text(std::string_view bytes) {
 
 Value random_uuid(const Call& call) {
   std::array<unsigned char, 16> bytes{};
-  if (RAND_bytes(bytes.data(), 16) != 1) return call.fail("OpenSSL has no random bytes");
+  if (RAND_bytes(bytes.data(), 16) != 1) return call.fail("OpenSSL failed to generate random bytes");
   bytes[6] = (bytes[6] & 0x0F) | 0x40;
   bytes[8] = (bytes[8] & 0x3F) | 0x80;
   return uuid_text({reinterpret_cast<const char*>(bytes.data()), bytes.size()});

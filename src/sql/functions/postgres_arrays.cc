@@ -63,7 +63,8 @@ Value series_of(const Call& call) {
   if (step == 0) return call.fail("The step cannot be zero");
   if (is_instant(call.match.types[0]) && call.match.zone.id() != "UTC" &&
       (step >= datetime::ms_per_day || step <= -datetime::ms_per_day))
-    return call.fail("Outside UTC, a step of a day or more must be a literal of days or of months");
+    return call.fail(
+        "In a time zone other than UTC, a step of a day or more must be an INTERVAL literal in days or in months");
   const __int128_t distance = __int128_t{call.integer(1)} - call.integer(0);
   if (distance != 0 && (distance < 0) != (step < 0)) return Value::array({});
   if (distance / step >= max_result_elements) return call.too_large();

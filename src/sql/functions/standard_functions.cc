@@ -108,7 +108,8 @@ Value part_of_interval(const Call& call) {
   const std::optional<TimePart> part = find_time_part(call.text(0), TimePart::epoch);
   const double length = call.number(1);
   if (part == TimePart::epoch) return Value::float64(length / 1000);
-  if (!part || *part > TimePart::day) return call.fail("An interval has the parts SECOND, MINUTE, HOUR, DAY and EPOCH");
+  if (!part || *part > TimePart::day)
+    return call.fail("The part of an interval must be SECOND, MINUTE, HOUR, DAY or EPOCH");
   const std::size_t index = std::to_underlying(*part);
   const double rest =
       part == TimePart::day ? length : std::fmod(length, static_cast<double>(time_part_lengths[index + 1]));
@@ -269,7 +270,7 @@ Value postgres_part(const Call& call) {
     return call.fail("A date has no time of day");
   const std::optional<serde::Decimal> number = exact_part(call, *part);
   if (!number && call.match.types[1].is(TypeKind::time)) return call.fail("A time of day has no date");
-  if (!number) return call.fail("An interval has the parts SECOND, MINUTE, HOUR, DAY and EPOCH");
+  if (!number) return call.fail("The part of an interval must be SECOND, MINUTE, HOUR, DAY or EPOCH");
   return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
 }
 

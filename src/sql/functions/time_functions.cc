@@ -32,7 +32,7 @@ Value format_by_pattern(const Call& call) {
   const auto& pattern = std::get<datetime::DatePattern>(call.compiled[1]);
   const Type& type = call.match.types[0];
   if ((type.is(TypeKind::time) && pattern.has_date_fields()) || (type.is(TypeKind::date) && pattern.has_time_fields()))
-    return call.fail("The pattern has a field that the value lacks");
+    return call.fail("The pattern has a date or time field that the value's type does not have");
   return Value::string(pattern.format(time_argument(call, 0), zone_argument(call, 2)));
 }
 
@@ -40,7 +40,7 @@ Value parse_by_pattern(const Call& call) {
   const auto& pattern = std::get<datetime::DatePattern>(call.compiled[1]);
   const Type& type = call.match.result;
   if (type.is(TypeKind::time) && pattern.has_date_fields())
-    return call.fail("The pattern has a field that the result lacks");
+    return call.fail("The pattern has a date or time field that the result type does not have");
   // A date or a time of day has no zone, so an offset in the text must not move it.
   const bool is_local = type.is(TypeKind::time) || counts_days(type);
   const auto time = is_local ? pattern.parse_local(call.text(0)) : pattern.parse(call.text(0), zone_argument(call, 2));

@@ -105,7 +105,7 @@ Value decode_form_value(const Call& call) {
   std::string text(call.text(0));
   std::ranges::replace(text, '+', ' ');
   const Value decoded = percent_decoded(text);
-  return decoded.is_null() ? call.fail("A % needs two hexadecimal digits") : decoded;
+  return decoded.is_null() ? call.fail("A '%' must be followed by two hexadecimal digits") : decoded;
 }
 
 constexpr auto url_table = std::to_array<ScalarFunction>({

@@ -307,7 +307,7 @@ class ServerConnection final : public Connection {
                       "The query was ended, because no rows were fetched for highwater.http.write.timeout.ms.");
     if (portal->phase != Portal::Phase::done) return begin_transfer({portal, Goal::execute, max_rows});
     if (portal->statement->kind != StatementClass::read)
-      return pg_error(sqlstate::wrong_state, "The portal has run already.");
+      return pg_error(sqlstate::wrong_state, "The portal has already been executed.");
     MessageWriter(out_, 'C').text("SELECT 0");
     return {};
   }
@@ -493,9 +493,9 @@ class ServerConnection final : public Connection {
   void pass_completion(const Message& message, Portal& portal) {
     // A client that disconnects instead of ROLLBACK gets no other sign.
     if (transfer_->changes() && session_.is_in_block() && !session_.has_changes() && wants(Severity::warning))
-      append_report(
-          out_, Severity::warning,
-          {sqlstate::warning, "There are no transactions: each change takes effect at once, without COMMIT."});
+      append_report(out_, Severity::warning,
+                    {sqlstate::warning,
+                     "This server does not support transactions: each change takes effect at once, without COMMIT."});
     if (transfer_->copy) transfer_->copy->end(out_);
     if (FieldReader(message.body).text() == "SELECT") {
       MessageWriter(out_, 'C').text(fmt::format("{} {}", transfer_->copy ? "COPY" : "SELECT", transfer_->rows));

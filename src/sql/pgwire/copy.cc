@@ -65,9 +65,9 @@ struct WrittenOptions {
         std::ranges::any_of(characters + null_text, is_odd) || null_text.contains(characters[0]) ||
         (is_csv ? characters[0] == characters[1] || null_text.contains(characters[1])
                 : std::string_view("\\.abcdefghijklmnopqrstuvwxyz0123456789").contains(characters[0])))
-      return pg_error(
-          sqlstate::invalid_parameter_value,
-          "DELIMITER, QUOTE and ESCAPE of COPY take one ASCII character that the format and NULL do not use.");
+      return pg_error(sqlstate::invalid_parameter_value,
+                      "DELIMITER, QUOTE and ESCAPE of COPY must each be one ASCII character that is not reserved by "
+                      "the format and does not occur in the NULL string.");
     return CopyOptions{style, characters[0], characters[1], characters[2], has_header, quotes_all, null_text};
   }
 };

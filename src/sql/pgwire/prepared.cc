@@ -15,8 +15,9 @@ constexpr std::size_t max_name_bytes = 256;
 
 PgResult<void> check_room(const std::string& name, std::size_t count, std::size_t limit, std::string_view what) {
   if (name.empty() || (name.size() <= max_name_bytes && count < limit)) return {};
-  return pg_error(sqlstate::program_limit, fmt::format("A connection may have {} {}, with names of up to {} bytes.",
-                                                       limit, what, max_name_bytes));
+  return pg_error(
+      sqlstate::program_limit,
+      fmt::format("A connection may have at most {} {}, with names of up to {} bytes.", limit, what, max_name_bytes));
 }
 
 }  // namespace

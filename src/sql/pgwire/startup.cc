@@ -47,7 +47,8 @@ PgResult<bool> Startup::read_startup() {
 }
 
 PgResult<void> Startup::start_session(std::uint32_t protocol, FieldReader& in) {
-  if (protocol >> 16U != 3) return pg_error(sqlstate::not_supported, "The server supports protocol 3.0.");
+  if (protocol >> 16U != 3)
+    return pg_error(sqlstate::not_supported, "Unsupported protocol version. The server supports protocol 3.0.");
   if (options_.needs_tls)
     return pg_error(sqlstate::invalid_authorization, "This server requires TLS. Set sslmode=verify-full.");
   const Properties startup = read_properties(in);

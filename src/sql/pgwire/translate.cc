@@ -87,7 +87,7 @@ PgResult<std::string> interval_text(const Parameter& value) {
   const std::int64_t microseconds = in.integer(8);
   const std::int64_t days = in.integer(4);
   const std::int64_t months = in.integer(4);
-  if (!in.is_complete()) return pg_error(sqlstate::invalid_binary, "An interval has 16 bytes.");
+  if (!in.is_complete()) return pg_error(sqlstate::invalid_binary, "An interval in binary format must have 16 bytes.");
   return fmt::format("{} months {} days {} ms", months, days, microseconds / 1000);
 }
 
@@ -293,7 +293,7 @@ class Translator {
   PgResult<std::string> bare_string() {
     HW_ASSIGN(const Constant text, take_parameter(oids::text));
     if (kind_of(text.type) != TypeKind::string || (!values_.empty() && text.value.is_null()))
-      return pg_error(sqlstate::not_supported, "This parameter must be a text that is not NULL.");
+      return pg_error(sqlstate::not_supported, "This parameter must be a non-NULL text value.");
     return fmt::format(" {} ", quote_string(values_.empty() ? "x" : text.value.as_string()));
   }
 

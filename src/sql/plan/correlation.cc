@@ -35,8 +35,10 @@ SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std
   const Exprs expressions = own_expressions(result.query);
   const Exprs columns = columns_in(expressions);
   if (const auto found = std::ranges::find_if(columns, is_outer); found != columns.end())
-    return invalid("A subquery can read the enclosing query only with LATERAL, in equalities of WHERE.",
-                   (*found)->position);
+    return invalid(
+        "A subquery can refer to columns of the enclosing query only with LATERAL, and only in equality conditions of "
+        "its WHERE clause.",
+        (*found)->position);
   const bool combines_rows = !subquery.group_by.empty() || !subquery.union_all.empty() ||
                              !calls_in(expressions, FunctionKind::aggregate).empty() ||
                              !find_all(expressions, is_over).empty();

@@ -37,8 +37,9 @@ bool closes_windows(const Query& query) {
 SqlResult<void> rename_columns(std::span<ResultColumn> columns, const Relation& relation) {
   const std::vector<std::string>& names = relation.column_names;
   if (names.size() > columns.size())
-    return invalid(fmt::format("The subquery has {} columns, but {} names.", columns.size(), names.size()),
-                   relation.position);
+    return invalid(
+        fmt::format("The subquery has {} columns, but {} column names are specified.", columns.size(), names.size()),
+        relation.position);
   for (std::size_t i = 0; i < names.size(); ++i) columns[i].name = names[i];
   for (const std::string& name : names) {
     if (is_system_column(name)) return reserved_name(name, relation.position);
@@ -103,7 +104,7 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
     const auto owners = std::ranges::count_if(before, has_column);
     if (!has_column(inputs_[index]) || owners != (earlier == merged_.end() ? 1 : std::ssize(earlier->columns)))
       return invalid(ErrorCause::unknown_column,
-                     fmt::format("Each side of the join must have one column {}.", quote_identifier(name)), at);
+                     fmt::format("Each side of the join must have exactly one column {}.", quote_identifier(name)), at);
     Merged merged{name, make_column(std::ranges::find_if(before, has_column)->alias, name, at)};
     merged.columns = {merged.value};
     if (earlier != merged_.end()) {

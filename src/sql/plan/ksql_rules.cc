@@ -16,8 +16,8 @@ SqlResult<void> check_sources(const Query& query, std::span<const RelationPtr> i
       return invalid("A source may appear only once in a query without subqueries.", at);
     if (use == QueryUse::persistent && source.window && source.kind == SourceKind::table) {
       return invalid(
-          "The windows of a declared table never expire, so a query would keep them all. To accept that, read "
-          "it in a subquery.",
+          "The windows of a table that is declared over an existing topic never expire, so the query's state would "
+          "keep them all. To accept that, read the table in a subquery.",
           at);
     }
   }
@@ -44,7 +44,9 @@ SqlResult<void> mark_key_column(const Exprs& candidates, std::size_t index, Quer
       if (!same_expr(*column.expr, *candidate)) continue;
       if (found && use == QueryUse::persistent) {
         return invalid(
-            fmt::format("The key {0} is selected more than once. Use AS_VALUE({0}) for a copy.", to_sql(*candidate)),
+            fmt::format(
+                "The key {0} is selected more than once. Use AS_VALUE({0}) to copy the key into a value column.",
+                to_sql(*candidate)),
             column.expr->position);
       }
       column.key_index = index;

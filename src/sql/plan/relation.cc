@@ -127,10 +127,10 @@ SqlResult<BoundExpr> RelationContext::bind(const ExprPtr& expr, const RelationNo
   HW_ASSIGN(BoundExpr bound, bind_expression(*expr, scope(input.row)));
   const Expr* call = input.changes && !rules.keeps_record_keys ? varying_call(*expr, input, catalog) : nullptr;
   if (call == nullptr) return bound;
-  return invalid(
-      fmt::format("{} cannot be used on a table here, because a changed row must be retracted as it was computed.",
-                  call->text),
-      call->position);
+  return invalid(fmt::format("{} cannot be used on a table here, because its result can differ between calls, and a "
+                             "changed row must be retracted with its original values.",
+                             call->text),
+                 call->position);
 }
 
 const Expr* varying_call(const Expr& expr, const RelationNode& input, const Catalog& catalog) {
@@ -155,7 +155,7 @@ SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& inpu
   for (const SortItem& item : window.order_by) {
     HW_ASSIGN(const BoundExpr bound, context.bind(item.expr, input));
     if (bound.type().is_nested())
-      return invalid(fmt::format("Values of type {} have no order.", bound.type().text()), item.expr->position);
+      return invalid(fmt::format("Values of type {} cannot be ordered.", bound.type().text()), item.expr->position);
   }
   return {};
 }

@@ -185,7 +185,8 @@ class JoinBuilder {
     join_.is_current = true;
     right_ = without_times(right_);
     if (right_) return {};
-    return refuse("AS OF PROCTIME() needs a table without windows. Create one from the subquery, and join that.");
+    return refuse(
+        "AS OF PROCTIME() needs a table without windows. Create a table from the subquery, and join that table.");
   }
 
   // Rows that have a unique key, such as final windows, are also a table.
@@ -224,7 +225,7 @@ class JoinBuilder {
     if (join_.within) {
       if (left_->changes || right_->changes) return refuse("WITHIN applies only to a join of two streams.");
       if (join_.condition && join_.kind != JoinKind::inner)
-        return refuse("The condition of an outer join with WITHIN can have only equalities between its sides.");
+        return refuse("The condition of an outer join with WITHIN may compare the two sides only for equality.");
       // Without a grace period, it would emit each row that has no partner yet.
       if (join_.kind != JoinKind::inner && !join_.within->grace && context_.rules.joins_any_inputs)
         join_.within->grace = 0;

@@ -101,7 +101,10 @@ SqlResult<RelationPtr> lower_group_window(const RelationPtr& input, Query& query
   if (calls.empty()) return input;
   const ExprPtr& call = calls[0];
   if (calls.size() > 1 || query.window || std::erase(query.group_by, call) == 0)
-    return invalid("GROUP BY can have one window, as an item of its own and without a WINDOW clause.", call->position);
+    return invalid(
+        "GROUP BY can have one window function only. It must be a separate item, and cannot be combined with a WINDOW "
+        "clause.",
+        call->position);
   HW_ASSIGN(const TableWindow window, read_group_window(*call));
   RelationPtr windows = input;
   Exprs bounds = window_columns();
@@ -122,8 +125,9 @@ SqlResult<RelationPtr> lower_group_window(const RelationPtr& input, Query& query
   };
   for (ExprPtr* result : results) *result = rewrite(*result, replace);
   if (all_match) return windows;
-  return invalid(fmt::format("{0}_START, {0}_END and {0}_ROWTIME need the arguments of {0}.", call->text),
-                 call->position);
+  return invalid(
+      fmt::format("{0}_START, {0}_END and {0}_ROWTIME need the same arguments as {0} in GROUP BY.", call->text),
+      call->position);
 }
 
 }  // namespace highwater::sql

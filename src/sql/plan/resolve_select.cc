@@ -220,7 +220,7 @@ class SelectResolver {
       for (const ExprPtr& arg : call->args) HW_TRY(check_scalar(arg, "an argument of " + call->text));
       // By the standard, it would aggregate the outer rows.
       if (has_outer_value(call) && columns_in({call}).empty())
-        return invalid("An aggregate in a subquery cannot have only outer columns.", call->position);
+        return invalid("An aggregate in a subquery cannot refer only to columns of the outer query.", call->position);
     }
     if (context_.rules.has_ksql_groups) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
     if (query_.group_by.empty() && aggregates_.empty()) return {};
@@ -322,7 +322,8 @@ class SelectResolver {
     if (!query_.limit) return check_sortable({.order_by = order_}, *result_, context_);
     const Position at = order_[0].expr->position;
     if (*query_.limit < 1 || (*query_.limit > max_row_number && !is_pull()))
-      return invalid(fmt::format("A LIMIT that is kept up to date must be from 1 to {}.", max_row_number), at);
+      return invalid(fmt::format("The LIMIT of a continuously updated result must be from 1 to {}.", max_row_number),
+                     at);
     const ExprPtr call = make_row_number({correlated_, order_}, at);
     if (!result_->row.find(*call)) {
       HW_ASSIGN(result_, rank_relation(result_, call, *query_.limit, context_));

@@ -57,7 +57,9 @@ class ResultKeyChooser {
       if (wanted.empty() && is_persistent()) wanted = {window->key()[0]};
     }
     if (wanted.empty() && is_persistent())
-      return invalid("The result has one row, but a table needs a key. Add GROUP BY 1, and select 1.", position());
+      return invalid(
+          "The result has one row, but a table needs a key. Add GROUP BY 1, and select 1 as a constant key column.",
+          position());
     for (const Exprs& column : wanted) {
       const ExprPtr expr = selected(column);
       if (!expr && is_persistent()) {
@@ -108,7 +110,7 @@ class ResultKeyChooser {
     if (first_error) return std::unexpected(*first_error);
     return invalid(
         "The result has updates, so it must be a table. To produce a stream, an outer join of streams needs WITHIN, or "
-        "only time bounds that include equal times.",
+        "time bounds that all allow both rows to have the same time.",
         position());
   }
 

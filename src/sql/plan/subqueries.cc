@@ -198,7 +198,8 @@ SqlResult<ExprPtr> SubqueryPlanner::resolve_outer(const ExprPtr& expr) const {
 SqlResult<RelationPtr> SubqueryPlanner::domain_of(const Exprs& columns, const RelationContext& context) {
   if (context_.needs_stream && !rows_->changes) {
     return invalid(
-        "In a stream, a subquery can read the outer row only in equalities of its WHERE. Create a materialized view.",
+        "In a stream, a subquery can read the outer row only in equality conditions of its WHERE clause. Create a "
+        "materialized view.",
         columns[0]->position);
   }
   if (!domain_source_) {
@@ -218,12 +219,13 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
   const Query& query = references.query;
   const auto is_outer = [&](const ExprPtr& column) { return contains_expr(outer_columns, *column); };
   if (!outer_columns.empty() && !query.union_all.empty())
-    return invalid("A subquery with UNION ALL cannot read the outer row. Move the union into its FROM.",
-                   outer_columns[0]->position);
+    return invalid(
+        "A subquery with UNION ALL cannot read the outer row. Move the UNION ALL into the subquery's FROM clause.",
+        outer_columns[0]->position);
   for (const ExprPtr& call : calls_in(own_expressions(query), FunctionKind::aggregate)) {
     // By the standard, it would aggregate the outer rows.
     if (const Exprs columns = columns_in({call}); !columns.empty() && std::ranges::all_of(columns, is_outer))
-      return invalid("An aggregate in a subquery cannot have only outer columns.", call->position);
+      return invalid("An aggregate in a subquery cannot refer only to columns of the outer query.", call->position);
   }
   KeyedSubquery result{.is_plain_aggregate = kind == ExprKind::scalar_query && selects_plain_aggregate(query)};
   Decorrelated split = split_correlation(query, is_outer);

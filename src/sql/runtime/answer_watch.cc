@@ -114,7 +114,10 @@ kafka::Milliseconds AnswerWatch::follow_fill(const PersistentQuery& query, const
   fill.next_check = io::deadline_after(delay);
   // The query may work without the rights that this needs, and must not be doubted for ever.
   if (!remaining && remaining.error().kind == ErrorKind::denied) {
-    log_.warn("Cannot warn readers while query {} reads its initial input: {}", query.id, remaining.error().text);
+    log_.warn(
+        "Cannot determine the progress of query {}, so results are not marked as incomplete while it reads its initial "
+        "input: {}",
+        query.id, remaining.error().text);
     remaining = "";
   }
   const bool is_done = remaining && remaining->empty();

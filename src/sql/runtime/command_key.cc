@@ -49,7 +49,7 @@ kafka::Result<std::optional<CommandKey>> first_key(const ServerSettings& setting
   CommandKey key{crypto::decode_base64url(json["secret"].text()).value_or(""), json["adopts"] == Json(true)};
   if (json["format"].as_int() == key_format && key.secret.size() == secret_bytes) return key;
   return std::unexpected(kafka::Error{.kind = kafka::Error::Kind::damaged,
-                                      .text = "its first record is not a key that this release can read"});
+                                      .text = "its first record is not a signing key that this release can read"});
 }
 
 }  // namespace

@@ -94,7 +94,7 @@ SqlResult<void> CommandLog::load_key(std::string_view signature) {
   const bool is_needed = !signature.empty();
   const kafka::BlockingScope blocking;
   const Instant deadline = io::deadline_after(key_delay_limit);
-  const std::string context = "Cannot read the key in " + settings_.command_key_topic();
+  const std::string context = "Cannot read the command signing key in " + settings_.command_key_topic();
   const Duration delay = Duration::from_ms(retry_interval.count());
   Retry retry({delay, delay}, Instant::never(), stop_.get_token());
   do {
@@ -252,8 +252,9 @@ SqlResult<void> CommandLog::healthy() const {
   const std::lock_guard lock(mutex_);
   if (!unreadable_.empty()) return unavailable(unreadable_);
   if (has_unverified_commands_ && trust_.signature.empty())
-    return unavailable(fmt::format("The key in {} verifies none of the commands in {}. Restore both from one backup.",
-                                   settings_.command_key_topic(), settings_.command_topic()));
+    return unavailable(
+        fmt::format("The signing key in {} verifies none of the commands in {}. Restore both from one backup.",
+                    settings_.command_key_topic(), settings_.command_topic()));
   return {};
 }
 
@@ -302,7 +303,11 @@ Milliseconds CommandLog::seal() {
     return Submission{std::string(seal_id)};
   });
   if (!trust().signature.empty() || stop_.stop_requested()) return kafka::Task::until_woken;
-  if (!sealed) logger_.warn("The command topic still accepts unsigned records. {}", sealed.error().text);
+  if (!sealed)
+    logger_.warn(
+        "Cannot enable command signing, so the command topic still accepts unsigned records until a later attempt "
+        "succeeds. {}",
+        sealed.error().text);
   return 10 * retry_interval;
 }
 

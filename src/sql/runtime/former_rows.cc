@@ -210,7 +210,8 @@ void note_ended_tables(const LogState& before, CommandLog& commands, Clients& cl
       continue;
     const kafka::BlockingScope blocking;
     if (const auto noted = note_end(topic, writer->second.group, commands, clients, deadline); !noted)
-      log.warn("A later table in topic '{}' will keep the rows of query {}. {}", topic, id, noted.error().text);
+      log.warn("If another table is created in topic '{}' later, it will keep the rows of query {}. {}", topic, id,
+               noted.error().text);
   }
 }
 

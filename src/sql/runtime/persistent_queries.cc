@@ -257,7 +257,8 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
         .add(labels, found.counts.out_of_order);
     out.counter("highwater_sql_query_missed_lookups_total", "Records of a stream that found no row in a joined table.")
         .add(labels, found.counts.missed_lookups);
-    out.counter("highwater_sql_query_outliers_total", "Records whose timestamp was too far ahead to close windows.")
+    out.counter("highwater_sql_query_outliers_total",
+                "Records whose timestamp was so far in the future that it was not used to close windows.")
         .add(labels, found.counts.outliers);
     std::uint64_t held = status.waiting;
     for (const streams::Held& each : status.held) held += each.rows;

@@ -150,7 +150,7 @@ class PullRun {
     HW_TRY(checked(running_->application.query(
         "revision", {.partition = partition, .allows_stale = query_.reads_standbys}, compare)));
     if (is_current) return {};
-    return unavailable(query_.source.paused ? "It gets its new columns when its query resumes."
+    return unavailable(query_.source.paused ? "The table gets its new columns when its query resumes."
                                             : "Its rows are being replaced.");
   }
 

@@ -350,8 +350,8 @@ void QuerySupervisor::on_error(const kafka::Error& error) {
   std::string text = error.text;
   if (streams::has_moved_keys(error)) {
     text +=
-        ". The query has stopped. If a warning says that it cannot continue, drop it, and create it again with "
-        "auto.offset.reset set to earliest";
+        ". The query has stopped. If a warning says that the query cannot continue with the new partitions, drop it, "
+        "and create it again with auto.offset.reset set to earliest";
   } else if (!restarts) {
     text += ". The query has stopped: fix the cause and RESUME it, or create it again";
   }

@@ -26,7 +26,7 @@ SqlResult<void> check_unchanged(const PersistentQuery& seen, const Engine& engin
   if (found != engine.queries().end() && found->second.plan == seen.plan && found->second.stage == seen.stage &&
       found->second.successor == seen.successor)
     return {};
-  return unavailable("The query has changed meanwhile.");
+  return unavailable("The query was changed by another statement in the meantime.");
 }
 
 }  // namespace

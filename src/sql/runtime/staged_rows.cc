@@ -85,7 +85,7 @@ class RowPublisher {
     const auto found = state->engine.queries().find(query_.id);
     if (found == state->engine.queries().end() || found->second.sequence != query_.sequence ||
         found->second.stage != QueryStage::publishing)
-      return unavailable("The query has changed meanwhile.");
+      return unavailable("The query was changed by another statement in the meantime.");
     owns_topic_ = state->table_writers.contains(topic_);
     return {};
   }

@@ -151,7 +151,9 @@ SqlResult<Validated> validate_one(const Session& session, const Statement& state
   HW_TRY(check_server_wide(session, statement, engine));
   if (statement.kind == Kind::alter_system) {
     HW_ASSIGN(const PropertyRule* rule, find_property(statement.name));
-    if (rule->name == owner_property) return invalid("An owner can be set only in a request or with SET.");
+    if (rule->name == owner_property)
+      return invalid(
+          "ALTER SYSTEM cannot set the owner of queries. An owner can be set only in a request or with SET.");
     HW_TRY(rule->check(statement.value));
   }
   HW_ASSIGN(Command command, prepare_command(session, statement, engine, environment, Effects::skip));
@@ -222,7 +224,7 @@ void await_replacement(Session& session, const PersistentQuery& query, Applied& 
   const std::string name = quote_identifier(query.target->name);
   if (query.target->derived && !session.state->table_writers.contains(query.target->topic))
     applied.warnings.push_back(fmt::format(
-        "Topic '{}' may have rows from other producers, so rows that {} no longer has are not deleted from it.",
+        "Topic '{}' may have rows from other producers, so rows that {} no longer has are not deleted from the topic.",
         query.target->topic, name));
   // `apply` does not wait for each of its views in turn.
   if (session.replaced_query || !session.backend.replacements.await(query.id))
@@ -251,8 +253,7 @@ std::string settings_warning(const Session& session, const PersistentQuery& quer
   if (session.user->acts_as_service()) return "";
   const services::Permission needed{Operation::describe_configs, api::AclResource::topic, query.target->topic};
   const auto missing = services::find_missing_own_right(session.backend.context, {&needed, 1});
-  return missing ? fmt::format("The SQL server cannot take the result topic's settings into account. {}.", *missing)
-                 : "";
+  return missing ? fmt::format("The SQL server cannot read the configuration of the result topic. {}.", *missing) : "";
 }
 
 SqlResult<Json> run_one(Session& session, const Statement& statement) {

@@ -289,8 +289,8 @@ class DefinitionPlanner {
       if (request_["prunes"] != Json(true) || candidates.size() > 1 || !continued.insert(declared.query_id).second)
         return invalid(
             fmt::format("Query {} has the same source and target, but a different statement. To continue that query "
-                        "with this statement, change one such statement at a time, with --prune sql. To run both, give "
-                        "this statement a QUERY_ID.",
+                        "with this statement, change one such statement at a time, and apply it with --prune sql. To "
+                        "run both, give this statement a QUERY_ID.",
                         declared.query_id));
     }
     return {};

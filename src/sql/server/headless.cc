@@ -92,7 +92,8 @@ SqlResult<bool> HeadlessMode::apply(const LogState& state) {
     if (before->sequence != sequence) return false;
     HW_ASSIGN(const FormerRows former, empty_table(change, environment));
     const auto prepare = [&](const Engine& engine) -> SqlResult<Submission> {
-      if (backend_.commands.state()->sequence != sequence) return unavailable("The plan is outdated.");
+      if (backend_.commands.state()->sequence != sequence)
+        return unavailable("Another server changed the queries while the queries file was being applied.");
       Submission submission{command_id(change.statement)};
       HW_ASSIGN(submission.command, change.prepare(engine, environment, Effects::perform));
       HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));

@@ -225,7 +225,8 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
   for (const auto& [query, found] : changed) {
     const SqlResult<void> stored = store(*query, found);
     if (stored || stored.error().kind != ErrorKind::unavailable) continue;
-    context_.log().warn("Cannot store the state of the owner of query {}: {}", query->id, stored.error().text);
+    context_.log().warn("Cannot store the result of the permission check for the owner of query {}: {}", query->id,
+                        stored.error().text);
     break;
   }
   if (!has_owners) return kafka::Task::until_woken;

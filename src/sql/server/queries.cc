@@ -445,7 +445,8 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   if (const std::string& zone = (*body)["sessionZone"].text();
       statement && !zone.empty() && request.path() == forwarded_pull_path) {
     if (!find_session_zone(zone))
-      return exchange->respond(generic_error(400, "A server lacks the session's time zone. Install tzdata there."));
+      return exchange->respond(generic_error(
+          400, "One of the SQL servers does not know the session's time zone. Install tzdata on every server."));
     set_session_zone(*statement, zone);
   }
   SqlResult<void> result = statement ? SqlResult<void>() : std::unexpected(statement.error());

@@ -137,10 +137,11 @@ class FilePlanner {
       const auto candidates = candidates_for(*statement);
       if (candidates.empty() || !chosen_query_id(*statement).empty()) continue;
       if (candidates.size() == 1 && successors.emplace(candidates[0]->id, statement).second) continue;
-      return invalid(fmt::format("It is unclear whether this statement continues query {0}, because several with this "
-                                 "source and target were changed. Change one at a time, or add TERMINATE {0};",
-                                 candidates[0]->id),
-                     statement->position);
+      return invalid(
+          fmt::format("It is unclear whether this statement continues query {0}, because several statements with this "
+                      "source and target were changed. Change one at a time, or add TERMINATE {0};",
+                      candidates[0]->id),
+          statement->position);
     }
     for (const auto& [id, statement] : successors) match(*statement, id);
     return {};
@@ -152,8 +153,8 @@ class FilePlanner {
       if (matched_.contains(id) || query.kind == PersistentQuery::Kind::source_table) continue;
       if (query.creator != queries_file_user)
         return invalid(
-            fmt::format("Query {0} was not created by a queries file, and this one does not define it. Choose another "
-                        "ksql.service.id, or add its statement or TERMINATE {0}; to the file.",
+            fmt::format("Query {0} was not created by a queries file, and the current file does not define it. Choose "
+                        "another ksql.service.id, or add its statement or TERMINATE {0}; to the file.",
                         id));
       if (!query.paused) HW_TRY(add_text("PAUSE", id));
       plan_.warnings.push_back(fmt::format(

@@ -120,7 +120,8 @@ Json held_json(const std::vector<streams::Held>& all) {
   for (const streams::Held& held : all) {
     const HeldCause& cause = held_causes.at(std::to_underlying(held.cause));
     const std::string text = fmt::format(
-        "{} {}. The first is released at event time {}Z, by a later record or highwater.window.idle.close.ms",
+        "{} {}. The first row is released when event time reaches {}Z, through a later record or after "
+        "highwater.window.idle.close.ms without input",
         held.rows, cause.text, datetime::format_iso_timestamp(std::min(held.until, latest_shown_time)));
     list.push(Json::object({{"cause", cause.name}, {"rows", held.rows}, {"until", held.until}, {"message", text}}));
   }

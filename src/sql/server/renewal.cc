@@ -24,9 +24,10 @@ http::Response renew_query(Backend& backend, const http::Request& request) {
   if (!open || open->owner != user->principal())
     return generic_error(400, "You have no open query with that queryId on this server.");
   if (!open->renewable_user)
-    return generic_error(400, "Only a streamed query that was started with a bearer token can be renewed.");
+    return generic_error(400,
+                         "The token can be renewed only for a streamed query that was started with a bearer token.");
   if (const auto renewed = open->renewable_user->renew(user); !renewed)
-    return generic_error(400, "The query cannot be renewed: " + renewed.error().text + '.');
+    return generic_error(400, "The query's bearer token cannot be renewed: " + renewed.error().text + '.');
   open->exchange->renew_login(request.header("Authorization").value_or(""));
   return {};
 }

@@ -35,7 +35,8 @@ void Stalls::write_metrics(metrics::TextWriter& out) {
     const QueryReport report = queries_.report(query);
     const metrics::Labels labels{{"query", id}, {"owner", query.creator}};
     out.gauge("highwater_sql_query_held",
-              "1 while a query is held: its owner was removed or lacks a permission, or its result topic is read-only.")
+              "1 while the server has paused a query because its owner was removed or lacks a permission, or because "
+              "its result topic is read-only.")
         .add(labels, report.hold_reason.empty() ? 0 : 1);
     out.gauge("highwater_sql_query_failed", "1 while a query has failed, or retries after an error.")
         .add(labels, state_name(query, report) == "ERROR" ? 1 : 0);

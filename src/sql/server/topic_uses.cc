@@ -74,7 +74,7 @@ std::optional<usage::Trouble> missing_right_of(const Backend& backend, const std
   if (!missing) return std::nullopt;
   return usage::Trouble{"incomplete", *missing,
                         "The server needs to write its processing log, and to delete its queries' topics and groups, "
-                        "which begin with " +
+                        "whose names begin with " +
                             of_queries + "."};
 }
 

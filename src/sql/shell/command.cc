@@ -132,9 +132,8 @@ int run_shell_command(std::vector<std::string> words) {
       "URL of the SQL server (default: HIGHWATER_SQL_URL, or localhost:8088).");
   const tools::ProgramRule program{"highwater sql",
                                    "Run SQL statements on a SQL server, in a shell or from a file. 'highwater sql test "
-                                   "FILE...' tests queries without one. 'highwater sql owners' and 'highwater sql "
-                                   "hand-over' manage the owners of queries.\n"
-                                   "highwater sql -e 'SHOW STREAMS;'",
+                                   "FILE...' tests queries without a server. 'highwater sql owners' and 'highwater sql "
+                                   "hand-over' manage the owners of queries.\nhighwater sql -e 'SHOW STREAMS;'",
                                    rules};
   // As in `ksql -e "..." -- http://localhost:8088`.
   std::erase(words, "--");

@@ -499,7 +499,7 @@ class ExpressionParser {
     if (in_.at_identifier()) {
       Expr named = *call;
       named.qualifier = in_.identifier();
-      if (!query_.read_subquery) in_.fail("Only a query can name a window.", call->position);
+      if (!query_.read_subquery) in_.fail("A named window can be used only in a query.", call->position);
       return finish(std::move(named));
     }
     OverCall parts = read_window_definition(in_, &query_);

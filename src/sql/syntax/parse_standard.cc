@@ -82,7 +82,7 @@ std::optional<std::int64_t> read_frame_bound(TokenCursor& in, bool is_range, std
   if (in.accept("CURRENT", "ROW")) return 0;
   const Position at = in.position();
   const std::int64_t distance = is_range && at_interval(in) ? read_fixed_interval(in) : in.integer();
-  if (distance < 0 || distance > max_interval) in.fail("The distance of a frame must be from 0 to 2^52.", at);
+  if (distance < 0 || distance > max_interval) in.fail("The offset of a window frame must be from 0 to 2^52.", at);
   if (in.accept("PRECEDING")) return -distance;
   if (!in.accept("FOLLOWING")) in.unexpected();
   return distance;
@@ -168,7 +168,9 @@ ExprPtr read_interval(TokenCursor& in) {
     if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
     return make_expr(std::move(interval));
   } else if (sum->milliseconds != 0 || sum->months != std::floor(sum->months)) {
-    in.fail("An interval has either whole months or shorter units. Add two intervals instead.", at);
+    in.fail(
+        "An interval must have either whole months or shorter units, but not both. Add two separate intervals instead.",
+        at);
   } else {
     return make_expr({.kind = ExprKind::interval_literal,
                       .text = std::to_string(std::llround(sum->months)),

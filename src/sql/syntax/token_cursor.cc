@@ -32,9 +32,11 @@ constexpr std::pair<std::string_view, std::string_view> unsupported_words[] = {
     {"MATCH_RECOGNIZE",
      " MATCH_RECOGNIZE is not supported. Compare a row with its neighbours by LAG and LEAD with OVER, or join the "
      "stream with itself."},
-    {"QUALIFY", " QUALIFY is not supported. Name the function's result in a subquery, and write WHERE around that."},
+    {"QUALIFY",
+     " QUALIFY is not supported. Name the function's result in a subquery, and filter it with WHERE in the outer "
+     "query."},
     {"USING", " Write JOIN b USING (x), or ON a.x = b.x."},
-    {"VIEW", " Write CREATE MATERIALIZED VIEW name AS SELECT ..., or name the query by WITH."},
+    {"VIEW", " Write CREATE MATERIALIZED VIEW name AS SELECT ..., or name the query in a WITH clause."},
     {"WATERMARK", " To declare the event time, write WITH (TIMESTAMP='column')."}};
 
 // For syntax that other SQL dialects have, and for quotes from a word processor.

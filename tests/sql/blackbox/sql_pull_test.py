@@ -63,7 +63,7 @@ class Pull(ResultsTest):
                             ("ABS(v), sorted.k LIMIT 2", "ca"), ("k LIMIT 0", "")):
             self.assertEqual(self.result(f"SELECT k FROM sorted ORDER BY {order};"), [[key] for key in keys], order)
         self.assertEqual(self.result("SELECT -v AS v FROM sorted ORDER BY v LIMIT 3;"), [[-2], [-2], [1]])
-        for order, cause in (("2", "from 1 to 1"), ("'v'", "from 1 to 1"), ("nothing", "NOTHING"), ("ARRAY[v]", "no order"), ("SUM(v)", "SUM"),
+        for order, cause in (("2", "from 1 to 1"), ("'v'", "from 1 to 1"), ("nothing", "NOTHING"), ("ARRAY[v]", "be ordered"), ("SUM(v)", "SUM"),
                              ("EXPLODE(ARRAY[v])", "EXPLODE"), ("v EMIT CHANGES", "A push query cannot")):
             self.assertIn(cause, self.sql.post("/query", {"ksql": f"SELECT k FROM sorted ORDER BY {order} LIMIT 9;"}).json()["message"])
         self.assertIn("A stream cannot", self.refusal("CREATE STREAM more AS SELECT * FROM sorted EMIT CHANGES ORDER BY v;"))

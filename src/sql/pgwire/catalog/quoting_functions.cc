@@ -37,7 +37,8 @@ Value format_text(const sql::Call& call) {
       continue;
     }
     if (rest.size() < 2 || !std::string_view("sIL").contains(rest[1]) || !call.has(next))
-      return call.fail("The pattern can have %%, and one of %s, %I and %L for each argument");
+      return call.fail(
+          "The format string may contain only %%, %s, %I and %L, and needs an argument for each %s, %I and %L");
     const Type& type = call.match.types[next];
     const Value& value = call[next++];
     if (rest[1] == 'I' && value.is_null()) return call.fail("A name cannot be NULL");
