@@ -175,7 +175,9 @@ Reply Balancing::post_plan(Call& call) {
     return refuse(409, "Replicas are being moved. Wait until the reassignments have finished.");
   Json warnings = Json::array();
   for (const auto& [id, cordoned] : kafka::cordon_drained_brokers(admin, plan))
-    if (!cordoned) warnings.push(fmt::format("Broker {} could not be cordoned and may get new replicas.", id));
+    if (!cordoned)
+      warnings.push(fmt::format(
+          "Broker {} could not be cordoned (excluded from replica placement) and may get new replicas.", id));
   HW_ASSIGN(auto rebalance, checked(kafka::Rebalance::open(admin, plan, throttle.value_or(kafka::default_throttle))));
   // The first step is taken here, so that the caller learns of missing rights.
   HW_TRY(checked(rebalance.step()));

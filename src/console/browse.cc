@@ -98,7 +98,8 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   const Boundary from =
       read_boundary(input, input.query_choice("from", {"newest", "oldest", "offset", "time"}), "from", "at");
   const Boundary to = read_boundary(input, input.query_choice("to", {"newest", "offset", "time"}), "to", "until");
-  if (purpose == BrowsePurpose::tail && to.kind != "newest") input.reject("A live tail has no end.");
+  if (purpose == BrowsePurpose::tail && to.kind != "newest")
+    input.reject("An end position cannot be set when following new records live.");
   const auto only = input.query_integer("partition");
   const auto format = [&](std::string_view key) {
     return input.query_choice(key, {"auto", "text", "hex", "integer", "double", "msgpack", "protobuf"});

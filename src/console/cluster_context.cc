@@ -25,8 +25,8 @@ constexpr std::array<std::string_view, 1> no_prefix{""};
 void check_cluster_name(services::Settings& settings, std::string_view key, std::string_view name) {
   constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
   if (name.empty() || name.size() > cluster_name_bytes_max || name.find_first_not_of(allowed) != std::string_view::npos)
-    settings.reject(key,
-                    fmt::format("a name has 1 to {} letters, digits, hyphens and underscores", cluster_name_bytes_max));
+    settings.reject(key, fmt::format("a cluster name must have 1 to {} letters, digits, hyphens and underscores",
+                                     cluster_name_bytes_max));
 }
 
 // The path goes unescaped into routes, cookies and the page.
@@ -74,7 +74,7 @@ std::vector<std::string> read_further_clusters(services::Settings& settings, con
   constexpr std::string_view key = "highwater.console.clusters";
   std::vector<std::string> names = settings.list(key);
   if (names.size() >= clusters_max)
-    settings.reject(key, fmt::format("a console has at most {} clusters", clusters_max));
+    settings.reject(key, fmt::format("a console may have at most {} clusters", clusters_max));
   for (const std::string& name : names) {
     check_cluster_name(settings, key, name);
     if (name == first.name || std::ranges::count(names, name) > 1)
@@ -126,8 +126,8 @@ void ClusterContext::check_missing_login() {
       client_config_.contains("ssl.keystore.location") || client_config_.contains("ssl.keystore.key");
   if ((console_.requires_login() || has_certificate) && http::to_lower(settings_.text(method_key)) != "none")
     settings_.reject(method_key,
-                     "this cluster has no login of its own, so everyone who reaches the console could use it; give it "
-                     "a login, or set NONE");
+                     "this cluster has no login of its own, so everyone who reaches the console could use it; "
+                     "configure a login for the cluster, or set this key to NONE to allow that");
   // With a login on the first cluster, the server accepts any Host by default.
   else if (console_.requires_login() && console_.settings().list(hosts_key).empty())
     console_.settings().reject(

@@ -72,7 +72,7 @@ Reply get_quorum(Call& call) {
 
 Outcome<NodeId> broker_id(const std::string& text) {
   const auto id = whole_number<NodeId>(text);
-  if (!id || *id < 0) return refuse(400, "A broker id is a whole number.");
+  if (!id || *id < 0) return refuse(400, "A broker id must be a whole number.");
   return *id;
 }
 

@@ -129,7 +129,8 @@ Reply import_records(Registries& registries, Call& call) {
   HW_ASSIGN(std::vector<ImportedRecord> records, read_file(call, format));
   for (const ImportedRecord& record : records)
     if (options.keeps_partitions && record.partition >= std::ssize(topic.partitions))
-      return refuse(400, fmt::format("Line {}: topic '{}' has no partition {}. Choose the partitions by key.",
+      return refuse(400, fmt::format("Line {}: topic '{}' has no partition {}. Assign the partitions by record key "
+                                     "instead of keeping the original partitions.",
                                      record.line, name, record.partition.value_or(0)));
   if (options.keeps_timestamps) HW_TRY(refuse_seconds(records));
 

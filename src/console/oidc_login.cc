@@ -115,7 +115,7 @@ OidcResult<void> OidcLogin::check_response(const http::Request& request) {
   const auto issuer = request.query("iss");
   if ((issuer || metadata.names_issuer_in_response) && issuer != settings_.issuer)
     return oidc_error(refused, "the response is from another issuer");
-  if (request.query("code").value_or("").empty()) return oidc_error(refused, "the response has no code");
+  if (request.query("code").value_or("").empty()) return oidc_error(refused, "the response has no authorization code");
   return {};
 }
 

@@ -18,7 +18,7 @@ std::string read_external_origin(services::Settings& settings, const std::string
   if (url && !url->host.empty() && url->user_info.empty()) {
     const std::string& path = url->target;
     if (!path.empty() && path != "/" && path != base && path != base + '/')
-      settings.reject(key, "a path in this URL must be that of highwater.console.base.path");
+      settings.reject(key, "the path in this URL must be empty or equal to highwater.console.base.path");
     return url->scheme + "://" + url->authority();
   }
   settings.reject(
@@ -33,7 +33,7 @@ std::vector<http::Field> read_parameters(services::Settings& settings) {
   std::vector<http::Field> parameters;
   for (const auto& [name, value] : settings.with_prefix(oidc_key("parameter."))) {
     if (std::ranges::count(own, name) > 0)
-      settings.reject(oidc_key("parameter." + name), "the console sets this parameter itself");
+      settings.reject(oidc_key("parameter." + name), "this parameter is set by the console and cannot be overridden");
     parameters.push_back({name, value});
   }
   return parameters;
@@ -49,11 +49,11 @@ void read_access(services::Context& context, OidcSettings& oidc) {
     settings.reject(oidc_key("allowed.claim"), "set it together with " + oidc_key("allowed.values"));
   else if (oidc.acts_as_console && oidc.allowed_claim.empty())
     settings.reject(oidc_key("allowed.claim"),
-                    "it must be set, or every user of the provider would act with the console's credentials");
+                    "this key must be set, or every user of the provider would act with the console's credentials");
   if (!oidc.acts_as_console && !context.login_methods().tokens)
     settings.reject(oidc_key("credentials"),
-                    "the value token needs a cluster with OAUTHBEARER. To let the users act with the console's "
-                    "credentials instead, set it to console");
+                    "the value 'token' needs a cluster with OAUTHBEARER. To let the users act with the console's "
+                    "credentials instead, set this key to 'console'");
   if (!oidc.acts_as_console && settings.find(oidc_key("user.claim")))
     settings.reject(oidc_key("user.claim"),
                     "the user name is determined by the brokers' sasl.oauthbearer.sub.claim.name");
@@ -71,7 +71,7 @@ std::optional<OidcSettings> OidcSettings::read(services::Context& context, const
   services::Settings& settings = context.settings();
   if (!has_oidc_login(settings.all())) {
     if (!settings.with_prefix(oidc_key("")).empty())
-      settings.reject(oidc_key("issuer"), "it is missing, so the other keys of OpenID Connect would have no effect");
+      settings.reject(oidc_key("issuer"), "this key is missing, so the other OpenID Connect keys would have no effect");
     return std::nullopt;
   }
   OidcSettings oidc{.external_url = read_external_origin(settings, mount.base) + mount.path,

@@ -156,7 +156,7 @@ Reply plan_moves(const kafka::Results<std::string, kafka::TopicFacts>& topics, c
     }
   }
   if (current.size() > planned_partitions_max)
-    return refuse(400, fmt::format("A plan covers at most {} partitions.", planned_partitions_max));
+    return refuse(400, fmt::format("A plan may cover at most {} partitions.", planned_partitions_max));
   const Placement planned = plan_placement(current, racks, replica_count);
   Json moves = Json::array();
   for (std::size_t i = 0; i < planned.size(); ++i)

@@ -79,7 +79,7 @@ Outcome<HeaderBytes> encode_headers(Registries& registries, Call& call, const He
   Input& input = call.input;
   const auto entries = input.list(input.body(), "headers");
   if (entries.size() > produced_headers_max)
-    return refuse(400, fmt::format("A record has at most {} headers.", produced_headers_max));
+    return refuse(400, fmt::format("A record may have at most {} headers.", produced_headers_max));
   HeaderBytes headers;
   std::vector<bool> is_used(originals.size());  // so that a small request cannot make a huge record
   for (const Json& entry : entries) {

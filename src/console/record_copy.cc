@@ -22,8 +22,9 @@ Outcome<void> check_partitions(const Browse& browse, const OffsetRanges& ranges,
   for (const auto& [index, range] : ranges) {
     if (!browse.ranges.contains(index)) return refuse(400, "The cursor is invalid.");
     if (options.keeps_partitions && index >= std::ssize(target.partitions))
-      return refuse(400,
-                    fmt::format("Topic '{}' has no partition {}. Choose the partitions by key.", target.name, index));
+      return refuse(400, fmt::format("Topic '{}' has no partition {}. Assign the partitions by record key instead of "
+                                     "keeping the original partitions.",
+                                     target.name, index));
   }
   return {};
 }

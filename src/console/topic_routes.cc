@@ -146,8 +146,9 @@ Reply remove_topic(const std::vector<Upstream>& upstreams, Call& call) {
 
 Reply add_partitions(Call& call) {
   if (const std::string& name = call.request.parameter("name"); api::holds_platform_state(name))
-    return refuse(409,
-                  fmt::format("Topic '{}' is internal. With more partitions, its records would not be found.", name));
+    return refuse(409, fmt::format("Topic '{}' is internal. Adding partitions would change the partition of its keys, "
+                                   "so existing records would not be found.",
+                                   name));
   const auto total = static_cast<std::int32_t>(call.input.integer(call.input.body(), "total", {1}));
   if (call.input.failed()) return call.input.error();
   return changed(call.admin("Adding partitions").add_partitions(call.request.parameter("name"), total));

@@ -76,7 +76,8 @@ Result<http::ClientRequest, http::Response> Upstream::upstream_request(const Cal
                                                                        const http::Request& request) const {
   if (urls_.empty()) return refuse(404, fmt::format("{} is not configured: set {}.", title_, url_key_));
   if (!request.target.starts_with(path_ + '/') || request.target.contains('#') || has_dot_segment(request.path()))
-    return refuse(400, "The path is not in normal form.");
+    return refuse(400,
+                  "The path must start with the API prefix, and must not contain '#' or the segments '.' and '..'.");
   http::ClientRequest outgoing{
       .method = request.method, .url = request.target.substr(path_.size()), .body = request.body};
   for (const char* header : {"Accept", "Content-Type"})

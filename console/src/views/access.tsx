@@ -34,7 +34,7 @@ export function Access() {
   const explanation = useResource<Explanation>(path || null);
   const operations = (OPERATIONS[resource] ?? []).filter((one) => one !== "ALL");
   return (
-    <Page title="Access" subtitle="Who may use a resource, and by which rule.">
+    <Page title="Access" subtitle="The users who may access a resource, and the rules that allow it.">
       <Card>
         <form className="body" onSubmit={(event) => event.preventDefault()}>
           <div className="row three">

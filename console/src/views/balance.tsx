@@ -194,7 +194,8 @@ function Preview({ drain }: { drain: number[] }) {
               rowKey={keyOf}
               empty={
                 <Empty title="Nothing to move" icon="scales">
-                  {plan.elections > 0 && `The preferred leader can take over ${plural(plan.elections, "partition")}.`}
+                  {plan.elections > 0 &&
+                    `Leadership can move to the preferred replica for ${plural(plan.elections, "partition")}.`}
                 </Empty>
               }
               columns={MOVE_COLUMNS}
@@ -216,8 +217,9 @@ function Start({ plan, drain, onClose }: { plan: Plan; drain: number[]; onClose:
   return (
     <FormDialog title="Balance the cluster?" action="Start" done="Balancing started" onSubmit={start} onClose={onClose}>
       <p>
-        This reassigns about {plural(plan.moves, "partition")} and copies {bytes(plan.bytes_to_copy)}. The plan is made
-        again from the current sizes. {drain.length > 0 && "Drained brokers are cordoned, so that they stay empty."}
+        This reassigns about {plural(plan.moves, "partition")} and copies {bytes(plan.bytes_to_copy)}. The plan is
+        recomputed from the current partition sizes.{" "}
+        {drain.length > 0 && "Drained brokers are cordoned, so that they stay empty."}
       </p>
       <ThrottleInput value={throttle} onChange={setThrottle} />
     </FormDialog>

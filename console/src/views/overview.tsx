@@ -201,7 +201,8 @@ function Charts() {
       {data.problem && <p className="muted">Some metrics are missing: {data.problem}</p>}
       {!hasMetrics && !data.problem && points.length > 0 && (
         <p className="muted">
-          For bytes, latency and lag, set <code>highwater.console.metrics.urls</code> to the nodes' HTTP listeners.
+          To show throughput, latency and lag, set <code>highwater.console.metrics.urls</code> to the nodes' HTTP
+          listeners.
         </p>
       )}
     </>

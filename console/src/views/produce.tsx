@@ -50,7 +50,9 @@ function usePart(topic: string, name: "key" | "value", original?: KafkaRecord) {
     choose,
     isEdited,
     isPending: state === "loading" && !chosen,
-    hint: !isEdited ? "The original bytes, unless you edit it." : format === "schema" && `Encoded with ${schema}.`,
+    hint: !isEdited
+      ? "The original bytes are sent unless you edit this field."
+      : format === "schema" && `Encoded with ${schema}.`,
     offersSample: format === "schema" && state === "exists" && !field?.schema_id,
     body: format === "null" || (name === "key" && !text) ? null : { format, text },
   };
@@ -73,7 +75,7 @@ function Hint({ path, part }: { path: string; part: Part }) {
     try {
       const sample = await api<{ text: string; problem: string | null }>("GET", `${path}/sample?part=${part.name}`);
       part.setText((part.name === "value" && indentJson(sample.text)) || sample.text);
-      setProblem(sample.problem ? `The sample needs an edit: ${sample.problem}` : "");
+      setProblem(sample.problem ? `Edit the sample before you produce it: ${sample.problem}` : "");
     } catch (caught) {
       setProblem(asError(caught).message);
     }

@@ -97,7 +97,7 @@ export function ChooseColumns({ path, formats, columns, onClose, ...props }: Col
         <Notice tone="plain">The listed records have no fields or headers.</Notice>
       )}
       {choices.length > CHOICES_MAX && <p className="muted">These are the first {CHOICES_MAX} fields.</p>}
-      {chosen.length > COLUMNS_MAX && <Notice tone="warn">A list has at most {COLUMNS_MAX} columns.</Notice>}
+      {chosen.length > COLUMNS_MAX && <Notice tone="warn">Select at most {COLUMNS_MAX} columns.</Notice>}
     </FormDialog>
   );
 }

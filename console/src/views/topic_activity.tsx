@@ -44,7 +44,9 @@ function Charts({ traffic }: { traffic: Traffic }) {
       </div>
       <HistoryNotes
         history={traffic}
-        more={!traffic.has_metrics && "For bytes, set highwater.console.metrics.urls to the nodes' HTTP listeners."}
+        more={
+          !traffic.has_metrics && "To show byte rates, set highwater.console.metrics.urls to the nodes' HTTP listeners."
+        }
       />
     </>
   );

@@ -125,7 +125,7 @@ export function ConfirmDeletion({ topic, path, action, onDeleted, ...rest }: Del
           </>
         ) : error ? (
           <Notice tone="warn">
-            <strong>What uses this topic is unknown.</strong> {error.message}
+            <strong>Could not determine what uses this topic.</strong> {error.message}
           </Notice>
         ) : (
           <p className="muted" role="status">

@@ -114,7 +114,7 @@ Result<Json> check_id_token(std::string_view token, const IdTokenRules& rules, W
     return failure("the ID token was issued to another client (azp)");
   if (!claims["iat"].is_number()) return failure("the ID token has no iat claim");
   if (!rules.subject.empty()) {
-    if (claims["sub"].as_string() != rules.subject) return failure("the new ID token is about another user");
+    if (claims["sub"].as_string() != rules.subject) return failure("the new ID token belongs to another user");
   } else if (rules.nonce.empty() || !crypto::equal_secrets(string_of(claims["nonce"]), rules.nonce)) {
     return failure("the ID token's nonce is not that of this login");
   }
@@ -123,7 +123,7 @@ Result<Json> check_id_token(std::string_view token, const IdTokenRules& rules, W
 
 Result<void> merge_user_info(Json& claims, std::string_view json, std::string_view subject) {
   HW_ASSIGN(const Json info, parse_object(json, "the UserInfo response"));
-  if (info["sub"].as_string() != subject) return failure("the UserInfo response is about another user");
+  if (info["sub"].as_string() != subject) return failure("the UserInfo response belongs to another user");
   for (const auto& [name, value] : info.members())
     if (!claims.contains(name)) claims.add(name, value);
   return {};

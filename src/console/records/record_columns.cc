@@ -36,7 +36,8 @@ Result<RecordColumns> RecordColumns::parse(std::string_view paths) {
   const auto invalid = [] { return failure(R"("columns" must be a list such as [["value", "customer", "city"]].)"); };
   const auto list = Json::parse(paths, {.max_depth = 4});
   if (!list || !list->is_array()) return invalid();
-  if (list->size() > columns_max) return failure(fmt::format("A list has at most {} columns.", columns_max));
+  if (list->size() > columns_max)
+    return failure(fmt::format("The record list may have at most {} columns.", columns_max));
   std::vector<FieldPath> parsed;
   for (const Json& names : list->items()) {
     auto path = column_path(names);

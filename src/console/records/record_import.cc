@@ -59,10 +59,10 @@ Result<std::string> from_base64(const Json& text) {
 
 Result<void> check_unedited(const Json& exact, std::string_view text, std::string_view name) {
   if (!exact.contains("text_crc32c") || exact["text_crc32c"].text() == text_checksum(text)) return {};
-  return failure(fmt::format(
-      "the {} was edited, but its original bytes are still there. To import the text, delete \"base64\" (in CSV, the "
-      "column \"exact\")",
-      name));
+  return failure(
+      fmt::format("the {} was edited, but the file also still contains its original bytes. To import the text, delete "
+                  "\"base64\" (in CSV, the column \"exact\")",
+                  name));
 }
 
 Result<ImportedField> read_formatted_field(const Json& field, std::string_view name) {
@@ -91,8 +91,8 @@ Result<OptionalImport> read_field(const Json& field, std::string_view name) {
   if (std::ranges::find(field_formats, field["format"].text()) != field_formats.end() &&
       (field.contains("text") || field.contains("bytes")))
     return failure(
-        fmt::format("the {} has \"format\", so it needs a string \"text\" and no members but those of an export. "
-                    "To import it as JSON, write it as a string",
+        fmt::format("the {} has \"format\", so it is read as an exported field, which must have a string \"text\" and "
+                    "no unknown members. To import it as JSON, write it as a string",
                     name));
   return ImportedField{Kind::text, field.is_string() ? field.text() : field.dump()};
 }
@@ -152,7 +152,8 @@ Result<void> read_place(std::string_view partition, std::string_view timestamp, 
 }
 
 Result<void> read_json_record(std::string_view line, ImportedRecord& record) {
-  constexpr std::string_view other_format = "If each line is a value, import the file as lines";
+  constexpr std::string_view other_format =
+      "If each line is a record value, import the file as lines (\"One value per line\")";
   const auto json = parse_json_line(line, line_limits);
   if (!json) return failure(json.error().text + ". Each line must be one JSON object");
   if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
@@ -266,10 +267,10 @@ class CsvColumns {
     const bool is_hex = text.starts_with("0x") && encode_plain("hex", text.substr(2));
     const bool is_escaped = text.starts_with('\'') && csv_cell(text.substr(1)) == csv_cell(text);
     if (indexes_.contains("offset") && (is_hex || is_escaped))
-      return failure(fmt::format(
-          "without the column 'exact', the {} {} may be text or stand for other bytes. Export again, or delete the "
-          "column 'offset' to import it as text",
-          name, quoted_excerpt(text)));
+      return failure(
+          fmt::format("without the column 'exact', the {} {} is ambiguous: it may be literal text or an encoded form "
+                      "of other bytes. Export again, or delete the column 'offset' to import it as text",
+                      name, quoted_excerpt(text)));
     return ImportedField{Kind::text, std::string(text)};
   }
 

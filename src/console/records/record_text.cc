@@ -50,7 +50,7 @@ FieldText protobuf_field(std::string_view bytes) {
 
 // Big-endian, as Kafka's serializers write numbers.
 FieldText number_field(std::string_view bytes, std::string_view format) {
-  if (bytes.size() != 4 && bytes.size() != 8) return hex_field(bytes, "A number has 4 or 8 bytes.");
+  if (bytes.size() != 4 && bytes.size() != 8) return hex_field(bytes, "A number must have 4 or 8 bytes.");
   std::uint64_t bits = 0;
   for (const char c : bytes) bits = bits << 8 | static_cast<unsigned char>(c);
   const auto low = static_cast<std::uint32_t>(bits);

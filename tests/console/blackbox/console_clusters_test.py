@@ -132,7 +132,7 @@ class TwoClusters(unittest.TestCase):
                 (of_cluster("b", {"bootstrap.servers": None}), "cluster.b.bootstrap.servers: it is missing"),
                 (of_cluster("b", {"read.only": "true"}), f"the key is {READ_ONLY}"), (of_cluster("c", {READ_ONLY: "true"}), "is not in"),
                 (of_cluster("b", {"ssl.truststore.locaton": "x"}), "cluster.b.ssl.truststore.locaton"), ({READ_ONLY: "yes"}, READ_ONLY),
-                ({"highwater.console.clusters": "b,b"}, "two clusters"), ({"highwater.console.clusters": "b,../a"}, "a name has")):
+                ({"highwater.console.clusters": "b,b"}, "two clusters"), ({"highwater.console.clusters": "b,../a"}, "name must have")):
             done = start(settings)
             self.assertEqual((done.returncode, message in done.stderr), (78, True), (settings, done.stderr))
 

@@ -313,7 +313,7 @@ class BadTokens(LoginTest):
         until(PATIENCE, "the refresh", lambda: self.session(browser).status == 200)
 
     def test_unsafe_settings_stop_the_start(self):
-        for keys, word in (({}, "set it to console"), ({"credentials": "console"}, "every user of the provider"),
+        for keys, word in (({}, "set this key to 'console'"), ({"credentials": "console"}, "every user of the provider"),
                            (AS_CONSOLE | {"issuer": "http://id.example.test"}, "https"), (AS_CONSOLE | {"issuer": None}, "oidc.issuer"),
                            (AS_CONSOLE | {"parameter.state": "a"}, "parameter.state")):
             settings = self.platform.settings("console") | {"listeners": f"http://127.0.0.1:{free_port()}"}

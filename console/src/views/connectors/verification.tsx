@@ -59,7 +59,9 @@ export function Verification({ name }: { name: string }) {
   if (report.error?.status === 404)
     return (
       <Card title="Tables" actions={action}>
-        <Empty title="Not verified yet">A verification compares the copy with its source while both are written.</Empty>
+        <Empty title="Not verified yet">
+          A verification compares the target tables with their source tables while writes continue.
+        </Empty>
       </Card>
     );
   return (

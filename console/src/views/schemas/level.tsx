@@ -7,12 +7,12 @@ import { UNKNOWN } from "../../format";
 import { registry, segment } from "./registry";
 
 const LEVELS: Record<string, string> = {
-  BACKWARD: "A new schema must read data of the latest version. Upgrade consumers first.",
-  BACKWARD_TRANSITIVE: "A new schema must read data of all versions. Upgrade consumers first.",
-  FORWARD: "The latest version must read data of a new schema. Upgrade producers first.",
-  FORWARD_TRANSITIVE: "All versions must read data of a new schema. Upgrade producers first.",
-  FULL: "A new schema and the latest version must read each other's data.",
-  FULL_TRANSITIVE: "A new schema and all versions must read each other's data.",
+  BACKWARD: "A new schema must be able to read data written with the latest version. Upgrade consumers first.",
+  BACKWARD_TRANSITIVE: "A new schema must be able to read data written with any version. Upgrade consumers first.",
+  FORWARD: "The latest version must be able to read data written with a new schema. Upgrade producers first.",
+  FORWARD_TRANSITIVE: "All versions must be able to read data written with a new schema. Upgrade producers first.",
+  FULL: "A new schema and the latest version must be able to read each other's data.",
+  FULL_TRANSITIVE: "A new schema and all versions must be able to read each other's data.",
   NONE: "Any valid schema is accepted, even one that breaks consumers.",
 };
 

@@ -182,14 +182,14 @@ function Problems({ query }: { query: QueryDescription }) {
       )}
       {!!query.outlierRecords && (
         <Notice tone="warn">
-          Records with a timestamp far in the future: {count(query.outlierRecords)}. They were processed, but closed no
-          window.
+          Records with a timestamp far in the future: {count(query.outlierRecords)}. They were processed, but were not
+          used to close windows.
         </Notice>
       )}
       {!!query.outOfOrderRecords && (
         <Notice tone="warn">
-          Out-of-order records: {count(query.outOfOrderRecords)}. They changed a row after a later record, so its
-          earlier versions lack them.
+          Out-of-order records: {count(query.outOfOrderRecords)}. They updated a row after a record with a later
+          timestamp, so the row's earlier versions do not include them.
         </Notice>
       )}
     </>

@@ -135,7 +135,8 @@ export function useRun() {
       } catch (caught) {
         result.state = abort.signal.aborted ? "Stopped" : "Failed";
         if (!abort.signal.aborted) state.problem = locate(asError(caught).message, statement, script);
-        else if (!isQuery(statement)) state.problem = locate("Stopped. It may still take effect.", statement, script);
+        else if (!isQuery(statement))
+          state.problem = locate("Stopped. The statement may still take effect.", statement, script);
         break;
       }
     }
