@@ -5,13 +5,13 @@
 //
 //   auto producer = kafka::Producer::open({{"bootstrap.servers", "localhost:9092"}});
 //   if (!producer) return complain(producer.error().text);
-//   producer->send({.topic = "orders", .key = "42", .value = "two apples"});
-//   producer->flush();
+//   auto delivered = producer->deliver({.topic = "orders", .key = "42", .value = "two apples"});
+//   if (!delivered) return complain(delivered.error().text);
 //
-//   auto consumer = kafka::Consumer::open({{"bootstrap.servers", "localhost:9092"}, {"group.id", "kitchen"}});
-//   consumer->subscribe({"orders"});
-//   while (auto records = consumer->poll(std::chrono::seconds(1)))
-//     for (const kafka::Received& record : *records) cook(record.value.value_or(""));
+// deliver() waits. send() only queues a record, and reports its outcome to a callback; flush() does not report failed
+// records. A Consumer is opened in the same way, with a group.id: call subscribe() once and poll() in a loop, and check
+// the result of each, as in the manual's page on the C++ client.
+// The directory examples has complete programs.
 //
 // It includes the admin client, <highwater/admin.h>. What holds for all of it:
 // - Errors are values: a Result holds what was asked for, or an Error that says in one sentence what is wrong. Nothing
