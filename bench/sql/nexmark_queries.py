@@ -1,4 +1,4 @@
-"""The Nexmark queries for Highwater, for Flink, and as a batch for DuckDB. docs/sql/nexmark.md says what each one computes."""
+"""The Nexmark queries for Highwater, for Flink, and as a batch for DuckDB. docs/sql/nexmark.md lists the deviations."""
 
 import re
 from dataclasses import dataclass
