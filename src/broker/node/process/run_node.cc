@@ -120,7 +120,7 @@ class NodeProcess final : public program::SignalListener {
     }
     peer_names_->follow(*node_.components().publisher);
     if (const auto warning = old_clients_warning(node_.components().publisher->image()->metadata_version()))
-      log_.warn("{} `highwater status` lists the clients that try to use them.", *warning);
+      log_.warn("{} `highwater status` lists the clients that try to use those versions.", *warning);
     if (monitoring_ != nullptr) monitoring_->on_started(node_.components());
     reporter_.on_started(node_.components(), monitoring_);
     announce(manner);
@@ -263,7 +263,9 @@ class NodeProcess final : public program::SignalListener {
       return !config_.settings.is_controller_listener(listener.name) &&
              configs::security_protocol_name(listener.protocol) == protocol;
     });
-    if (usable == listeners.end()) return log_.info("Running without services: they need a {} listener", protocol);
+    if (usable == listeners.end())
+      return log_.info("Running without services such as Schema Registry and Connect: they need a {} listener",
+                       protocol);
     DevServices& services = *manner.services;
     services.start(io::address_text(usable->advertised), metrics_url());
     const auto is_ending = [this] { return !failure_.empty() || stop_asked_; };

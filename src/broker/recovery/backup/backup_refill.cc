@@ -166,7 +166,8 @@ class BackupRefill final : public LogRefill {
       }
     if (sources_.empty() && !unidentified.empty())
       return failure(
-          fmt::format("{}: {} is missing or damaged, so its topic is unknown. If that backup is of this topic, copy "
+          fmt::format("{}: {} is missing or damaged, so the topic of that partition in the backup cannot be "
+                      "identified. If you are sure that it is the same topic, copy "
                       "the node's partition.metadata file to that path",
                       log.name, unidentified));
     if (sources_.empty()) fmt::print("{}: no backup has this partition\n", log.name);
@@ -258,9 +259,10 @@ class BackupRefill final : public LogRefill {
   }
 
   void remark_unused(Offset begin, Offset end, std::string_view cause) {
-    remarks_.push_back(fmt::format(
-        "offsets {} to {} stay in the backup, because {}; `highwater topic restore --to` copies them to another topic",
-        begin, end - 1, cause));
+    remarks_.push_back(
+        fmt::format("offsets {} to {} stay in the backup and are not restored, because {}; `highwater topic restore "
+                    "--to` copies them to another topic",
+                    begin, end - 1, cause));
   }
 
   NewSegments patched_segments() const {

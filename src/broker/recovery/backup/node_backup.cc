@@ -82,7 +82,7 @@ CopyResult<void> NodeBackup::check_not_moving(const Key& key) const {
     if (other == key.directory) continue;
     HW_ASSIGN(const auto facts, copier_.host.status(source_of(other, key.log)));
     if (facts.has_value() || logs_.contains({other, key.log}))
-      return changed(fmt::format("{} moves between log directories", folder_name(key.log)));
+      return changed(fmt::format("{} is being moved between log directories", folder_name(key.log)));
   }
   return {};
 }
@@ -212,8 +212,8 @@ Result<std::vector<StoredFile>> NodeBackup::run() {
     if (ends.has_value()) return finish(*ends);
     if (!ends.error().may_pass) return failure(std::move(ends.error().text));
     if (number == attempts_max)
-      return failure(
-          fmt::format("none of {} attempts gave a consistent copy; in the last, {}", attempts_max, ends.error().text));
+      return failure(fmt::format("none of {} attempts gave a consistent copy; the last attempt failed because {}",
+                                 attempts_max, ends.error().text));
     copier_.host.pause(attempt_pause * number);
   }
 }

@@ -79,7 +79,8 @@ Result<void> warn_of_partial_transactions(const StoredBackup& stored) {
     texts.push_back(fmt::format("{} (in {})", id, fmt::join(std::views::keys(partitions), ", ")));
   if (!texts.empty())
     fmt::print(
-        "These transactions were open at the backup, and are aborted except where their commit was uploaded: {}.\n",
+        "These transactions were open at the backup, and are aborted, except in partitions whose commit marker was "
+        "uploaded to remote storage: {}.\n",
         first_names(texts));
   return {};
 }

@@ -178,7 +178,9 @@ void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& se
   if (plan.metadata == RestorePlan::Metadata::fetch_before_voting) {
     fmt::print("The node does not vote until it has the metadata log of the active controller.\n");
   } else if (settings.is_controller) {
-    fmt::print("This node is the only controller: brokers with later metadata will stop instead of following it.\n");
+    fmt::print(
+        "This node is the only controller: any broker whose metadata is newer than the backup will shut down instead "
+        "of using the restored metadata.\n");
   }
   if (settings.is_broker)
     fmt::print(
@@ -218,8 +220,8 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
     return failure(fmt::format("{} is {}, but {} has node.id={}", arguments.directory, describe(manifest),
                                arguments.config, settings.node_id));
   if (manifest.layout != target.layout)
-    return failure(fmt::format("The backup needs {}, but {} has {}", layout_text(manifest.layout), arguments.config,
-                               layout_text(target.layout)));
+    return failure(fmt::format("The directory layout differs: the backup needs {}, but {} has {}",
+                               layout_text(manifest.layout), arguments.config, layout_text(target.layout)));
   const bool takes_later_records = settings.is_broker && may_use_remote_storage(manifest, settings);
   const auto warn = [&] {
     const Result<void> named = takes_later_records ? warn_of_partial_transactions(stored) : Result<void>();
@@ -252,8 +254,9 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   if (!plan.are_logs_suspect) warn();
   if (!plan.are_logs_suspect && takes_later_records)
     fmt::print(
-        "Tiered partitions continue after the records that were uploaded after the backup. Once the cluster runs, and "
-        "if the original is permanently gone, run: highwater tiered restore -c {} --take-over --all\n",
+        "Tiered partitions also recover the records that were uploaded to remote storage after the backup. If the "
+        "original cluster is permanently gone, start this cluster, then make it the owner of the remote data with: "
+        "highwater tiered restore -c {} --take-over --all\n",
         arguments.config);
   return {};
 }

@@ -37,14 +37,14 @@ Result<void> check_restoring_user(io::Host& host, const std::string& directory, 
   const bool may_be_node_user = user != 0 && (facts->owner == 0 || user == backup_owner);
   const bool is_shared = may_be_node_user && ::access(existing.c_str(), W_OK | X_OK) == 0;
   if (facts->owner != user && !is_shared && (exists || facts->owner != 0))
-    return failure(
-        fmt::format("{} belongs to user id {}, and this is user id {}. Run the restore as the node's user, "
-                    "who must be able to write its log directories",
-                    existing, facts->owner, user));
+    return failure(fmt::format(
+        "{} belongs to user id {}, but this command runs as user id {}. Run the restore as the node's user, "
+        "who must be able to write its log directories",
+        existing, facts->owner, user));
   if (user != 0 || backup_owner == 0) return {};
   if (!exists)
     return failure(
-        fmt::format("The node ran as user id {}, and this is root. Create {} for the node's user, and run "
+        fmt::format("The node ran as user id {}, but this command runs as root. Create {} for the node's user, and run "
                     "the restore as that user",
                     backup_owner, directory));
   if (is_writable_for_others(directory))

@@ -120,7 +120,8 @@ io::Task<Result<Filler>> FillerPlanner::fill_gap(const SegmentChain& chain, Segm
   for (const AbortedTxn& txn : aborts.entries()) keep_open(txn.producer_id, txn.first_offset);
   if (gap.end - gap.begin > INT32_MAX || std::cmp_greater(filler.aborted.size(), gap.end - gap.begin))
     co_return failure(fmt::format(
-        "{}-{}: the gap from offset {} on cannot be filled. Move the segments before that offset out of the bucket",
+        "{}-{}: remote segments are missing from offset {} on, and no placeholder segment can be created for the "
+        "missing offsets. To restore only the later records, move the segments before that offset out of the bucket",
         partition_.topic, partition_.id.index, gap.begin));
   co_return filler;
 }

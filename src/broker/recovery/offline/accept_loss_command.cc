@@ -73,7 +73,8 @@ class AcceptLoss {
     if (done.has_value()) done = co_await replay_journals(*existing);
     if (done.has_value()) co_await select_logs();
     for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
-    if (done.has_value() && logs_.empty()) fmt::print("No log is suspect; nothing was changed.\n");
+    if (done.has_value() && logs_.empty())
+      fmt::print("No log is suspect (marked as possibly missing records); nothing was changed.\n");
     if (done.has_value() && !logs_.empty() && arguments_.is_dry_run)
       fmt::print("This was a dry run; nothing was changed.\n");
     co_return done;
@@ -132,7 +133,8 @@ class AcceptLoss {
         return false;
       if (log.is_damaged)
         fmt::print(
-            "{}: it is damaged, but not suspect, so it was skipped. Specify the partition to discard the damaged "
+            "{}: the log is damaged, but was skipped because it is not marked as suspect (possibly missing records). "
+            "Name the partition in the command to discard the damaged "
             "records, or add --backup to restore them\n",
             log.name);
       return true;
@@ -338,11 +340,14 @@ class AcceptLoss {
     }
     for (const auto& txn : loss.undecided)
       fmt::print(
-          "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
-          "commits or aborts it\n",
+          "{}: the transaction of producer {} from offset {} on may have lost its commit or abort marker; it will be "
+          "committed or aborted together with the producer's next transaction\n",
           name, txn.producer, txn.first);
     if (loss.has_confirmed_end)
-      fmt::print("{}: its last batch follows a gap in the offsets, and keeps its offsets\n", name);
+      fmt::print(
+          "{}: some offsets before the last batch of the log are missing; that batch is accepted as valid and keeps "
+          "its offsets\n",
+          name);
   }
 
   io::Task<Result<void>> accept(Log log) {
@@ -402,7 +407,10 @@ class AcceptLoss {
     } else if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
     } else if (log.had_extents) {
-      fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
+      fmt::print(
+          "{}: the compacted segments now on disk are accepted as complete, although records may be missing from "
+          "them\n",
+          log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);
     }

@@ -27,7 +27,8 @@ void print_sound_part(const engine::SoundMetadata& prefix) {
 }
 
 void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
-  if (former_end <= prefix.end.offset) return fmt::print("This node knows of no later offsets\n");
+  if (former_end <= prefix.end.offset)
+    return fmt::print("This node has no evidence that the metadata log had records after its intact part\n");
   fmt::print("Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
   if (!prefix.later_records.empty()) fmt::print("The lost records that are still readable contain:\n");
   for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);

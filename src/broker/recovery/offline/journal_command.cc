@@ -78,8 +78,9 @@ io::Task<Result<void>> replay_all(io::Reactor& reactor, JournalReplayArguments a
     const auto noted = co_await note_replay(reactor.files(), root, report->losses);
     if (!noted.has_value())
       fmt::print(
-          "{}: the replay cannot be recorded in the partition directories ({}); repeat it before you move them\n", root,
-          io::io_error_text(noted.error()));
+          "{}: the partition directories cannot be marked as replayed ({}); run `highwater journal replay` again "
+          "before you move those directories\n",
+          root, io::io_error_text(noted.error()));
   }
   if (!damaged.empty())
     problems.push_back(

@@ -32,7 +32,8 @@ LogPlanner::LogPlanner(io::Reactor& reactor, const configs::ConfigMap& broker, S
 void LogPlanner::give_up_store(const std::string& cause) {
   storage_.reset();
   fmt::print(
-      "The plan omits the bucket, which cannot be read: {}. Tiered partitions reject writes until the bucket can be "
+      "The remote storage bucket cannot be read, so this plan does not take its segments into account: {}. Tiered "
+      "partitions reject writes until the bucket can be "
       "read\n",
       printable(cause));
 }

@@ -24,7 +24,8 @@ Result<void> Patch::check(const records::RawBatch& batch, Offset high_watermark,
   if (high_watermark < range_.past && (range_.epoch == no_epoch || facts.leader_epoch != range_.epoch))
     return failure(fmt::format("its high watermark is only {}", high_watermark));
   const bool crosses_end = facts.base_offset < range_.past && facts.last_offset >= range_.past && end_ == End::fixed;
-  if (facts.last_offset < next_ || crosses_end) return failure("its batches have different boundaries");
+  if (facts.last_offset < next_ || crosses_end)
+    return failure("its batches begin or end at different offsets than the local replica's");
   return {};
 }
 

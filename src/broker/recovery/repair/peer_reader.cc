@@ -47,9 +47,11 @@ FetchRequest request_for(const PeerReader::Query& query, Epoch leader_epoch) {
 
 Result<PeerReader::Fetched> fetched_in(const FetchResponse& response) {
   if (response.error_code != 0) return PeerReader::Fetched{.error = api::error_from_wire(response.error_code)};
-  if (response.responses.empty() || response.responses.front().partitions.empty()) return failure("it is throttling");
+  if (response.responses.empty() || response.responses.front().partitions.empty())
+    return failure("it is throttling fetch requests");
   const auto& data = response.responses.front().partitions.front();
-  if (data.diverging_epoch.epoch != no_epoch) return failure("its log differs before the damage");
+  if (data.diverging_epoch.epoch != no_epoch)
+    return failure("its log diverges from the local log before the damaged offsets");
   if (data.preferred_read_replica != no_node) return failure("it redirects to another replica");
   const ByteView records = data.records.has_value() ? data.records->view() : ByteView{};
   return PeerReader::Fetched{api::error_from_wire(data.error_code), records.empty() ? Slice() : Slice::copy_of(records),

@@ -368,7 +368,7 @@ io::Task<bool> SegmentRepair::check_new_file() {
     return !target_.is_open() && range.first >= target_.rules.recovery_point;
   };
   const auto torn = static_cast<std::size_t>(std::ranges::count_if(report->damage, is_torn_write));
-  co_return report->damage.size() - torn <= unrepaired_ || postpone("the new file is damaged too");
+  co_return report->damage.size() - torn <= unrepaired_ || postpone("the rebuilt segment file is also damaged");
 }
 
 // -- the exchange -----------------------------------------------------------------------------------------------------
