@@ -161,7 +161,8 @@ Outcome<void> change_throttle(Session& session, const balance::ThrottleConfigs& 
   const auto changed =
       session.call("incrementalAlterConfigs", balance::edit_configs(session.admin(), std::move(edits)));
   if (changed)
-    complain("The throttle of the running reassignments is now {}/s, including new writes.\n", bytes_text(rate));
+    complain("The throttle of the running reassignments is now {}/s, which includes an allowance for new writes.\n",
+             bytes_text(rate));
   return changed;
 }
 

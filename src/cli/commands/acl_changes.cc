@@ -126,7 +126,7 @@ Outcome<void> check_new_rules(const Arguments& arguments) {
     return terse("Give either --operation, or --producer or --consumer.");
   if (!produces && !consumes) return {};
   if (arguments.command() == "deny")
-    return terse("--producer and --consumer cannot be denied: name each operation with --operation.");
+    return terse("'acl deny' does not accept --producer or --consumer: name each operation with --operation.");
   if (!arguments.has("--topic") || consumes != arguments.has("--group") || arguments.has("--cluster") ||
       (!produces && arguments.has("--transactional-id")))
     return terse("--producer takes --topic and optionally --transactional-id; --consumer takes --topic and --group.");

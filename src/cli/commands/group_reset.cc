@@ -104,8 +104,8 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
   if (executes && group.state.empty())
     HW_TRY(ask_or_warn(arguments, fmt::format("There is no group '{}' yet; this creates a consumer group.", group.id)));
   if (executes && (skipped > 0 || repeated > 0))
-    HW_TRY(ask_or_warn(arguments,
-                       fmt::format("Group '{}' will skip {} and repeat {} offsets.", group.id, skipped, repeated)));
+    HW_TRY(ask_or_warn(arguments, fmt::format("Group '{}' will skip {} offsets and consume {} offsets again.", group.id,
+                                              skipped, repeated)));
   if (executes) HW_TRY(store_offsets(session, group, plan));
   if (target.output == Output::json) {
     write_out(json_line(Json{{"group", group.id}, {"reset", executes}, {"partitions", rows}}) + '\n');

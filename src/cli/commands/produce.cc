@@ -40,8 +40,8 @@ constexpr std::array option_rules = {
     ArgumentRule{"--message", "", Takes::text, Need::none,
                  "Protobuf message type of the value (default: the first in the schema)."},
     ArgumentRule{"--segment", "", Takes::text, Need::none,
-                 "Instead of standard input, write the committed records of this log segment, or of a file of records "
-                 "that a broker has set aside."},
+                 "Instead of standard input, write the committed records of this log segment, or of a file in which a "
+                 "broker saved records that it removed from a log."},
     ArgumentRule{"--partition", "-p", Takes::integer, Need::none,
                  "Partition for all records (default: chosen by each record's key)."},
     registry_rule,

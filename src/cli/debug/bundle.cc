@@ -46,7 +46,9 @@ admin::Result<Document> document_of(const admin::Result<T>& result, Document (*c
 
 Document scope_notes() {
   Document notes = Document::array();
-  notes.push("The services were not checked. For connectors, queries and mirrors, run highwater status.");
+  notes.push(
+      "The services were not checked: this bundle covers only the Kafka cluster. For connectors, queries and mirrors, "
+      "run highwater status.");
   return notes;
 }
 
@@ -103,7 +105,9 @@ Outcome<std::string> read_last_lines(const std::string& path) {
   while (const std::size_t count = std::fread(buffer.data(), 1, buffer.size(), file.get())) {
     const std::string_view chunk(buffer.data(), count);
     // Segments are named *.log too.
-    if (chunk.contains('\0')) return unreadable_file(path, "it is not text, and may hold records");
+    if (chunk.contains('\0'))
+      return unreadable_file(path,
+                             "it is not a text file, and may hold records of a topic, which a bundle must not contain");
     text += chunk;
     if (text.size() > log_bytes_max)
       text.erase(0, std::min(text.find('\n', text.size() - log_bytes_max), text.size()) + 1);
@@ -140,7 +144,9 @@ void Bundle::add_nodes(Session& session, const std::vector<admin::Node>& nodes) 
   calls.add(admin::describe_diagnostics(session.admin()), reports);
   for (const admin::Node& node : nodes) {
     if (node.is_fenced) {
-      add_missing(fmt::format("broker {}", node.id), "it is down. On its host, add its files with --log and --config");
+      add_missing(fmt::format("broker {}", node.id),
+                  "the broker is down. To collect its log and properties file, run this command on its host with --log "
+                  "and --config");
       continue;
     }
     settings[node.id] = no_response();

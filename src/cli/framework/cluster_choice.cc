@@ -53,7 +53,8 @@ Outcome<bool> profile_applies(const ClusterRequest& request) {
   if (!request.file) return outside.empty();
   if (request.servers || request.url || names_an_address(*request.file)) return false;
   return terse(
-      fmt::format("The file of --command-config names no cluster. Add --profile {} to use the current profile, or "
+      fmt::format("The --command-config file names no cluster (it has no bootstrap.servers). Add --profile {} to use "
+                  "the current profile, or "
                   "--profile {} to connect to {}.",
                   name, no_profile, local_servers));
 }
@@ -121,8 +122,8 @@ Outcome<std::vector<std::string>> ClusterChoice::urls(const ServiceKind& service
   if (is_profile_explicit || std::ranges::all_of(of_variable, is_listed))
     return is_profile_explicit || of_variable.empty() ? client.urls(service) : of_variable;
   return terse(
-      fmt::format("{} names a {} that is not in the current profile. Choose with --profile {} (use the profile) or "
-                  "--profile {} (use the variable).",
+      fmt::format("The environment variable {} names a {} that is not in the current profile. Add --profile {} to use "
+                  "the profile's URL, or --profile {} to use the variable's.",
                   service.variable, service.title, profile, no_profile));
 }
 

@@ -116,7 +116,8 @@ void print_growth(const GrowthPlan& plan, const GrowthGoal& goal) {
   std::map<std::string, std::int64_t> bytes;
   for (const balance::Move& move : plan.copies.moves) bytes[move.partition.topic] += move.bytes_to_copy();
   for (const auto& [topic, count] : bytes)
-    say("Give {} {} replicas, which copies {}.\n", printable(topic), goal.replicas, balance::bytes_text(count));
+    say("Increase topic {} to {} replicas ({} to copy).\n", printable(topic), goal.replicas,
+        balance::bytes_text(count));
   for (const auto& [topic, value] : plan.low_min_in_sync)
     say("Raise {} of {} from {} to {}.\n", min_in_sync_key, topic.empty() ? "the cluster" : printable(topic), value,
         goal.min_in_sync);

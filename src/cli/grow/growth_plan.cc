@@ -56,7 +56,8 @@ void plan_voters(const GrowthEvidence& evidence, GrowthPlan& plan) {
   if (voters.size() + plan.voters.size() < wanted_voters) {
     plan.voters.clear();  // two voters would both be needed, which is worse than one
     plan.warnings.push_back(fmt::format(
-        "The quorum keeps {} of {} voters, so the loss of one voter stops the cluster. Run three nodes with "
+        "No voters are added: the controller quorum has only {} of the recommended {} voters, so the loss of one voter "
+        "stops the cluster. Run three nodes with "
         "process.roles=broker,controller, or add dedicated controllers with highwater metadata-quorum add-controller.",
         voters.size(), wanted_voters));
   }

@@ -45,7 +45,7 @@ TEST_CASE("growth never ends with two voters") {
   const GrowthPlan plan = plan_growth(evidence, {});
   CHECK(plan.voters.empty());
   CHECK(plan.copies.moves.size() == 3);
-  CHECK(plan.warnings.at(0).contains("keeps 1 of 3 voters"));
+  CHECK(plan.warnings.at(0).contains("only 1 of the recommended 3 voters"));
 }
 
 TEST_CASE("growth of the internal topics leaves the others and the cluster's default") {
