@@ -29,7 +29,7 @@ class FirstHour(DocTest):
         self.assertEqual(run("format", "-t", "A" * 21 + "Q", "-c", config, "--standalone", "--release-version", "3.9").returncode, 0)
         with mock.patch.dict(os.environ, JMX_PORT="9999", KAFKA_OPTS="-javaagent:/opt/exporter.jar=7071:planted"):
             node = self.server(config)
-            node.wait_for("lists the clients that try to use them")
+            node.wait_for("lists the clients that try to use those versions")
             self.assertEqual(node.stop(), 0)
             report = run("init", "--from", config).stdout
         for text, weight in ((node.output, "WARN"), (report, "warning")):
