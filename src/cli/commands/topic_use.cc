@@ -39,7 +39,7 @@ void print_uses(const usage::UseMap& map, const std::string& topic) {
   }
   write_out("\n" + rows_text(rows, Output::table));
   if (rows.empty() && map.verdict_on(topic).is_unused())
-    write_out("No producer, group, connector, query or mirror of this cluster uses this topic.\n");
+    write_out("No producer, group, connector, query or mirror of this cluster uses it.\n");
   if (const usage::TopicOwner owner = map.owner_of(topic); !owner.principals.empty())
     say("{}\n", shown(fmt::format("Owner: {} ({}).", fmt::join(owner.principals, ", "), owner.reason)));
   for (const usage::Gap& gap : map.gaps()) say("Some uses of the topic may be missing: {}.\n", shown(gap.text));
