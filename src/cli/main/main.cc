@@ -213,7 +213,10 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
                    "First recover the lost records that this backup contains; can be repeated")
       ->option_text("DIR")
       ->allow_extra_args(false);
-  accept->add_option("--from", arguments.other_copy, "Another copy of the metadata log, used if it has more records")
+  accept
+      ->add_option(
+          "--from", arguments.other_copy,
+          "Directory with another copy of the metadata log, which is used if it has more records than this node's")
       ->option_text("DIR");
   accept->callback([&] { verb = [&arguments] { return run_accept_loss_with_backups(arguments, open_remote_store); }; });
 }

@@ -181,8 +181,8 @@ Result<void> LogAppender::flush() {
                           [&fetched](const records::RawBatch& batch) { fetched.batches.push_back(batch.bytes); });
   const auto rewritten = admin::rewrite(fetched, point_);
   if (!rewritten)
-    return failure(fmt::format("the saved copy of {} has an invalid batch at offset {}", partition_.name.text(),
-                               rewritten.error()));
+    return failure(fmt::format("the backup or remote segment of {} has an invalid batch at offset {}",
+                               partition_.name.text(), rewritten.error()));
   HW_TRY(append(rewritten->batches, rewritten->next.end));
   point_ = rewritten->next;
   pending_.clear();

@@ -170,8 +170,9 @@ Result<engine::SavedPartition> read_saved_ends(const Sources& sources, const Ori
   auto saved = sources.session.wait(tiered::read_saved_partition(*sources.bucket, sources.prefix, id));
   if (saved && saved->has_value()) return std::move(**saved);
   if (!saved && !engine::is_lost(saved.error())) return failure(saved.error().text);
-  findings.losses.push_back("it is unknown which offsets were uploaded, because " +
-                            (saved ? "the bucket lacks the partition's saved state" : saved.error().text));
+  findings.losses.push_back(
+      "it is unknown which offsets were uploaded, because " +
+      (saved ? "the bucket lacks the object that records the uploaded offset range" : saved.error().text));
   return engine::SavedPartition();
 }
 

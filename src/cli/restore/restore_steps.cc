@@ -267,10 +267,10 @@ class TopicCopy {
     }
     if (mode_ != Mode::extend || refusal_.has_value()) return {};
     if (comparison.absent_records() > 0)
-      partition.findings.notes.push_back(
-          fmt::format("the log lacks {} of these records, which were compacted away or lost, and are not restored; to "
-                      "get them, restore under another name with --to",
-                      comparison.absent_records()));
+      partition.findings.notes.push_back(fmt::format(
+          "the log lacks {} of these records, which were compacted away or lost. They are not restored, because a "
+          "restore only appends to an existing topic; to get them, restore under another name with --to",
+          comparison.absent_records()));
     if (comparison.lacks_beginning()) {
       lacks_beginning_ = true;
       partition.findings.notes.push_back(
@@ -318,7 +318,8 @@ class TopicCopy {
         // A group that has read everything must not show the unused offsets as its lag.
         const Offset offset = restored == end ? next_offset(partition) : restored;
         std::string note = fmt::format("group {} resumes at offset {}", group, offset);
-        if (restored != entry.offset) note += fmt::format(" instead of {}, which is not restored", entry.offset);
+        if (restored != entry.offset)
+          note += fmt::format(" instead of {}, which is outside the restored offset range", entry.offset);
         if (active.contains(group)) {
           note = fmt::format("group {} has members, so its offset {} is not set", group, offset);
         } else {
@@ -332,7 +333,8 @@ class TopicCopy {
     std::erase_if(active, [this](const std::string& group) { return may_skip(group); });
     if (!active.empty())
       refusal_ = fmt::format(
-          "these groups have members, which would start according to their auto.offset.reset: {}. Stop them, or add "
+          "these groups have members, so their offsets cannot be restored, and the members would start according to "
+          "their auto.offset.reset: {}. Stop them, or add "
           "--skip-active-groups to leave their offsets unset. Highwater's sink connectors may keep running, since they "
           "store their own positions",
           fmt::join(active, ", "));

@@ -107,8 +107,8 @@ Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind
                                  std::string_view option) {
   const std::string where =
       choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'";
-  const std::string remedy =
-      fmt::format("Name the cluster's {} with {}, or with {} in {}.", service.title, option, service.key, where);
+  const std::string remedy = fmt::format("Specify the URL of the cluster's {} with {}, or with {} in {}.",
+                                         service.title, option, service.key, where);
   const auto unknown = [&](std::string_view why) {
     return failure(fmt::format("Cannot tell whether the {} at {} serves {}: {}\n{}", service.title, local.url,
                                choice.servers, why, remedy));

@@ -185,7 +185,7 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
     cluster.problems.push_back({.code = "service_denied",
                                 .summary = std::move(*text),
                                 .count = 1,
-                                .remedy = "Grant the service's user that right"});
+                                .remedy = "Add an ACL that grants this permission to the service's user"});
     if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
   }
   return notes;
@@ -217,7 +217,9 @@ Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, c
   if (!servers) return std::unique_ptr<Session>();
   if (servers->empty()) return terse("--controllers is empty: it takes HOST:PORT, such as localhost:9093");
   if (!path && !target.profile.empty() && is_secured(*target.session))
-    return terse("--controllers needs --controller-config, because a profile's login is sent only to its own servers");
+    return terse(
+        "--controllers needs --controller-config, because the credentials of a connection profile are sent only to the "
+        "servers that the profile lists");
   if (path && ::access(path->c_str(), R_OK) != 0)
     return terse(printable(fmt::format("'{}' cannot be read: {}", *path, std::strerror(errno))));
   const Outcome<Properties> properties = path ? read_command_config(path) : Outcome<Properties>(target.properties);

@@ -196,7 +196,8 @@ class TopicRestore {
     const SegmentChain& log = partition.log;
     const restore::HistoryPlan& history = partition.history;
     const auto lacking = [](Offset begin, Offset end) {
-      return fmt::format("offsets {} to {} were uploaded, and are in no usable segment", begin, end - 1);
+      return fmt::format("offsets {} to {} were uploaded, and are in no usable segment of the remote store", begin,
+                         end - 1);
     };
     if (log.start > history.start)
       HW_TRY(note_loss(partition.report,
@@ -309,9 +310,11 @@ class TopicRestore {
         offsets_[group][report.name] = {offset,
                                         restored_metadata(entry.metadata, entry.offset, report.start, report.end)};
         note_service_group(group, entry.metadata, partitions_.front().report.notes);
-        report.notes.push_back(fmt::format(
-            "group {} resumes at offset {}{}", group, offset,
-            restored == entry.offset ? "" : fmt::format(" instead of {}, which is not restored", entry.offset)));
+        report.notes.push_back(
+            fmt::format("group {} resumes at offset {}{}", group, offset,
+                        restored == entry.offset
+                            ? ""
+                            : fmt::format(" instead of {}, which is outside the restored offset range", entry.offset)));
       }
     return {};
   }

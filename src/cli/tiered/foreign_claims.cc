@@ -41,8 +41,9 @@ Result<void> remove_claim(const Command& command, const std::string& key, std::s
 Result<void> adopt_claims(Session& session, const std::set<std::string>& keys) {
   if (keys.empty()) return {};
   complain(
-      "The claim objects, which show that a cluster uses the bucket, cannot be deleted, so this cluster adopts them as "
-      "its own. If a copy of this cluster is still running, it may not have been detected.\n");
+      "The claim objects, which a cluster writes to mark the bucket as in use, cannot be deleted, so this cluster "
+      "adopts them as its own. This command detects a running copy of the cluster by deleting them, so it may have "
+      "missed one: make sure that no copy is running.\n");
   std::vector<Uuid> ids;
   for (const std::string& key : keys) ids.push_back(*claim_in(key));
   RecordedSegments recorded(session);
@@ -86,7 +87,8 @@ Result<void> check_marker(Bucket& bucket, const FoundClaims& claims) {
   if (!claims.missing_marker.has_value()) return {};
   return failure(
       fmt::format("The marker object {} is missing, so the brokers use another store or prefix than this command, or "
-                  "their store was emptied. Specify their settings with -c, and the original cluster's prefix, if it "
+                  "their store was emptied (the brokers write that object to identify their remote store). Specify the "
+                  "brokers' properties file with -c, and the original cluster's prefix, if it "
                   "differs, with --from-prefix",
                   bucket.store().name_of(*claims.missing_marker)));
 }
@@ -115,7 +117,8 @@ Result<void> remove_foreign_claims(const Command& command, const FoundClaims& cl
   for (const std::string& key : claims.foreign) HW_TRY(remove_claim(command, key, locked));
   const Duration wait = std::clamp(command.task_interval * 4, shortest_reply_wait, longest_reply_wait);
   complain(
-      "Waiting {} s to see whether a running copy of this cluster writes its claim object to the remote store again.\n",
+      "Waiting {} s to see whether a running copy of this cluster also uses the remote store. Such a copy would "
+      "rewrite the object that marks the store as in use, which this command has just removed.\n",
       wait.ms() / 1000);
   command.session.wait(reactor.sleep_until(reactor.now() + wait));
   HW_ASSIGN(FoundClaims later, find_claims(command.session, command.bucket));

@@ -121,9 +121,9 @@ class Restore {
         continue;
       }
       if (!options_.takes_over) {
-        complain("{}\n", printable(fmt::format(
-                             "The bucket has later settings of topic '{}': {}. To apply them, add --take-over.", name,
-                             newer.text())));
+        complain("{}\n", printable(fmt::format("The bucket has later settings of topic '{}': {}. They were saved after "
+                                               "the settings that the cluster has now. To apply them, add --take-over.",
+                                               name, newer.text())));
         has_failed_ = has_failed_ || newer.costs_records();
         continue;
       }
@@ -153,10 +153,11 @@ class Restore {
     if (claims.foreign.empty()) return {};
     if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
     complain("{}\n",
-             printable(fmt::format("The brokers delete no remote objects, because the claim object {} is not in this "
-                                   "cluster's metadata, which suggests that another cluster uses the store. If no copy "
-                                   "of this cluster needs the store, run the command again with --take-over.",
-                                   command_.bucket.store().name_of(claims.foreign.front()))));
+             printable(fmt::format(
+                 "The brokers delete no remote objects, because another cluster may be using the store: the object {}, "
+                 "which a cluster wrote to mark the store as in use, is not in this cluster's metadata. If no copy of "
+                 "this cluster needs the store, run the command again with --take-over.",
+                 command_.bucket.store().name_of(claims.foreign.front()))));
     has_failed_ = true;
     return {};
   }
@@ -235,7 +236,8 @@ class Restore {
 
   void refuse_clash(const SavedTopic& original) {
     refused_.insert(original.id);
-    refuse(original.name, fmt::format("the cluster has another topic of that name. To restore {}, delete it first",
+    refuse(original.name, fmt::format("the cluster has another topic of that name. To restore {}, first delete the "
+                                      "topic that the cluster has now",
                                       describe_candidate(original)));
   }
 
@@ -254,8 +256,8 @@ class Restore {
         fmt::format(" These topics are not tiered, so their records after the backup were not restored: {}{}.",
                     fmt::join(names, ", "), names.size() < untiered ? " and others" : "");
     complain(
-        "If the cluster was restored from a backup, a transaction that ended after it may be in only some of its "
-        "partitions.{}\n",
+        "If the cluster was restored from a backup, a transaction that ended after the backup may be restored in only "
+        "some of the partitions that it wrote to.{}\n",
         names.empty() ? "" : printable(behind));
   }
 

@@ -18,7 +18,8 @@ Result<void> check_owner(const Command& command, const std::string& key, const R
   const auto is_owner = [&text](const auto& original) { return original.first.second.to_text() == text; };
   if (text == topic.topic_id.to_text() || std::ranges::any_of(topic.originals, is_owner)) return {};
   return failure(
-      fmt::format("another restored topic owns them. If that topic's cluster no longer exists, remove the object {}",
+      fmt::format("another restored topic owns them, because it was restored from the same objects with --take-over. "
+                  "If that topic's cluster no longer exists, remove the object {}",
                   command.bucket.store().name_of(key)));
 }
 
@@ -49,7 +50,9 @@ Result<void> take_originals(const Command& command, const RestoreOptions& option
       written = command.session.wait(
           engine::write_whole_object(command.bucket.store(), prefix + engine::owner_key(id), topic.topic_id.to_text()));
     if (!written) return failure(written.error().text);
-    topic.partitions.front().notes.push_back(fmt::format("the objects of the topic {} are taken over", id.to_text()));
+    topic.partitions.front().notes.push_back(fmt::format(
+        "the objects of the topic {} are taken over: this cluster may now delete them from the remote store",
+        id.to_text()));
   }
   return {};
 }

@@ -237,14 +237,15 @@ class Verification {
       return part;
     }
     if (const auto& marker = claims->missing_marker)
-      part.add(Verdict::different, fmt::format("{} is missing, so this is not the cluster's store, or it was emptied",
+      part.add(Verdict::different, fmt::format("{} is missing, so this is not the cluster's store, or it was emptied "
+                                               "(the brokers write that object to identify their remote store)",
                                                bucket_.store().name_of(*marker)));
     for (const std::string& key : claims->foreign)
       part.add(Verdict::different,
-               fmt::format(
-                   "the claim object {} is not in {}: either a copy of this cluster uses the store, or the metadata "
-                   "record of the object is lost. To repair a lost record, run `highwater tiered restore --take-over`",
-                   bucket_.store().name_of(key), tiering::metadata_topic));
+               fmt::format("the object {}, which a cluster wrote to mark the remote store as in use, is not in {}: "
+                           "either a copy of this cluster uses the store, or the metadata record of the object is "
+                           "lost. To repair a lost record, run `highwater tiered restore --take-over`",
+                           bucket_.store().name_of(key), tiering::metadata_topic));
     return part;
   }
 
@@ -464,8 +465,9 @@ class Verification {
     for (const OffsetRange& missed :
          is_for_apache_ ? recorded.apache.misses(recorded.index, start) : std::vector<OffsetRange>())
       part.add(Verdict::different,
-               fmt::format("Apache Kafka would not find offsets {} to {} among overlapping segments", missed.begin,
-                           missed.end - 1));
+               fmt::format("Apache Kafka would not find offsets {} to {} among overlapping segments, so only Highwater "
+                           "brokers can read those offsets from the remote store",
+                           missed.begin, missed.end - 1));
     // Compaction removes the records of deleted segments, whose objects may have been put back.
     const Offset deleted_end = std::min(start, recorded.index.deleted_end());
     for (const engine::RemoteSegmentKey& key : partition.unrecorded)

@@ -53,7 +53,7 @@ Result<void> add_tracked_topics(const services::ConnectWorker& worker, Role role
   if (tracked.error().code != 403 && tracked.error().code != 404) return std::unexpected(tracked.error());
   for (const std::string& topic : topics)
     if (!connector.topics.contains({topic, role}))
-      connector.topics.insert({topic, role, "possibly: topic tracking is off"});
+      connector.topics.insert({topic, role, "unconfirmed, because Connect's topic tracking is off"});
   return {};
 }
 

@@ -132,7 +132,7 @@ void mark_duplicates(const std::string& cluster_id, std::vector<Answer>& answers
   }
   for (Dependent* connector : theirs)
     if (ours.contains(connector->name))
-      connector->trouble = {"duplicated", "It runs on both Highwater's and Apache's workers",
+      connector->trouble = {"duplicated", "A connector of this name runs on both Highwater's and Apache's workers",
                             "Stop one of the two connectors. After a migration, run: highwater connector stop " +
                                 client::health::shell_word(connector->name)};
 }

@@ -276,7 +276,8 @@ TopicOwner UseMap::owner_of(std::string_view topic) const {
       owner.reason = fmt::format("owns {}, which {} it", label_of(*use.dependent), name_of(use.role));
     principals.insert(use.dependent->owner);
   }
-  if (principals.size() > 1) owner.reason = "own the connectors, mirrors or queries that write or need it";
+  if (principals.size() > 1)
+    owner.reason = "own the connectors, mirrors or queries that write to or depend on the topic";
   if (principals.empty()) {
     std::size_t narrowest = 0;
     for (const DeleteRight& right : delete_rights_) {
