@@ -42,7 +42,8 @@ std::string DeadLetterSetup::problem() const {
         "share.version={}",
         *share_version, share_version_with_dead_letters);
   if (prefix && !topic.starts_with(*prefix))
-    return fmt::format("the name {} does not begin with '{}', the brokers' {}", topic, *prefix, dead_letter_prefix_key);
+    return fmt::format("the name {} does not begin with '{}', the prefix required by the broker setting {}", topic,
+                       *prefix, dead_letter_prefix_key);
   if (topic_exists == false && creates_topics == false)
     return fmt::format("topic {} does not exist; create it with {}=true", topic, dead_letter_enable_key);
   if (topic_exists == true && topic_is_enabled == false)

@@ -170,7 +170,10 @@ std::vector<std::string> setting_warnings(const Properties& settings) {
     } else if (const std::string_view why = why_no_effect(settings, key); !why.empty()) {
       warnings.push_back(fmt::format("The setting {} has no effect: {}", key, why));
     } else if ((key.ends_with(".id") || key == "client.rack") && reader.word(key, "") != reader.text(key, "")) {
-      warnings.push_back(fmt::format("The quotes or the semicolon in {} are part of its value, as in Java", key));
+      warnings.push_back(
+          fmt::format("The quotes or the semicolon in {} are part of its value, as in Java properties files; remove "
+                      "them unless they are intended",
+                      key));
     }
   }
   return warnings;

@@ -30,10 +30,10 @@ CauseText text_of(Cause cause) {
     case Cause::disk_stalled:
       return {"disk_stalled", "Writes to the disk are stalled", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
-      return {"disk_full", "The disk is full, or has only its reserve left",
+      return {"disk_full", "The disk is full, or has only the reserved space left, which producers may not use",
               "To keep all records, remove other files such as backups from the disk, add space, move partitions, or "
-              "fix the uploads of tiered topics. Otherwise delete a topic, lower retention or delete records; the last "
-              "two free whole segments only."};
+              "fix the uploads of tiered topics. Otherwise delete a topic, lower retention or delete records; lowering "
+              "retention and deleting records free space only when a whole segment can be deleted."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
@@ -76,14 +76,17 @@ CauseText text_of(Cause cause) {
               "names a missing object."};
     case Cause::objects_missing:
       return {
-          "objects_missing", "Remote objects are missing or damaged, so the broker may have the last copy",
+          "objects_missing",
+          "Remote objects are missing or damaged, so the broker may have the last copy of their records",
           "The broker's log names the objects. Restore them, or make that broker the leader, which uploads them again. "
-          "If it is no longer a replica, save the directory that its log names before you remove the broker."};
+          "If the broker no longer hosts a replica of the partition, back up the directory named in its log messages "
+          "before you remove the broker."};
     case Cause::second_writer:
       return {"second_writer",
               "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
-              "Stop the copy of this cluster that uses the store, and remove the claim objects and segments that the "
-              "broker's log names. If instead this cluster has lost metadata or was restored from a backup, run: "
+              "Stop the copy of this cluster that also writes to the store. Then remove that copy's segments and the "
+              "objects with which it marked the store as in use; the broker's log names them. If instead this cluster "
+              "has lost metadata or was restored from a backup, run: "
               "highwater tiered restore --take-over (add --all after a restore from a backup)"};
     case Cause::store_failing:
       return {"store_failing",

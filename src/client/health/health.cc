@@ -58,7 +58,8 @@ constexpr Rule combined_voters_replaced{voters_replaced.severity, voters_replace
                                         "and start the former voter. Otherwise replace the former voter:"};
 constexpr Rule duplicate_node_id{advice_only, "duplicate_node_id",
                                  "Controllers whose node.id is also used by another node",
-                                 "Stop the newer node, and give it an id of its own. The voter itself is running."};
+                                 "Stop the newer node, and give it an id of its own. The original controller with this "
+                                 "id is still running as a voter, and needs no change."};
 constexpr Rule log_dirs_offline{Status::degraded, "log_dirs_offline", "Log directories that have failed",
                                 "Repair or replace the disks, and restart their brokers."};
 constexpr Rule log_dirs_stalled{Status::degraded, "log_dirs_stalled", "Log directories with stalled writes",
@@ -552,7 +553,8 @@ void add_controllers(const ControllerObservation& seen, Health& health) {
   } else if (!seen.cluster) {
     report(health, state_unknown, "TLS stores of the controllers");
   } else if (seen.cluster->id != health.cluster_id) {
-    report(health, state_unknown, fmt::format("the named controllers belong to cluster {}", seen.cluster->id));
+    report(health, state_unknown,
+           fmt::format("the controllers given with --controllers belong to cluster {}", seen.cluster->id));
   } else {
     check_stores(seen.refused_stores, "controller", health);
   }

@@ -63,9 +63,9 @@ class SurvivalCheck {
     const auto fatal = domains_.find_fatal(working, (voters / 2) + 1);
     if (!fatal) return;
     has_failed_ = true;
-    Problem& problem =
-        report(health_, domains_.quorum,
-               fmt::format("{} of {} voters in sync, too few without {}", working.size(), voters, *fatal));
+    Problem& problem = report(health_, domains_.quorum,
+                              fmt::format("{} of {} voters in sync, too few for a majority after the loss of {}",
+                                          working.size(), voters, *fatal));
     if (!is_by_rack() && !tolerates_failure(voters) &&
         tolerates_failure(voters + seen_.observers_with_controller_role.size()))
       add_command(problem, seen_, "grow", "--internal-only --execute");
@@ -84,8 +84,8 @@ class SurvivalCheck {
       if (!fatal) continue;
       has_failed_ = true;
       Problem& problem = report(health_, domains_.partitions,
-                                fmt::format("{} (partition {} without {}: {} in sync, {} needed)", name,
-                                            partition.index, *fatal, partition.isr.size(), needed));
+                                fmt::format("{} (partition {} cannot tolerate the loss of {}: {} in sync, {} needed)",
+                                            name, partition.index, *fatal, partition.isr.size(), needed));
       if (!is_by_rack() && partition.replicas.size() < 3 && seen_.cluster.nodes.size() >= 3)
         add_command(problem, seen_, "grow", "--execute");
       return;

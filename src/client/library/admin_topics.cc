@@ -191,7 +191,7 @@ Results<std::string, Settings> Admin::describe_settings_of(Owner owner, const st
 }
 
 Result<std::vector<std::string>> Admin::list_setting_owners(Owner owner) {
-  return body_->run("Listing the owners of settings",
+  return body_->run("Listing configuration resources",
                     admin::list_config_resources(body_->handle(), static_cast<admin::ConfigKind>(owner)));
 }
 

@@ -371,7 +371,8 @@ void Producer::send_all(std::span<const Record> records, BadRecord policy, std::
 }
 
 Result<Delivered> Producer::deliver(const Record& record) {
-  if (body_->is_loop()) return error_of(Error::Kind::config, "OnDelivery must not block: use send()");
+  if (body_->is_loop())
+    return error_of(Error::Kind::config, "OnDelivery must not block: use send() instead of deliver() in the callback");
   Result<Delivered> result;
   std::binary_semaphore done(0);
   const Result<void> taken = send(record, [&](const Result<Delivered>& delivered) {
