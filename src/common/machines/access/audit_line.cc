@@ -74,7 +74,9 @@ std::string rule_text(const Decision& decision) {
 std::string_view group_note(const Subject& subject) {
   if (subject.groups == nullptr) return {};
   if (!subject.groups->are_known()) return ". The user's groups are unknown, so the DENY ACLs of all groups apply";
-  return subject.groups_grant ? "" : ". Groups grant nothing while a node of the cluster does not support user groups";
+  return subject.groups_grant
+             ? ""
+             : ". ALLOW ACLs for groups are ignored while a node of the cluster does not support user groups";
 }
 
 std::string remedy(const Subject& subject, const Action& action, const metadata::AclImage* deny) {

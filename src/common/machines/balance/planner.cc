@@ -54,7 +54,7 @@ void add_notes_on_partitions(const Cluster& cluster, std::vector<std::string>& n
     for (const OfflineReplica& replica : partition.offline) ++offline[{replica.broker, replica.is_given_up}];
   for (const auto& [key, count] : offline)
     notes.push_back(fmt::format("Offline replicas on broker {} that {}: {}.", key.first,
-                                key.second ? "need replacing" : "may return", count));
+                                key.second ? "need replacing" : "may come back online", count));
   if (cluster.hidden_topics > 0)
     notes.push_back(fmt::format("Topics that are not moved because you are not authorized to describe them: {}.",
                                 cluster.hidden_topics));

@@ -393,9 +393,9 @@ Result<void, KeyFailure> check_classes(const ConfigReader& config) {
     return failure(fmt::format("remote.log.storage.system.enable=true needs {}, or {}={} with that plug-in's keys",
                                remote_url_key, storage_key, aiven_manager));
   if (!storage.empty() && storage != aiven_manager)
-    return key_failure(
-        storage_key, {fmt::format("{} is set to {}, but Highwater reads and writes only the objects of {}", storage_key,
-                                  storage, aiven_manager)});
+    return key_failure(storage_key, {fmt::format("{} is set to {}, but Highwater reads and writes only the objects of "
+                                                 "{} (the storage format of that plug-in)",
+                                                 storage_key, storage, aiven_manager)});
   if (config.text(metadata_key) != find_config(Scope::broker, metadata_key)->default_text)
     return key_failure(
         metadata_key,
@@ -445,8 +445,8 @@ constexpr std::pair<std::string_view, std::string_view> unused_reasons[] = {
     {"fetch.chunk.cache.", "chunks are cached in memory, with a bounded size and without threads of their own"},
     {".cache.", "indexes and manifests share one bounded cache in memory"},
     {"metrics.", "Highwater does not provide the plug-in's metrics"},
-    {"encryption.", "encryption.enabled is not true, or encryption.key.pairs does not list the pair"},
-    {"overwrite.enabled", "no object is written twice"},
+    {"encryption.", "encryption.enabled is not true, or encryption.key.pairs does not list this key pair"},
+    {"overwrite.enabled", "Highwater never writes the same segment object twice"},
     {"client.", "__remote_log_metadata is accessed over the inter-broker listener, with that listener's credentials"},
     {"remote.log.metadata.producer.", "__remote_log_metadata is accessed over the inter-broker listener"},
     {"remote.log.metadata.consumer.", "__remote_log_metadata is accessed over the inter-broker listener"},
