@@ -83,7 +83,8 @@ void add_login_keys(std::vector<ConfigKey>& keys) {
   keys.insert(
       keys.end(),
       {{"iceberg.catalog.token-refresh-enabled", boolean, unset, "If false, the token is never refreshed."},
-       {"iceberg.catalog.token-exchange-enabled", boolean, unset, "If false, the token is never exchanged."},
+       {"iceberg.catalog.token-exchange-enabled", boolean, unset,
+        "If false, OAuth token exchange is not used to refresh the catalog token."},
        {"iceberg.catalog.token-expires-in-ms", int64, unset, "Lifetime of a non-JWT token; default: 1 hour.", "", 1},
        {"iceberg.catalog.rest.sigv4-enabled", boolean, unset, "The same as rest.auth.type=sigv4."},
        {"iceberg.catalog.rest.auth.sigv4.delegate-auth-type", string, unset,
@@ -230,7 +231,9 @@ void validate_table_key(Config& config, const std::string& key, std::string_view
       config.reject(key, "needs iceberg.tables and iceberg.tables.route-field");
   } else if (setting == "id-columns") {
     if (!is_change_mode(config))
-      config.warn(key, "replaces no rows without iceberg.tables.upsert-mode-enabled or iceberg.tables.cdc-field");
+      config.warn(key,
+                  "does not cause rows to be updated or deleted without iceberg.tables.upsert-mode-enabled or "
+                  "iceberg.tables.cdc-field");
   } else if (setting != "commit-branch") {
     config.reject(
         key,

@@ -43,7 +43,8 @@ TaskResult<RequestSigner> RequestSigner::create(const Properties& settings, Sink
   if (!signer.has_fixed_keys_) {
     if (context.is_restricted())
       return fatal(
-          "A restricted connector gets none of the worker's credentials; set iceberg.catalog.rest.access-key-id");
+          "A restricted connector (highwater.restricted=true) cannot use the worker's credentials; set "
+          "iceberg.catalog.rest.access-key-id");
     if (const std::string role = text("client.assume-role.arn"); !role.empty())
       options.role = {role, text("client.assume-role.session-name"), text("client.assume-role.external-id")};
   }

@@ -137,9 +137,10 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     if (stored.text.empty()) return {};
     auto marks = stored.continues_at ? former_marks(stored.text, *stored.continues_at) : Marks::parse(stored.text);
     if (!marks)
-      return fatal(fmt::format(
-          "Cannot read the commit metadata of topic {}, partition {}: {}. Stop the connector and set its offsets",
-          partition.topic, partition.index, marks.error().text));
+      return fatal(
+          fmt::format("Cannot read the commit metadata of topic {}, partition {}: {}. Stop the connector and set its "
+                      "offsets with PATCH /connectors/NAME/offsets",
+                      partition.topic, partition.index, marks.error().text));
     if (!router_.is_dynamic())
       std::erase_if(marks->tables, [this](const auto& entry) { return !writers_.contains(entry.first); });
     topics[stored.topic_id] = std::move(*marks);

@@ -468,7 +468,7 @@ TEST_CASE("a partition that feeds more tables than it has marks for is a warning
   append(0, max_tables - 1);
   CHECK(world.warning.empty());
   append(max_tables - 1, max_tables + 1);
-  CHECK(world.warning.contains("a catalog restore"));
+  CHECK(world.warning.contains("catalog is restored from a backup"));
 }
 
 TEST_CASE("the marks of a partition keep the tables with the highest offsets") {

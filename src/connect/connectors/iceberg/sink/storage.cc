@@ -110,9 +110,10 @@ object_store::ConnectionOptions Storage::connection_to(std::string_view endpoint
 
 StoreResult<> Storage::check_worker_identity(std::string_view instead) const {
   if (!context_.is_restricted()) return {};
-  return failed(fmt::format(
-      "a restricted connector gets none of the worker's credentials; use vended credentials, or set iceberg.catalog.{}",
-      instead));
+  return failed(
+      fmt::format("a restricted connector (highwater.restricted=true) cannot use the worker's credentials; use vended "
+                  "credentials, or set iceberg.catalog.{}",
+                  instead));
 }
 
 StoreResult<object_store::S3Options> Storage::s3_options(const std::string& bucket, const Properties& settings) const {

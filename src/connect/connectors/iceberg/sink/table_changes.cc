@@ -61,7 +61,8 @@ TaskResult<> TableWriter::add_unpartitioned_spec(const TableMetadata& table) {
                            Json::array({Json::object({{"action", "add-spec"}, {"spec", spec}})})));
   if (outcome.kind != CommitOutcome::Kind::invalid) return {};
   return unusable(
-      "its key does not determine the partition, so deletes require an unpartitioned spec (a partition spec without "
+      "a row's Iceberg partition cannot be derived from its id columns, so deletes require an unpartitioned spec (a "
+      "partition spec without "
       "fields). " +
       outcome.text);
 }

@@ -66,10 +66,11 @@ TaskResult<StoredOffsets> TableWriter::offsets_of(const TableMetadata& metadata)
     offsets = checked_->offsets;
   } else if (offsets->is_assumed) {
     const auto warn = [this] {
-      task_.context.report_warning(fmt::format(
-          "The sink cannot confirm that the table {} has its last commit, whose files and history are gone. After a "
-          "compaction, nothing is missing. If the table was rolled back, write the topics to a new table",
-          options_.name));
+      task_.context.report_warning(
+          fmt::format("The sink cannot confirm that the table {} has its last commit, because that commit's snapshot "
+                      "has expired and its files are no longer in the table. If the table was only compacted, no data "
+                      "is missing. If the table was rolled back, write the topics to a new table",
+                      options_.name));
     };
     HW_ASSIGN(offsets, trace_offsets(*table_, metadata, connector, options_.branch, warn));
     if (!offsets) return unusable(offsets.error().text);
@@ -125,8 +126,9 @@ std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partiti
   marks.raise(options_.name, {uuid_, property_key_, next});
   if (marks.tables.size() >= max_tables && !std::exchange(task_.has_full_marks, true)) {
     task_.context.report_warning(
-        fmt::format("Topic {}, partition {} feeds {} tables or more. The sink detects a catalog restore only for that "
-                    "number of tables, those written most recently. Reset the offsets after a restore",
+        fmt::format("Topic {}, partition {} feeds {} tables or more. If the Iceberg catalog is restored from a backup, "
+                    "the sink detects lost commits only in that number of tables, those written most recently. After "
+                    "such a restore, reset the connector's offsets to write the lost records again",
                     topic.name, partition, max_tables));
   }
   const auto found = marks.tables.find(options_.name);
@@ -160,7 +162,9 @@ TaskResult<> TableWriter::refresh() {
     HW_ASSIGN(const bool is_ready, state ? adopt(*state) : true);
     if (is_ready) break;
     if (attempt == attempts_at_once)
-      return unusable("the catalog does not keep the unpartitioned spec that is required to write deletes");
+      return unusable(
+          "writing deletes requires an unpartitioned spec (a partition spec without fields), but the catalog has not "
+          "stored the one that the sink added");
     HW_TRY(add_unpartitioned_spec(state->metadata));
   }
   is_outdated_ = false;
@@ -258,8 +262,9 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
   if (record.offset >= cursor.next) {
     if (std::exchange(cursor.is_skipping, false)) {
       task_.context.log().warn(
-          "Topic {}, partition {} no longer has the last record of the table {} at offset {}. If the topic was "
-          "truncated or restored, and not compacted, the table lacks the records that were skipped before it",
+          "Topic {}, partition {} no longer has the last record that was written to the table {}, at offset {}. The "
+          "sink skipped the records before that offset as already written. This is harmless if compaction removed the "
+          "record; if the topic was truncated or restored, the table lacks the skipped records",
           record.topic, record.partition, options_.name, cursor.next - 1);
     }
     return true;
@@ -268,7 +273,7 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
     return unusable(
         fmt::format("it has a different record for offset {} of topic {}, partition {} than Kafka has now, so the "
                     "topic was truncated or restored. Records up to that offset were skipped. Create a connector with "
-                    "a new name, and set its offsets",
+                    "a new name, and set its offsets to the first record that the table lacks",
                     record.offset, record.topic, record.partition));
   }
   if (record.offset < cursor.base && !cursor.is_skipping) {
@@ -346,7 +351,7 @@ TaskResult<> TableWriter::commit_schema(const TableMetadata& table, TableSchema 
   // Another task may have made the same change.
   HW_ASSIGN(const std::optional<State> state, load());
   if (!state || state->metadata.schema.id != table.schema.id) return {};
-  return unusable("its schema cannot be changed for a record. " + outcome.text);
+  return unusable("the catalog rejected the schema change that a record requires. " + outcome.text);
 }
 
 // -- Commits --
