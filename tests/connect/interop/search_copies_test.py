@@ -118,7 +118,7 @@ class Copies(unittest.TestCase):
         self.platform.tool("delete-records", "--offset-json-file", plan)
         self.postgres.run("INSERT INTO c VALUES (3); TRUNCATE c; INSERT INTO c VALUES (4)")
         self.expect("SELECT * FROM c", topic)
-        self.lab.wait_for_trouble("shared", "the source table of 2 of its rows is unknown")
+        self.lab.wait_for_trouble("shared", "the sink cannot determine which source table 2 of the rows came from")
         self.expect("SELECT unnest(ARRAY[1, 2, 4]) AS id", "c")
 
     def test_a_date_is_found_and_a_changed_type_is_named(self):

@@ -58,17 +58,21 @@ void EarlierRows::on_first_offset(const EarlierEvents& events, std::span<const C
         events.has_run && read == InSnapshot::yes && may_replace(name, TableEvent::doubtful_rows, options);
     if (events.has_run) stale_.insert(name);
     if (!is_replaced && log == Log::lost)
-      gaps.add(name, TableEvent::doubtful_rows,
-               fmt::format("{} has events from before the connector's first offset, so consumers may miss changes or "
-                           "keep rows that were deleted",
-                           name));
+      gaps.add(
+          name, TableEvent::doubtful_rows,
+          fmt::format("{} has events from before the connector's first offset (its topic has records of an earlier "
+                      "run). Changes between the two runs were not captured, so consumers may miss changes or "
+                      "keep rows that were deleted",
+                      name));
   }
   if (log == Log::complete) return;
   for (const std::string& topic : other_topics)
     if (const std::string name = topic.substr(options.prefix.size() + 1);
         std::ranges::count(name, '.') == 1 && is_captured(name))
       gaps.add(name, TableEvent::dropped,
-               name + " has events from before the connector's first offset, and no longer exists");
+               name +
+                   " has events from before the connector's first offset (its topic has records of an earlier run), "
+                   "and no longer exists in the database");
 }
 
 TaskResult<bool> EarlierRows::on_lost_log(const CapturedTable& table, Gaps& gaps) {

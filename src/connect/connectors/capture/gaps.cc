@@ -76,7 +76,9 @@ TaskResult<bool> Gaps::on_lost_log(const std::string& table, InSnapshot read) {
     problem += ", and the snapshot does not read all its rows";
     event = TableEvent::unrecoverable;
   } else if (options_.merges_topics && !options_.incomplete_tables.empty()) {
-    problem += ", and a truncate event would also remove the rows of incomplete tables that are merged with it";
+    problem +=
+        ", and a truncate event would also remove the rows of tables in highwater.incomplete.tables that are merged "
+        "into the same target table";
     event = TableEvent::unrecoverable;
   }
   HW_ASSIGN(const Decision decision, on_event(table, event, HasKey::yes, problem));

@@ -112,19 +112,20 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"max.batch.size", "max.queue.size", "max.queue.size.in.bytes", "snapshot.fetch.size",
                    "query.fetch.size", "rows.fetch.size"},
-                  "Batches are limited in bytes.");
+                  "The connector limits its batches automatically, by their size in bytes.");
   add_unused_keys(keys, {"poll.interval.ms", "signal.poll.interval.ms", "snapshot.delay.ms", "streaming.delay.ms"},
                   "Reading starts at once, and changes are read as they arrive.");
   add_unused_keys(keys, {"errors.max.retries", "retriable.restart.connector.wait.ms"},
                   "See errors.retry.timeout and errors.retry.delay.max.ms.");
-  add_unused_keys(keys,
-                  {"snapshot.mode.configuration.based.", "snapshot.mode.custom.name", "snapshot.custom.class",
-                   "snapshot.query.mode.custom.name"},
-                  "This setting applies only to a snapshot mode that is not in use.");
+  add_unused_keys(
+      keys,
+      {"snapshot.mode.configuration.based.", "snapshot.mode.custom.name", "snapshot.custom.class",
+       "snapshot.query.mode.custom.name"},
+      "It is used only by values of snapshot.mode or snapshot.query.mode that this connector does not support.");
   add_unused_keys(keys, {"signal.kafka.", "signal.consumer."},
                   "Signals are read from the worker's cluster; see consumer.override.");
   add_unused_keys(keys, {"notification.", "custom.metric.tags", "openlineage."},
-                  "See the connector's status, offsets and log.");
+                  "To monitor the connector, see its status, offsets and log.");
   add_unused_keys(keys, {"table.ignore.builtin"}, "System tables are never captured.");
   add_unused_keys(
       keys,

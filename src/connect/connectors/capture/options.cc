@@ -222,9 +222,9 @@ Options::Options(Config& config)
   check_topic_names(config);
   if (const char* key = "event.converting.failure.handling.mode";
       is_copy && config.has(key) && config.text(key) != "fail")
-    config.warn(
-        key,
-        "has no effect in copy mode (highwater.copy=true), where a value that does not fit its field is a bad record");
+    config.warn(key,
+                "has no effect in copy mode (highwater.copy=true), where a value that does not fit its field is a bad "
+                "record and is always rejected");
   // The rights of a connector's owner are checked for the topics that begin with the prefix as it is written.
   if (escapes_topics && prefix.contains('_'))
     config.reject("topic.prefix", "may not contain an underscore, which this topic.naming.strategy escapes");
@@ -288,7 +288,9 @@ void Options::report_obstacles(Config& config, std::vector<std::string> obstacle
   }
   if (risks.empty()) return;
   if (is_copy && has_copy_setting)
-    return config.warn("highwater.copy", "is set, but the copy may be incomplete: " + numbered(risks));
+    return config.warn(
+        "highwater.copy",
+        "is set, but the copy may be incomplete (consumers may not get every change): " + numbered(risks));
   config.warn("database.hostname", "names a server where the connector may fail or miss changes: " + numbered(risks));
 }
 

@@ -239,7 +239,10 @@ Result<void> Generator::add_type(const Node& type, const std::string& path, std:
     HW_TRY(add_type(*field.type, inner, depth + 1));
     if (!field.attributes.contains(annotations_name)) continue;
     if (field.type->attributes.contains(annotations_name)) {
-      warnings_.push_back(fmt::format("The annotations of {} have no effect: its type is also annotated", inner));
+      warnings_.push_back(
+          fmt::format("The annotations of {} have no effect: its type is also annotated, and the type's arg.properties "
+                      "take precedence",
+                      inner));
     } else {
       HW_TRY(add_rule(&field, *field.type, field.attributes[annotations_name], inner));
     }

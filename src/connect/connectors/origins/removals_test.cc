@@ -241,7 +241,7 @@ TEST_CASE("the topic tells the origins of a copy that does not know them") {
     scene.topics.logs["t"][0].start = 1;
     scene.send("a", 't', 0);
     CHECK(scene.copied_ids() == Ids{1, 3});
-    CHECK(scene.gaps.at(0).reason.contains("the source table of 1 of its rows is unknown"));
+    CHECK(scene.gaps.at(0).reason.contains("the sink cannot determine which source table 1 of the rows came from"));
   }
 }
 

@@ -237,8 +237,9 @@ Sweep::Step Sweep::remove() {
   if (outcome.kind == Kind::refused) return Result{Result::Kind::refused, outcome.reason};
   if (outcome.kind == Kind::impossible) return Result{Result::Kind::impossible, outcome.reason};
   if (outcome.doubtful == 0) return Result{.presumed = scope_.rest == Whose::own ? outcome.removed : 0};
-  return Result{.reason = fmt::format("the source table of {} of its rows is unknown", outcome.doubtful),
-                .lacks_origins = facts_.origins.is_shared};
+  return Result{
+      .reason = fmt::format("the sink cannot determine which source table {} of the rows came from", outcome.doubtful),
+      .lacks_origins = facts_.origins.is_shared};
 }
 
 }  // namespace highwater::connect::origins

@@ -177,17 +177,19 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
 
 TaskResult<> TableGaps::report_respelling(const std::string& table) {
   return store_once({table, "spelling"},
-                    with_repair("A row may be missing: an upsert replaced a row whose key is equal by collation only. "
+                    with_repair("A row may be missing: an upsert replaced a row whose key is equal by collation only "
+                                "(for example, it differs in letter case). "
                                 "If the source distinguishes such keys, give the table's key a binary collation"));
 }
 
 // -- Sinks that only add rows --
 
 TaskResult<> TableGaps::report_surplus(const std::string& table, const std::string& origin, std::string_view cause) {
-  return store_once({table, "surplus " + origin},
-                    fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. Copy "
-                                "the source into a new table with upserts by a primary key, and reset the offsets",
-                                origin.empty() ? "its source" : origin, cause));
+  return store_once(
+      {table, "surplus " + origin},
+      fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. To correct this, "
+                  "configure the sink to upsert by primary key into a new table, and reset the offsets",
+                  origin.empty() ? "its source" : origin, cause));
 }
 
 TaskResult<> TableGaps::close_surplus(const std::string& table, const std::string& origin) {

@@ -40,7 +40,8 @@ StoreResult<object_store::ConnectionOptions> connection_of(const Config& config,
 }
 
 std::unexpected<object_store::Error> withheld(const char* key) {
-  return failed(fmt::format("a restricted connector gets none of the worker's credentials; set {}", key));
+  return failed(fmt::format(
+      "a restricted connector (highwater.restricted=true) cannot use the worker's credentials; set {}", key));
 }
 
 // An external account could send any file of the worker to any server.

@@ -156,8 +156,10 @@ class FileSink final : public SinkTask {
           name.topic, partition.log.directory()));
     }
     if (offset < partition.next.offset) {
-      return fatal(fmt::format("{}-{} is at offset {}, but its files end at {}; to continue, choose another topics.dir",
-                               name.topic, name.index, offset, partition.next.offset));
+      return fatal(
+          fmt::format("{}-{} is at offset {}, but its files end at {}, so existing files could be overwritten; to "
+                      "continue, choose another topics.dir",
+                      name.topic, name.index, offset, partition.next.offset));
     }
     partition.next.topic_id = id;
     return {};

@@ -52,7 +52,7 @@ std::vector<ConfigKey> with_file_sink_keys(std::vector<ConfigKey> own) {
       {"schema.cache.size", unused, unset, "This connector does not need a schema cache."},
       {"retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
       {"shutdown.timeout.ms", unused, unset, "Use the worker's task.shutdown.graceful.timeout.ms."},
-      refused_key("mode", "The files contain only the record values.", "GENERIC"),
+      refused_key("mode", "Backup modes are not available; the files contain only the record values.", "GENERIC"),
       refused_key("hive.integration", "Create an external table over topics.dir.", "false"),
       {"hive.", unused, unset, "No Hive tables are created."},
       {"confluent.license", unused, unset, "No licence is needed."},

@@ -17,8 +17,8 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
                   {"unavailable.value.placeholder", string, cdc::default_placeholder,
                    "Placeholder for an unchanged PostgreSQL TOAST value; the column keeps its current value."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long to retry a record that fails because a row is missing or conflicts with it, counted from "
-                   "when the source connector has caught up."},
+                   "How long to retry a record that fails because the target database lacks a row that the record "
+                   "needs, or has a conflicting row. The time starts when the source connector has caught up."},
                   {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
               });
   return keys;
@@ -36,7 +36,8 @@ std::vector<ConfigKey> confluent_jdbc_keys() {
       {"replace.null.with.default", boolean, "false", "Write the default of a field's schema in place of null."},
       refused_key("timestamp.fields.list",
                   "Use the transform TimestampConverter, or Debezium's JDBC sink connector class."),
-      {"timestamp.precision.mode", unused, unset, "This setting applies only to timestamp.fields.list."},
+      {"timestamp.precision.mode", unused, unset,
+       "It is used only together with timestamp.fields.list, which is not supported."},
       {"date.timezone", unused, unset, "Dates are always written without a time zone conversion."},
       {"table.types", unused, unset, "The sink writes to tables and views of any type."},
       {"mssql.use.merge.holdlock", unused, unset, "This setting applies only to SQL Server."},
@@ -84,7 +85,8 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       {"flush.retry.delay.ms", unused, unset, "Use errors.retry.delay.max.ms."},
   });
   jdbc::add_address_keys(keys);
-  add_unused_keys(keys, {"connection.pool.", "connection.provider"}, "A task has one connection.");
+  add_unused_keys(keys, {"connection.pool.", "connection.provider"},
+                  "There is no connection pool; each task uses one database connection.");
   add_unused_keys(keys, {"flush.max.retries", "connection.restart.on.errors"}, "Use errors.retry.timeout.");
   add_unused_keys(keys, {"dialect.", "openlineage.integration."}, "");
   return keys;

@@ -128,7 +128,7 @@ class RowRemover final : public RemovalTarget {
       HW_ASSIGN(const Statement* const statement, marks_statement_for(*change.statement));
       if (statement != nullptr) changes.push_back({record, &values.emplace_back(marks_row(change, mark)), statement});
       if (statement == nullptr && mark == origins::marks::later && problem_.empty())
-        problem_ = "the records after the event have other key columns than the table";
+        problem_ = "the key columns of the records after the truncate event differ from those of the table";
     }
     if (changes.empty()) return {};
     HW_TRY(database_->prepare(changes));

@@ -226,9 +226,10 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
     return retriable(fmt::format("a long transaction or query prevents the sink from setting the comment of {}", name));
   if (!is_stored) table.comment_at_ms = monotonic_ms() + comment_pause_ms;
   if (!is_stored && !table.origins.first.empty()) {
-    context_.report_warning(fmt::format(
-        "The sink may not set the comment of the table {}, so a truncate event of {} can also remove the rows of {}",
-        name, table.origins.first, change.origin.name));
+    context_.report_warning(
+        fmt::format("The sink may not set the comment of the table {}, where it records that the table has several "
+                    "source tables, so a truncate event of {} can also remove the rows of {}",
+                    name, table.origins.first, change.origin.name));
     HW_TRY(gaps_.report_missing_list(name));
   }
   if (is_stored && wanted.first != change.origin.name && !table.origins.is_shared)

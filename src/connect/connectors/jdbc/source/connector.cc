@@ -39,7 +39,8 @@ std::vector<ConfigKey> query_source_keys() {
        "connect_logical,micros_long,micros_string,micros_iso_datetime_string,nanos_long,nanos_string,"
        "nanos_iso_datetime_string"},
       {"catalog.pattern", string, unset, "LIKE pattern for the MySQL databases to read."},
-      {"transaction.isolation.mode", unused, unset, "Each query reads one snapshot of committed rows."},
+      {"transaction.isolation.mode", unused, unset,
+       "The isolation level is fixed: each query reads one snapshot of committed rows."},
       {"query.retry.attempts", unused, unset, "Use errors.retry.timeout."},
       {"table.monitoring.startup.polling.limit.ms", unused, unset, "Each task searches for tables itself."},
   };

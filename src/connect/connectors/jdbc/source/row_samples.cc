@@ -97,7 +97,7 @@ std::optional<std::string> RowSamples::evidence_of_low_ids(const RowSamples& now
   const auto after = now.rows.upper_bound(offset);
   if (rows.empty() || after == now.rows.begin()) return std::nullopt;
   if (const std::int64_t last = std::prev(after)->first; last > rows.rbegin()->first)
-    return fmt::format("a new row has the id {}", last);
+    return fmt::format("a new row has the id {}, which is not above that offset", last);
   // The newest rows may only have been deleted.
   if (now.rows.contains(rows.rbegin()->first)) return std::nullopt;
   if (now.rows.begin()->first < rows.begin()->first)

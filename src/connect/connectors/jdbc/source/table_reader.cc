@@ -144,7 +144,9 @@ TaskResult<std::int64_t> TableReader::time_bound(std::string_view now, std::int6
   // In MySQL, the recent rows are compared again.
   const std::int64_t tolerated_us = options_->address.mysql ? options_->open_transaction_wait_ms * 1000 : 0;
   if (delivered_.time_us == initial_ms * 1000 && delivered_.time_us > now_us) {
-    warn_once(fmt::format("The offset of {} is ahead of the server's clock. Rows before it are not read", title_));
+    warn_once(fmt::format(
+        "The offset of {} is ahead of the server's clock. Rows with a timestamp before that offset are not read",
+        title_));
   } else if (delivered_.time_us > *now_us + tolerated_us) {
     return cannot_read({.text = fmt::format("the offset is ahead of the server's clock, so new rows would be missed; "
                                             "check the clock and db.timezone, and PATCH the offset to a timestamp "
@@ -167,7 +169,7 @@ TaskResult<bool> TableReader::read(SourceBatch& batch, std::int64_t now_ms) {
     if (!has_row_) {
       HW_ASSIGN(goes_on, fetch());
       if (goes_on && cells_.size() != format_->columns().size() + (order_ ? 2 : 0))
-        return cannot_read({.text = "query.suffix changes its columns"});
+        return cannot_read({.text = "query.suffix changes the number of columns that the query returns"});
       has_row_ = goes_on;
     }
     const auto position =

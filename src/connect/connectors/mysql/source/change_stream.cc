@@ -313,8 +313,10 @@ TaskResult<> ChangeStream::start_rows(const StoredRows& rows) {
     if (has_events) HW_TRY(check_repeats(*table));
     // It was hidden from the user or created without the binlog, or a temporary table's rename was taken for its own.
     if (has_events && !was_known)
-      HW_TRY(incremental_.on_event(id, capture::TableEvent::gained_rows,
-                                   id.to_string() + " was missing in the schema history, and may have earlier rows"));
+      HW_TRY(incremental_.on_event(
+          id, capture::TableEvent::gained_rows,
+          id.to_string() +
+              " was missing in the schema history, and may have earlier rows that were not sent to Kafka"));
     if (bindings_.size() >= max_bindings) bindings_.clear();
     known = bindings_
                 .emplace(rows.table.get(), Binding{rows.table, std::move(table), std::move(*formats), has_events,

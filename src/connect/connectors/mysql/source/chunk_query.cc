@@ -31,7 +31,7 @@ TaskResult<std::string> compare(const std::vector<OrderColumn>& order, const Tex
   std::string condition;
   for (std::size_t i = 0; i < order.size(); ++i) {
     const auto text = i < key.size() ? crypto::decode_base64(key[i]) : std::nullopt;
-    if (!text) return fatal("its progress in the offset is malformed");
+    if (!text) return fatal("the snapshot position that the connector's offset stores for this table is malformed");
     const auto literal = order[i].type.sql_literal(*text);
     if (!literal)
       return fatal(TaskError::Cause::no_row_order,

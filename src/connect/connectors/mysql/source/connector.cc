@@ -94,15 +94,17 @@ Keys refused_keys() {
       refused_key("database.verifyServerCertificate", tls, "false"),
       refused_key("database.sslMode", tls, "disabled,preferred"),
       refused_key("database.sslmode", tls, "disable,disabled,prefer,preferred"),
-      refused_key("database.protocol", "Connect to one server.", "jdbc:mysql,jdbc:mariadb"),
+      refused_key("database.protocol", "The connector connects to a single server, given by database.hostname.",
+                  "jdbc:mysql,jdbc:mariadb"),
       refused_key("sourceinfo.struct.maker", "Events have the source block of Debezium 3.2.",
                   "io.debezium.connector.mysql.MySqlSourceInfoStructMaker,"
                   "io.debezium.connector.mariadb.MariaDbSourceInfoStructMaker"),
       refused_key("table.ignore.builtin", "System tables are never captured.", "true"),
       refused_key("driver.useSSL", tls, "false"),
   };
-  add_refused_keys(keys, {"gtid.source.includes", "gtid.source.excludes"},
-                   "Changes of all sources are captured; filter them by source.gtid.");
+  add_refused_keys(
+      keys, {"gtid.source.includes", "gtid.source.excludes"},
+      "Changes from all GTID sources are captured; to exclude some, filter the events by their field source.gtid.");
   add_refused_keys(
       keys,
       {"database.trustCertificateKeyStoreUrl", "database.clientCertificateKeyStoreUrl", "database.serverSslCert",
@@ -133,7 +135,8 @@ Keys unused_keys() {
   add_unused_keys(keys, {"snapshot.new.tables"}, "Read a newly captured table with an incremental snapshot.");
   add_unused_keys(keys, {"incremental.snapshot.allow.schema.changes"},
                   "Schema changes are always supported during an incremental snapshot.");
-  add_unused_keys(keys, {"binlog.buffer.size"}, "Rows that were rolled back are always left out.");
+  add_unused_keys(keys, {"binlog.buffer.size"},
+                  "The connector never emits changes that were rolled back, so it needs no look-ahead buffer.");
   add_unused_keys(keys, {"event.deserialization.failure.handling.mode", "inconsistent.schema.handling.mode"},
                   "Rows of a captured table that cannot be read always fail the task.");
   add_unused_keys(
@@ -147,7 +150,7 @@ Keys unused_keys() {
                   "Set database.ssl.mode to verify the server.");
   add_unused_keys(keys, {"database.dbname", "schema.include.list", "schema.exclude.list", "schema.whitelist"},
                   "Debezium ignores this setting for MySQL too; see database.include.list.");
-  add_unused_keys(keys, {"include.unknown.datatypes"}, "Every type is captured.");
+  add_unused_keys(keys, {"include.unknown.datatypes"}, "Columns of all MySQL data types are always captured.");
   add_unused_keys(keys,
                   {"database.jdbc.driver", "database.server.id.offset", "connector.adapter",
                    "gtid.source.filter.dml.events", "gtid.new.channel.position", "unavailable.value.placeholder"},

@@ -81,7 +81,7 @@ TaskResult<> History::read(kafka::Consumer& consumer, const OnRecord& on_record)
   if (const auto sought = consumer.seek(partition, next); !sought) return error_of("Reading", sought.error());
   for (int idle_steps = 0; next < last->begin()->second; ++idle_steps) {
     if (context_.is_cancelled() || idle_steps > max_idle_steps)
-      return retriable("Kafka has not sent the records of the schema history topic " + options_.history_topic);
+      return retriable("Timed out reading the records of the schema history topic " + options_.history_topic);
     const auto records = consumer.poll(wait_step);
     if (!records) return error_of("Reading", records.error());
     for (const kafka::Received& received : *records) {

@@ -35,7 +35,7 @@ Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   const Json& own = json["highwater"];
   if (own.is_null()) return record;
   record.previous = parse_history_id(own["previous"].text());
-  if (!record.previous) return failure("highwater.previous is not an id");
+  if (!record.previous) return failure("its field \"highwater.previous\" is not a valid id of a history record");
   record.release = whole_number<int>(own["release"].text()).value_or(0);
   record.server = own["server"].text();
   record.session.sql_mode = whole_number<std::uint64_t>(own["sql_mode"].text()).value_or(0);
@@ -112,7 +112,7 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   if (stored == no_history) return selection;  // the server had no databases
   if (links_.empty()) return failure("has no records of this connector");
   if (may_miss_records_)
-    return failure("has positions of another server, which cannot be compared with the offset " +
+    return failure("has binlog positions of another server, which cannot be compared with the connector's offset " +
                    offset_.position.at.text());
   if (selection.head == no_history) return failure("begins after the offset " + offset_.position.at.text());
   HistoryId wanted = selection.head;
@@ -123,7 +123,7 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   }
   if (wanted != no_history)
     return failure(selection.numbers.empty()
-                       ? "lacks the last record that the offset depends on"
+                       ? "lacks the last record that the connector's offset depends on"
                        : fmt::format("lacks a record before its offset {}", selection.numbers.back()));
   std::ranges::reverse(selection.numbers);
   return selection;

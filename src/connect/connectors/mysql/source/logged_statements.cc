@@ -96,7 +96,8 @@ TaskResult<> LoggedStatements::check(const Statement& statement, const Effect& e
 TaskResult<> LoggedStatements::follow(const Effect& effect, const Coordinates& at) {
   asked_.clear();
   if (effect.verb != Effect::Verb::drop_program || !last_answer_ || at >= last_answer_->second) return {};
-  return report(last_answer_->first, at, "a trigger, a view or a function was dropped before it could be checked");
+  return report(last_answer_->first, at,
+                "a trigger, a view or a function was dropped before it could be checked for writes to captured tables");
 }
 
 }  // namespace highwater::connect::mysql_source

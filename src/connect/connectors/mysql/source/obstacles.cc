@@ -41,14 +41,15 @@ class ObstacleSearch {
         "the binlog; remove the foreign key's ON DELETE action, use MySQL 9.6, or add the tables to "
         "highwater.incomplete.tables");
     if (!options_.is_copy) return std::move(found_);
-    add(found_.risks, keyless_, "A sink can apply only inserts to a table without a key: {}");
+    add(found_.risks, keyless_, "Sinks can apply inserts, but not updates or deletes, for tables without a key: {}");
     add(found_.risks, unsigned_columns_,
         "A value above 2^63 - 1 in {} fails the task; set bigint.unsigned.handling.mode=precise");
     HW_ASSIGN(const bool sees_triggers, mysql_catalog::sees_triggers(connection_));
     if (!sees_triggers)
       found_.risks.emplace_back(
-          "Without the TRIGGER privilege, all tables are read again after any change that is logged as a statement, as "
-          "by pt-table-checksum");
+          "Without the TRIGGER privilege, the connector cannot see which tables triggers write to, so all tables are "
+          "read again after any change that the binlog records as a statement instead of rows (as pt-table-checksum "
+          "causes)");
     return std::move(found_);
   }
 

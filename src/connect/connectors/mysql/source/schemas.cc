@@ -156,7 +156,7 @@ TaskResult<bool> Schemas::was_temporary(const Statement& statement, const Effect
   HW_TRY(gaps_.report(
       id.to_string(),
       fmt::format("The statement at {} has altered either {} or a temporary table of that name, and the server's "
-                  "definition does not tell which; {}",
+                  "definition does not tell which of the two was altered; {}",
                   at.text(), id.to_string(), capture::reset_remedy)));
   return false;
 }
@@ -183,7 +183,7 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
   if (effect && effect->kind == Effect::Kind::schema && !statement.problem.empty()) effect = failure(statement.problem);
   if (!effect) {
     const std::string problem =
-        fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text);
+        fmt::format("The statement at {} cannot be applied to the schema history: {}", at.text(), effect.error().text);
     if (!options_.skips_unreadable_ddl)
       return fatal(problem +
                    ". If it changes no captured table, set schema.history.internal.skip.unparseable.ddl=true");
@@ -204,7 +204,9 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
     if (is_temporary) return Effect();
   }
   effect = catalog_.apply(statement.sql, statement.session);
-  if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
+  if (!effect)
+    return fatal(
+        fmt::format("The statement at {} cannot be applied to the schema history: {}", at.text(), effect.error().text));
   cascades_.follow(statement.sql, server_.dialect, statement.session, *effect);
   for (const TableId& id : changed_tables(*effect)) {
     tables_.erase(id);

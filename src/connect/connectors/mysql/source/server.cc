@@ -154,7 +154,10 @@ TaskResult<std::vector<Coordinates>> list_log_files(mysql::Connection& connectio
 TaskResult<std::int64_t> count_unfinished_commits(mysql::Connection& connection) {
   HW_ASSIGN(const mysql::Rows anonymous,
             connection.query("SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'"));
-  if (anonymous.size() != 1) return fatal("The server does not report which commits have completed");
+  if (anonymous.size() != 1)
+    return fatal(
+        "The server does not report which commits have completed (the status variable "
+        "Ongoing_anonymous_transaction_count is missing)");
   // As in UUID:7#THREAD:8#THREAD.
   HW_ASSIGN(const mysql::Rows owned, connection.query("SELECT @@GLOBAL.gtid_owned"));
   return anonymous.integer(0, 1) + std::ranges::count(owned.text(0, 0), '#');

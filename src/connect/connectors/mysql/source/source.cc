@@ -294,7 +294,8 @@ class BinlogSource final : public CaptureTask {
   }
 
   TaskResult<> begin_stream(LogReader log) {
-    if (log.server().identity != server_.identity) return retriable("The address now points to a different server");
+    if (log.server().identity != server_.identity)
+      return retriable("The database address now points to a different server than when the task started");
     const Position& position = offset_.position;
     context_.log().info("Reading the binlog from {}",
                         log.started_by_gtid() ? "the GTIDs " + position.gtids->text() : position.at.text());

@@ -98,7 +98,8 @@ TaskResult<> TemporaryTables::forget_one(const Coordinates& at) {
   const TemporaryTable oldest = std::move(tables_.extract(tables_.begin()).value());
   const TableId id{oldest.database, oldest.table};
   return report(id,
-                fmt::format("At {}, the binlog has more than {} temporary tables with captured names such as {}",
+                fmt::format("At {}, the binlog has more than {} temporary tables with the same names as captured "
+                            "tables, such as {}, which is more than the connector can track",
                             at.text(), max_tables, id.to_string()),
                 "edit the connector's offset so that it has only the fields \"file\" and \"pos\"");
 }
@@ -107,8 +108,9 @@ TaskResult<> TemporaryTables::refuse_if_captured(const Effect& effect, const Coo
   for (const TableId& id : effect.tables)
     if (options_.reads(id))
       HW_TRY(report(id,
-                    fmt::format("The statement at {} names {}, and uses both temporary and other tables", at.text(),
-                                id.to_string()),
+                    fmt::format("The statement at {} names {}, and uses both temporary and other tables, so the "
+                                "connector cannot determine its effect on the captured table",
+                                at.text(), id.to_string()),
                     capture::reset_remedy));
   return {};
 }

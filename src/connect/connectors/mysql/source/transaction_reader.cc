@@ -26,7 +26,7 @@ TaskResult<TransactionReader::Step> TransactionReader::read(Milliseconds wait) {
     restarted_server_ = event->header.server_id;
   const auto has_ended = builder_.add(*event, log_.end().file, log_.event_start());
   if (!has_ended)
-    return fatal(fmt::format("The binlog cannot be followed at {}:{}: {}", log_.end().file, log_.event_start(),
+    return fatal(fmt::format("The binlog cannot be processed at {}:{}: {}", log_.end().file, log_.event_start(),
                              has_ended.error().text));
   if (!*has_ended) return Step::within;
   Transaction& ended = builder_.transaction();

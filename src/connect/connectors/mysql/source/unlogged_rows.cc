@@ -43,10 +43,11 @@ void add_online_copy(const mysql_schema::Effect& effect, const TableId& id, cons
                      std::vector<UnloggedRows>& found) {
   const KnownTable old = definition_before(effect, id), copy = definition_after(effect, id);
   const std::string swap = fmt::format("An online schema change of {} at {}", id.to_string(), at);
-  found.push_back({id, TableEvent::rebuilt, swap + " may have changed values or left out rows without events"});
+  found.push_back(
+      {id, TableEvent::rebuilt, swap + " may have changed values or left out rows without producing change events"});
   if (copy && !old->columns.empty() && (may_lose_rows(*old, *copy) || changes_key(*old, *copy)))
-    found.push_back(
-        {id, TableEvent::changed_rows, swap + " may have removed rows or changed their keys without events"});
+    found.push_back({id, TableEvent::changed_rows,
+                     swap + " may have removed rows or changed their keys without producing change events"});
 }
 
 void add_moves(const mysql_schema::Effect& effect, const std::string& at, std::vector<UnloggedRows>& found) {
@@ -90,7 +91,8 @@ std::vector<UnloggedRows> find_unlogged_rows(const mysql_schema::Effect& effect,
   if (effect.changes_values || effect.adds_columns || effect.changes_key) {
     const TableId& id = effect.tables.back();
     const auto problem = [&](const char* what) {
-      return fmt::format("ALTER TABLE at {} may have changed {} of {} without events", at, what, id.to_string());
+      return fmt::format("ALTER TABLE at {} may have changed {} of {} without producing change events", at, what,
+                         id.to_string());
     };
     found.push_back(
         {id, effect.changes_values ? TableEvent::altered_values : TableEvent::altered_columns, problem("values")});

@@ -102,8 +102,9 @@ TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connectio
     if (any.size() == 0 && request_.is_required) return "";
     return fatal(TaskError::Cause::no_row_order,
                  !request_.surrogate_key.empty() ? "the signal's surrogate-key is not a NOT NULL column"
-                 : request_.is_required          ? "it has no key, so consumers would get rows twice"
-                                                 : "it has no key; name a column as the signal's surrogate-key");
+                 : request_.is_required
+                     ? "it has no key, so consumers would get rows twice if the table were read again"
+                     : "it has no key; name a column as the signal's surrogate-key");
   }
   HW_ASSIGN(const std::string listed, look_for_keys(connection, chunk));
   const std::string key = quoted_list(order_, postgres::quote_name);

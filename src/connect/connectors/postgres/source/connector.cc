@@ -73,7 +73,7 @@ Keys older_keys() {
 Keys refused_keys() {
   constexpr std::string_view tls = "Use database.sslmode, database.sslrootcert, database.sslcert and database.sslkey.";
   constexpr std::string_view flush =
-      "The slot advances to the committed offsets; keep a second slot to retain the log.";
+      "The slot advances to the committed offsets; to retain the WAL for longer, create a second replication slot.";
   Keys keys{
       refused_key("database.ssl", tls, "false"),
       refused_key("database.ssl.mode", tls, "disable,disabled,prefer,preferred"),
@@ -127,7 +127,9 @@ Keys unused_keys() {
                   {"database.server.id", "database.include.list", "database.exclude.list", "database.whitelist",
                    "database.blacklist", "database.schema"},
                   "Debezium ignores this setting for PostgreSQL too; see database.dbname and schema.include.list.");
-  add_unused_keys(keys, {"xmin.fetch.interval.ms"}, "See the connector's status, offsets and log.");
+  add_unused_keys(
+      keys, {"xmin.fetch.interval.ms"},
+      "The connector does not read the slot's xmin. To monitor progress, see the connector's status, offsets and log.");
   add_unused_keys(keys, {"message.prefix.exclude.list"}, "Logical messages are not read.");
   return keys;
 }
