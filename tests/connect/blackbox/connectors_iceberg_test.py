@@ -168,11 +168,11 @@ class Iceberg(unittest.TestCase):
         cases = {"outside": ("file:///etc", {}, [], "highwater.file.allowed.paths"),
                  "unmounted": (f"{local}/missing", {}, [], "the same file system"),
                  "scheme": ("oss://bucket/t", {}, [], "only s3://"),
-                 "restricted": ("s3://bucket/t", {"highwater.restricted": "true", "iceberg.catalog.s3.endpoint": bucket.url}, [], "the worker's credentials"),
+                 "restricted": ("s3://bucket/t", {"highwater.restricted": "true", "iceberg.catalog.s3.endpoint": bucket.url}, [], "cannot use the worker's credentials"),
                  "missing": (local, {"iceberg.tables": "a.other"}, [], "auto-create-enabled"),
                  "unrouted": (local, {"iceberg.tables.route-field": "n", "iceberg.table.a.b.t.route-regex": "0"}, [], "offset 1"),
                  "warehouse": (local, {}, [("GET .*tables", (404, {"error": {"message": "gone", "type": "NoSuchWarehouseException"}}))], "404 Not Found: gone"),
-                 "unsigned": (local, {"highwater.restricted": "true", "iceberg.catalog.rest.auth.type": "sigv4"}, [], "the worker's credentials"),
+                 "unsigned": (local, {"highwater.restricted": "true", "iceberg.catalog.rest.auth.type": "sigv4"}, [], "cannot use the worker's credentials"),
                  "columns": (local, {"iceberg.tables.default-id-columns": "id"}, [], "lacks the id column id"),
                  "denied": (local, {}, [(COMMIT, (403, {"error": {"message": "no right", "stack": ["hunter2"]}}))], "403 Forbidden: no right"),
                  "invalid": (local, {}, [(COMMIT, (400, {"error": {"message": "never"}}))] * 2, "400 Bad Request: never")}

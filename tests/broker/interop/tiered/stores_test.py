@@ -273,7 +273,7 @@ class Sinks(unittest.TestCase):
         tables = [iceberg.sink(self.catalog(location).url) | endpoints for location in ("gs://bucket/t", "abfss://bucket@highwater.dfs.core.windows.net/t")]
         for number, config in enumerate([self.gcs_sink(self.gcs.url), self.azure_sink(self.azurite.url), *tables]):
             self.lab.create(f"restricted-{number}", config | {"topics": "restricted", "highwater.restricted": "true"})
-            self.assertIn("none of the worker's credentials", self.lab.wait_for_failure(f"restricted-{number}"))
+            self.assertIn("cannot use the worker's credentials", self.lab.wait_for_failure(f"restricted-{number}"))
         self.lab.create("elsewhere", iceberg.sink(self.catalog("abfss://bucket@localhost/t").url) | {"topics": "restricted"})
         self.assertIn("not one of Azure's", self.lab.wait_for_failure("elsewhere"))
 
