@@ -57,12 +57,12 @@ Result<std::string> confirm_loss(const Invocation& call, const Mirror& mirror, c
       ++partitions;
     }
   }
-  if (partitions == 0) return failure(fmt::format("Mirror '{}' has no loss to accept.", call.name));
-  HW_TRY(services::confirm(
-      call.arguments,
-      fmt::format(
-          "Copying of {} will continue without those records, and without any that the source has removed since.",
-          counted(partitions, "partition"))));
+  if (partitions == 0)
+    return failure(fmt::format(
+        "Mirror '{}' has no loss to accept: no partition has stopped because of missing source records.", call.name));
+  HW_TRY(services::confirm(call.arguments, fmt::format("Copying of {} will continue without the missing source "
+                                                       "records, and without any that the source has removed since.",
+                                                       counted(partitions, "partition"))));
   return entries;
 }
 

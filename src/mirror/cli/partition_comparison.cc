@@ -105,8 +105,9 @@ class PartitionComparison {
         take_pair(*original, *copied);
       }
       if (source_.absent_keys() + copy_.absent_keys() > facts_.compacted_keys_max)
-        return failure(fmt::format("more than {} keys are compacted on one side only; try again later",
-                                   facts_.compacted_keys_max));
+        return failure(fmt::format(
+            "more than {} keys are compacted on one side only, which is too many to compare; try again later",
+            facts_.compacted_keys_max));
     }
   }
 
@@ -183,7 +184,7 @@ class PartitionComparison {
         run.extend(offsets[at++]);
       } while (at < offsets.size() && offsets[at] == run.last + 1);
       part_.add(is_uncertain ? Verdict::unknown : Verdict::different,
-                run.text() + (is_uncertain ? ", or deleted there since the promotion"
+                run.text() + (is_uncertain ? ", or deleted on the target since the promotion"
                                            : fmt::format("; the {} has no later record with the key", side.name)));
     }
   }
@@ -245,7 +246,7 @@ class PartitionComparison {
   Side source_;
   Side copy_;
   Run run_;
-  Run removed_{"removed from the copy, but not by its retention"};
+  Run removed_{"removed from the copy, but not by the target topic's retention"};
 };
 
 }  // namespace

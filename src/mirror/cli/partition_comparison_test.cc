@@ -81,7 +81,7 @@ TEST_CASE("retention explains a missing start only for records that have expired
   CHECK(compare(facts, values(0, 8), values(4, 8), 4).findings.empty());
   facts.expired_up_to = 1001;
   CHECK(compare(facts, values(0, 8), values(4, 8), 4).findings ==
-        Findings{"offsets 2 to 3: 2 records removed from the copy, but not by its retention"});
+        Findings{"offsets 2 to 3: 2 records removed from the copy, but not by the target topic's retention"});
 }
 
 TEST_CASE("a source that was shortened or has overtaken the mirror differs") {

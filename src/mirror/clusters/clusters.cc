@@ -65,7 +65,8 @@ bool is_connection_key(std::string_view key) {
 void add_client_keys(std::vector<ConfigKey>& keys) {
   keys.push_back(
       {"admin.timeout.ms", KeyType::int64, "60000", "Timeout of admin requests to either cluster.", {}, 1, INT32_MAX});
-  keys.push_back({"consumer.poll.timeout.ms", KeyType::unused, unset, "The task waits for records without polling"});
+  keys.push_back({"consumer.poll.timeout.ms", KeyType::unused, unset,
+                  "The task fetches records continuously, so it has no poll timeout"});
   keys.push_back({source_cluster_prefix});
   for (const std::string_view prefix :
        {"target.cluster.", "producer.", "consumer.", "admin.", "source.producer.", "source.consumer.", "source.admin.",

@@ -49,7 +49,7 @@ Result<bool> send_truncations(kafka::Admin& target, const std::string& value, Mi
       if (!tail.has_consent)
         return failure(
             fmt::format("The diverged records of {} are already compacted. Repeat the command with --set-aside, which "
-                        "then saves the whole partition and copies it again",
+                        "then saves the whole partition to a file and copies it again",
                         partition.text()));
       tail.query.whole.insert(partition.index);
     }
@@ -111,8 +111,8 @@ Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const 
   HW_ASSIGN(const bool is_done,
             take_cut_step(target, copier, owner + std::string(api::mirror_truncating_suffix), topic, tail));
   if (is_done || tail.obstacle.empty() || io::read_monotonic() < tail.give_up_at) return is_done;
-  return failure(
-      fmt::format("The diverged records of target topic {} are not set aside yet. {}", topic, tail.obstacle));
+  return failure(fmt::format("The diverged records of target topic {} are not set aside (moved to a file) yet. {}",
+                             topic, tail.obstacle));
 }
 
 kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const kafka::Offsets& ends) {

@@ -296,7 +296,8 @@ kafka::Result<Item> GroupCopier::write(const Group& group, const GroupOffsets& o
   if (state_->groups.contains(name)) evidence.given = state_->groups.at(name);
   // Two sites may each run a sink of one name. To move the target's while it rests would make it skip records.
   const Item sink{ItemState::left_out,
-                  "A sink connector with this name has run on the target. To replace its offsets, reset them there",
+                  "A sink connector with this name has run on the target. To let the mirror replace its offsets, reset "
+                  "them on the target",
                   {},
                   std::string(own_sink)};
   if (group.outcome && group.outcome->version == own_sink && !evidence.target.empty()) return sink;

@@ -44,8 +44,10 @@ TaskResult<> copy_group_settings(kafka::Admin& target, const std::string& group,
                      {},
                      copy.value_or("")};
     } else if (changed.error().kind == kafka::Error::Kind::refused && !mirroring::may_pass(changed.error())) {
-      items[name] = {
-          ItemState::left_out, "The target does not accept it. " + changed.error().text, {}, copy.value_or("")};
+      items[name] = {ItemState::left_out,
+                     "The target does not accept this setting. " + changed.error().text,
+                     {},
+                     copy.value_or("")};
     } else {
       return mirroring::cluster_error(Side::target, changed.error());
     }

@@ -22,8 +22,8 @@
    "Seconds before expiry to refresh a token."},                                                                       \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
-  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."},      \
-  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."}
+  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."},      \
+  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."}
 // clang-format on
 
 namespace highwater::connect::offset_mirror {
@@ -101,7 +101,8 @@ std::vector<ConfigKey> mirror_keys() {
       {"mirror.accept.loss", KeyType::list, unset,
        "Missing source records to skip so that copying continues, as TOPIC-PARTITION@OFFSET."},
       {"mirror.continue.at", KeyType::string, unset,
-       "The end offsets, in JSON, of existing target topics that this mirror continues."},
+       "The end offsets, in JSON, of existing target topics to which this mirror appends instead of copying from the "
+       "start."},
       {"mirror.continue.acls", KeyType::string, unset,
        "The target ACLs, in JSON, that an earlier mirror copied and this mirror keeps in sync."},
       {"mirror.restart", KeyType::string, unset,

@@ -177,7 +177,8 @@ TaskResult<Item> SchemaCopier::write_config(const std::string& scope, const Json
   HW_ASSIGN(const ScopeSettings written, mirroring::read_scope_settings(target_.getter(), scope));
   for (const auto& [key, value] : wanted.members())
     if (written.config[key] != value)
-      return Item{ItemState::left_out, fmt::format("The target stores {} differently", key)};
+      return Item{ItemState::left_out,
+                  fmt::format("The target registry accepted the setting {}, but stored a different value", key)};
   return item;
 }
 

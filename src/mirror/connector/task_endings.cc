@@ -111,10 +111,11 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
             index, first_end, partition.source_end));
       end_sum += partition.source_end;
       if (partition.point->position < partition.source_end)
-        obstacle = fmt::format("{}-{} has {} offsets left to copy, which {}", name, index,
-                               partition.source_end - partition.point->position,
-                               schema_job_.error.empty() ? "may be behind an open transaction"
-                                                         : "wait for the schemas. " + schema_job_.error);
+        obstacle =
+            fmt::format("{}-{} has {} offsets left to copy, which {}", name, index,
+                        partition.source_end - partition.point->position,
+                        schema_job_.error.empty() ? "may be unreadable until an open transaction on the source ends"
+                                                  : "wait for the schemas to be copied. " + schema_job_.error);
       if (partition.needs_audit) obstacle = fmt::format("Checking {}-{} for missed tombstones", name, index);
     }
   }
@@ -383,7 +384,8 @@ void MirrorTask::take_back_promotion(const std::string& name, const std::string&
   if (!changed) return;
   topic.phase = state().phase = Phase::mirroring;
   refuse_promotion(
-      fmt::format("The target has just lost {}, which will be copied again. Repeat the promotion; other topics may be "
+      fmt::format("During the promotion, the target has lost {}, which will be copied again. Repeat the promotion; "
+                  "other topics may be "
                   "promoted already",
                   loss));
 }

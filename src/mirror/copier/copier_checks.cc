@@ -231,7 +231,8 @@ io::Task<Result<void>> Copier::move_log_start(Check& one, Offset start) {
     const auto filled = co_await client::admin::append_to_mirror(target_client(), owner_, std::move(fill));
     const Appended& result = filled.at(name);
     if (!result) co_return failure(kafka::admin_error(result.error(), what).error().text);
-    if (result->outcome != Outcome::committed) co_return failure(what + ": another task has written to it");
+    if (result->outcome != Outcome::committed)
+      co_return failure(what + ": another task has written to the target partition");
   }
   const std::map<Name, Offset> below{{name, start}};
   const auto deleted = co_await client::admin::delete_records(target_client(), below, client::admin::Leaderless::fail);

@@ -136,7 +136,7 @@ class Commands(MirrorTest):
         produce(self.source.bootstrap, "changed", ["true"])
         self.delete_records(self.target, "changed", 2)
         self.assertEqual(self.findings("changed"), ["offset 3: 1 record with different content in the copy",
-                                                    "offsets 0 to 1: 2 records removed from the copy, but not by its retention"])
+                                                    "offsets 0 to 1: 2 records removed from the copy, but not by the target topic's retention"])
         self.source.tool("topic", "delete", "changed")
         produce(self.source.bootstrap, "changed", ["again"])
         self.assertIn("the source has recreated this topic", self.findings("changed")[0])

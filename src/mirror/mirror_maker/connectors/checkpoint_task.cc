@@ -129,7 +129,8 @@ class CheckpointTask final : public SourceTask {
     if (!is_drained && !mirroring::is_denied(is_drained.error()))
       return mirroring::cluster_error(Side::target, is_drained.error());
     if (!is_drained)
-      context_.report_error("New checkpoints may have lower offsets than earlier ones: " + is_drained.error().text);
+      context_.report_error("New checkpoints may have lower offsets than earlier ones, which cannot be read: " +
+                            is_drained.error().text);
     if (is_drained && !checkpoints_->is_loaded()) return Milliseconds(*is_drained ? step_ms : 0);
     checkpoints_.reset();
     return Milliseconds(0);

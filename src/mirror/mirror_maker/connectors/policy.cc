@@ -36,10 +36,9 @@ void ReplicationPolicy::check(Config& config) {
     config.reject(separator_key, "it may contain only ASCII letters, digits, dots, underscores or hyphens");
   if (!config.has("source.cluster.alias")) config.reject("source.cluster.alias", "it is required, but may be empty");
   if (const ReplicationPolicy policy(config); separator.empty() && !policy.keeps_names() && !policy.target().empty())
-    config.warn(
-        separator_key,
-        fmt::format("is empty, so topics that begin with {} count as copies from the target, and are not copied",
-                    policy.target()));
+    config.warn(separator_key, fmt::format("is empty, so source topics whose names begin with the target's alias {} "
+                                           "are treated as replicated from the target, and are not copied",
+                                           policy.target()));
   for (const char* key : {"source.cluster.alias", "target.cluster.alias"})
     if (config.text(key).size() > 200) config.reject(key, "it is longer than 200 bytes");
 }
