@@ -126,7 +126,7 @@ ConnectRoute ConnectProxy::route(const std::vector<ConnectWorker>& workers, http
   const auto found = cluster_for(clusters, request, connector, path, chosen);
   if (!found) {
     const bool is_ambiguous = found.error().cause == Failure::Cause::invalid_value;
-    return refuse(409, found.error().text + (is_ambiguous ? " Open it from the list of connectors." : ""));
+    return refuse(409, found.error().text + (is_ambiguous ? " Open the connector from the list of connectors." : ""));
   }
   if (*found == nullptr) return urls_of(candidates->front()->workers);
   if (request.method == "PUT" && path.ends_with("/validate")) return validate_on(**found, request);
