@@ -22,7 +22,7 @@ DroppedChanges dropped_changes(std::string_view skipped, std::string_view unpubl
 std::string postgres_loss(const comparison::ColumnType& type, std::string_view interval_mode) {
   const bool loses_months = type.kind == comparison::Kind::interval && interval_mode != "string";
   if (!loses_months && type.kind != comparison::Kind::zoned_time) return {};
-  return fmt::format("its {}; to keep that, add {}{} to the source's highwater.text.types",
+  return fmt::format("the {}; to send the full value, add {}{} to the source's highwater.text.types",
                      loses_months ? "number of months" : "time zone", type.is_array ? "_" : "", type.name);
 }
 

@@ -128,7 +128,7 @@ TaskResult<Sample> CaptureSource::sample(const SourceTable& table) {
   HW_ASSIGN(sample.probe, probe_of(table, sample, opened->definition()));
   sample.probe.doubt = dropped.doubt;
   if (options().snapshot_queries.contains(table.full_name()))
-    sample.probe.doubt = "snapshot.select.statement.overrides covers this table";
+    sample.probe.doubt = "snapshot.select.statement.overrides has a query for this table, which may leave out rows";
   return sample;
 }
 
@@ -137,7 +137,7 @@ std::string CaptureSource::waiting_signals(std::size_t limit) {
   std::erase_if(signals_,
                 [&](const std::string& id) { return !connector_.environment().statuses.has_signal(name, id); });
   if (signals_.size() <= limit) return "";
-  return fmt::format("the source {} has not accepted the request {}", name, signals_.front());
+  return fmt::format("the source {} has not yet accepted the signal {}", name, signals_.front());
 }
 
 TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {
@@ -158,8 +158,8 @@ TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {
   const auto queue = capture::SnapshotQueue::from_offset(offset);
   if (std::ranges::count(queue.requests, table.full_name(), &capture::SnapshotRequest::table) == 0) return "";
   if (queue.is_paused) return fatal(fmt::format("the incremental snapshot of {} is paused", table.full_name()));
-  return fmt::format("{} has {} incremental snapshots to finish, the first at {:.40}", source, queue.requests.size(),
-                     queue.progress.last.empty() ? "its start" : queue.progress.last.front());
+  return fmt::format("{} has {} incremental snapshots to finish; the position of the first one is {:.40}", source,
+                     queue.requests.size(), queue.progress.last.empty() ? "its start" : queue.progress.last.front());
 }
 
 TaskResult<> CaptureSource::send_signal(std::string_view type, Json data) {

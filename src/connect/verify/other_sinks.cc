@@ -40,7 +40,8 @@ TableRoute::Writers OtherSinks::writers_beside(std::span<const Feed> feeds) {
   for (auto [entry, end] = copies_.equal_range(*name); entry != end; ++entry) {
     Survey& survey = *entry->second.survey;
     const std::string sink = fmt::format("the sink {} writes the table too", survey.sink().connector_name());
-    if (!survey.is_complete()) writers.others = sink + ", and not all its sources are compared";
+    if (!survey.is_complete())
+      writers.others = sink + ", and not all source connectors of that sink are included in this verification";
     for (const Feed& feed : *entry->second.feeds) {
       const auto is_same = [&](const Feed& known) { return is_same_source_table(known, feed); };
       if (std::ranges::any_of(feeds, is_same) || std::ranges::any_of(writers.feeds, is_same)) continue;

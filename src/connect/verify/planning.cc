@@ -189,7 +189,7 @@ class Planner {
       keep_first(column.doubt, "its type differs between the tables");
     if (!rules.is_certain)
       keep_first(column.doubt,
-                 fmt::format("it is {}{} in the source and {}{} in the copy", source.type.name,
+                 fmt::format("its type is {}{} in the source and {}{} in the copy", source.type.name,
                              source.type.is_array ? "[]" : "", copy_type.name, copy_type.is_array ? "[]" : ""));
     part.rule = rules.source;
     const bool is_key = plan_.columns.size() <= plan_.key_count;
@@ -233,7 +233,7 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
   const auto keeps_value = [](const comparison::Field& field) { return field.rule.keeps_value(); };
   if (comparison::key_columns(plan, end) != layout.event_key ||
       !std::ranges::all_of(std::span(end.fields).first(plan.key_count), keeps_value))
-    return {.to_keys = fmt::format("the copy does not store the key of {} unchanged", end.table->name)};
+    return {.to_keys = fmt::format("the target table does not store the key of {} unchanged", end.table->name)};
   return {};
 }
 

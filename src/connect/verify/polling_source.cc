@@ -72,7 +72,10 @@ class PollingSource final : public Source {
   }
 
   TaskResult<> mark(const SourceTable& table) override {
-    if (options_.is_bulk()) return fatal("a source with mode=bulk stores no position, so lag cannot be ruled out");
+    if (options_.is_bulk())
+      return fatal(
+          "a source with mode=bulk stores no offset, so real differences cannot be distinguished from changes that "
+          "have not arrived yet");
     HW_ASSIGN(tables_[table.full_name()].mark, last_row(table));
     return {};
   }
@@ -92,7 +95,7 @@ class PollingSource final : public Source {
       reached = std::max(reached, std::optional(place));
     }
     if (reached >= state.mark) return "";
-    return fmt::format("the source {} has committed {} of {}", connector_.connector_name(),
+    return fmt::format("the source {} has committed {} and has yet to reach {}", connector_.connector_name(),
                        reached ? text_of(*reached) : "nothing", text_of(*state.mark));
   }
 

@@ -129,7 +129,8 @@ void Verification::report_omissions(Survey& survey) {
   for (const std::string& table : request_.tables)
     if (!survey.tables.contains(table)) add_unknown(table, "no source sends this table to the sink");
   for (const std::string& column : request_.settings.skipped_columns)
-    if (!survey.columns.contains(column)) add_unknown(column, "no source table has this column to skip");
+    if (!survey.columns.contains(column))
+      add_unknown(column, "this column is listed to be skipped, but no source table has it");
   std::set<std::string> topics = request_.topics;
   if (topics.empty() && request_.tables.empty()) {
     for (const std::string& topic : survey.sink().config().common.list("topics")) topics.insert(topic);
@@ -146,10 +147,14 @@ void Verification::report_omissions(Survey& survey) {
     if (request_.topics.empty() &&
         comparison::retrying(*this, timeout, [&] { return survey.is_emptied(topic, *this, timeout); }).value_or(false))
       continue;
-    add_unknown(topic, "no database source that you may modify sends a table through this topic to the sink");
+    add_unknown(topic,
+                "no database source connector was found that sends a table through this topic to the sink; only "
+                "connectors that you may modify are considered");
   }
   if (results_.empty() && table_count_ == 0)
-    add_unknown(request_.own.sink, "no database source that you may modify sends a table to the sink");
+    add_unknown(request_.own.sink,
+                "no database source connector was found that sends a table to the sink; only connectors that you may "
+                "modify are considered");
 }
 
 TaskResult<> Verification::verify_all() {
@@ -172,7 +177,9 @@ TaskResult<> Verification::verify_all() {
   std::vector<repair::Candidate> candidates;
   for (const auto& [table, feeds] : survey.copies) {
     routes.emplace_back(
-        TableRoute::Writers{feeds, survey.is_complete() ? "" : "not all sources of the sink are compared"},
+        TableRoute::Writers{feeds, survey.is_complete()
+                                       ? ""
+                                       : "not all source connectors of the sink are included in this verification"},
         TableRoute::Hooks{request_.hasten_commits, find_writers});
     candidates.push_back(
         {&routes.back(), std::ranges::any_of(feeds, [&](const Feed& feed) { return is_chosen(feed); })});
@@ -220,16 +227,18 @@ void Verification::on_result(std::size_t table, const Outcome& outcome) {
       static_cast<void>(sink_gaps_of(feed).remove_if(is_earlier));  // otherwise the next note has it
     }
     for (const SinkGaps::Gap& gap : read_sink_gaps(feed)) {
-      std::string note =
-          fmt::format("the sink {} reports a gap: {}", feed.sink->connector_name(), printable(gap.shown.reason));
+      std::string note = fmt::format("the sink {} reports a gap (changes may be missing): {}",
+                                     feed.sink->connector_name(), printable(gap.shown.reason));
       if (std::ranges::count(notes, note) == 0) notes.push_back(std::move(note));
     }
     const std::set<std::string> gaps = gaps_of(feed);
     for (const std::string& gap : gaps)
-      notes.push_back(fmt::format("the source {} reports a gap: {}", feed.connector->connector_name(), gap));
+      notes.push_back(fmt::format("the source {} reports a gap (changes may be missing): {}",
+                                  feed.connector->connector_name(), gap));
     if (!closes_gaps || gaps.empty() || i >= earlier_gaps_.size() || gaps != earlier_gaps_[i]) continue;
     if (const TaskResult<> closed = close_gaps(route, feed, gaps); !closed)
-      notes.push_back("the gap stays in the source's status: " + closed.error().text);
+      notes.push_back("the report of missing changes (gap) could not be cleared from the source's status: " +
+                      closed.error().text);
   }
   set_result(result_places_.try_emplace(table, results_.size()).first->second, route.name(), outcome, notes);
 }
@@ -250,8 +259,9 @@ bool Verification::is_repaired(const std::string& topic) const {
 }
 
 TaskResult<> Verification::close_gaps(const TableRoute& route, const Feed& feed, const std::set<std::string>& reasons) {
-  const std::string reason = fmt::format("The source {} missed changes, and only another copy was repaired: {}",
-                                         feed.connector->connector_name(), *reasons.begin());
+  const std::string reason =
+      fmt::format("The source {} missed changes, and only the table of another sink was repaired: {}",
+                  feed.connector->connector_name(), *reasons.begin());
   for (const auto& [name, state] : environment_.configs.snapshot().connectors) {
     const auto is_own = [&sink = name](const Feed& known) { return known.sink->connector_name() == sink; };
     if (std::ranges::any_of(route.feeds(), is_own)) continue;

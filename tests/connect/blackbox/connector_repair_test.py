@@ -124,11 +124,11 @@ class Repairs(VerifyTest):
         self.mysql.sql("ALTER TABLE events DROP PARTITION old")
         self.lab.wait_for_trouble("events", '"gaps"')
         result, gap, finding = self.result("events-copy")
-        self.assertEqual((result, gap.split(":")[0], finding), ("different", "the source events reports a gap", "id=1: only in the copy"))
+        self.assertEqual((result, gap.split(":")[0], finding), ("different", "the source events reports a gap (changes may be missing)", "id=1: only in the copy"))
         self.assertEqual(self.result("events-copy", "--repair")[0], "equal")
         self.lab.wait("the end of the gap", lambda: '"gaps"' not in self.lab.worker.get("/connectors/events/status").text)
-        self.assertIn("only another copy was repaired", self.result("events-other")[1])
-        self.assertNotIn("only another copy", str(self.result("events-other", "--repair")))
+        self.assertIn("only the table of another sink was repaired", self.result("events-other")[1])
+        self.assertNotIn("only the table of another sink", str(self.result("events-other", "--repair")))
 
 
 if __name__ == "__main__":

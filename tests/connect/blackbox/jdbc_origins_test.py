@@ -560,7 +560,7 @@ class Origins(unittest.TestCase):
             self.lab.create(name, self.postgres.change_event_sink(name) | {"topics": f"notes.shop.{topic}"} | config)
         self.mysql.sql("UPDATE notes SET n = 3 WHERE n = 1")
         for name in (*self.sinks, "plain", "flat"):
-            self.lab.wait_for_trouble(name, "some were updated or deleted")
+            self.lab.wait_for_trouble(name, "some source rows were updated or deleted")
         self.mysql.sql("TRUNCATE notes; INSERT INTO tags VALUES (1); TRUNCATE tags; INSERT INTO notes VALUES (4)")
         self.expect("SELECT * FROM notes", [(4,)])
         for name in self.sinks:

@@ -63,7 +63,7 @@ class Capture(CaptureTest):
         self.capture("kept", "public.kept,public.gone")
         self.wait_for_offset("kept")
         self.capture("kept")
-        self.wait_for_log("stays published: the slot other may read the publication too")
+        self.wait_for_log("stays published: another consumer, with the replication slot other, may read the publication too")
         self.assertEqual(len(self.database.rows(members)), 2)
         self.database.run("SELECT pg_drop_replication_slot('other')")
         self.capture("kept", config={"max.batch.size": 1})

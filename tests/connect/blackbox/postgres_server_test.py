@@ -120,7 +120,7 @@ class Server(CaptureTest):
         self.assertEqual(self.offset("switched")["timeline"], 2)
 
         self.move("switched", self.database)
-        self.assertRegex(self.lab.wait_for_failure("switched"), f"offset {POSITION} is on timeline 2 .* not in the history of this server's timeline 1, at {POSITION}")
+        self.assertRegex(self.lab.wait_for_failure("switched"), f"offset {POSITION} is on timeline 2 .* not in the history of this server's timeline 1 .which ends at {POSITION}")
         self.lab.delete_all()
         self.wait_for_slot("switched", False, standby)
         standby.run("SELECT pg_drop_replication_slot('switched')")
@@ -140,7 +140,7 @@ class Server(CaptureTest):
         for server in (restored, recovered):
             server.run("INSERT INTO restored VALUES (3); SELECT pg_switch_wal(); INSERT INTO restored VALUES (4)")
         for server, cause in ((recovered, f"offset {POSITION} is on timeline 1, which this server left at {POSITION}"),
-                              (other, f"offset {POSITION} is from the database system \\d+, but this server is \\d+, at {POSITION}"),
+                              (other, f"offset {POSITION} is from the database system \\d+, but this server is \\d+, and its log ends at {POSITION}"),
                               (restored, f"log differs at {POSITION} from the one that was read up to the connector's offset {POSITION}")):
             self.move("restored", server)
             self.assertRegex(self.lab.wait_for_failure("restored"), cause)

@@ -33,7 +33,7 @@ ALTERATIONS = [("ADD reviewed timestamp(6)", "ADD reviewed datetime(6) AFTER rev
                ("ADD score numeric(8, 3)", "ADD score decimal(8, 3) FIRST", "score = {n:.3f}"),
                ("ALTER section TYPE text", "MODIFY section text", None)]
 # No copy is declared, since a reread would hide a fault of the stream. So PostgreSQL's rewrite for the new type is a gap.
-ALTERED_GAP = re.compile("the source source reports a gap: .*ALTER TABLE")
+ALTERED_GAP = re.compile("the source source reports a gap.*: .*ALTER TABLE")
 
 
 class VerifiedPipeline(Pipeline):

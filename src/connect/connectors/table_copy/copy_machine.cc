@@ -117,8 +117,9 @@ TaskResult<> CopyMachine::report_unapplied(const Record& record) {
   } else if (operation == 't' && (begins_reread(record) || options_.truncates == Truncates::report)) {
     HW_TRY(gaps().report_surplus(*table, origin, "ignores truncate events"));
   }
-  if (is_lost) HW_TRY(gaps().report_surplus(*table, origin, "some were updated or deleted"));
-  if (is_resent && !replaced_.contains(origin)) HW_TRY(gaps().report_surplus(*table, origin, "some were sent again"));
+  if (is_lost) HW_TRY(gaps().report_surplus(*table, origin, "some source rows were updated or deleted"));
+  if (is_resent && !replaced_.contains(origin))
+    HW_TRY(gaps().report_surplus(*table, origin, "some source rows were sent again"));
   if (is_end) replaced_.erase(origin);
   return {};
 }

@@ -63,7 +63,7 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   const bool is_name_free = direction == Direction::forward && !evidence.on_new && evidence.is_unstarted();
   if (evidence.progress.phase == Phase::none || is_name_free) return "";
   const Identity& origin = evidence.progress.origin;
-  constexpr std::string_view taken = "The new cluster's connector of this name is from another cluster";
+  constexpr std::string_view taken = "The new cluster's connector of this name was migrated from another cluster";
   const bool has_groups = !origin.group.empty() && !given.group.empty();
   if (has_groups && origin.group != given.group) return fmt::format("{}, with group.id={}.", taken, origin.group);
   const auto is_present = [&](const std::string& worker) { return given.workers.contains(worker); };
@@ -71,9 +71,11 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   // All workers may have been replaced since.
   const std::string keys = evidence.on_new ? differing_keys(evidence) : "";
   if (keys.empty() && (has_groups || evidence.on_old->state() == "STOPPED")) return "";
-  return fmt::format("{}, which had the worker {}. If that worker did belong to the --from cluster, {}.", taken,
-                     *origin.workers.begin(),
-                     keys.empty() ? "stop the old connector" : "make the two configurations equal in " + keys);
+  return fmt::format(
+      "{}, which had the worker {}. The --from cluster does not list that worker. If that worker did belong to the "
+      "--from cluster, {}.",
+      taken, *origin.workers.begin(),
+      keys.empty() ? "stop the old connector" : "give the old and the new connector the same values for " + keys);
 }
 
 // Somebody has started the instance whose offsets are not valid. Empty otherwise.
@@ -132,7 +134,8 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
 void note_lost_reports(const Instance& instance, ConnectorPlan& plan) {
   const Json& problem = instance.status["problem"];
   if (problem["kind"] == "failed" || problem["kind"] == "incomplete")
-    plan.notes.push_back("The old cluster may continue without reporting this problem: " + problem["cause"].text());
+    plan.notes.push_back("After the move back, the old cluster may run the connector without reporting this problem: " +
+                         problem["cause"].text());
 }
 
 // The new cluster has kept its offsets, but shows only those of a connector that exists.
@@ -145,7 +148,8 @@ void plan_return_of_deleted(const Instance& on_old, const Cluster& old_cluster, 
   plan.translation.config = std::move(translation.config);
   plan.progress.edited_keys = std::move(translation.edited_keys);
   plan.progress.state = "STOPPED";
-  plan.notes.emplace_back("It was deleted on the new cluster, so the old one gets its offsets but remains stopped.");
+  plan.notes.emplace_back(
+      "It was deleted on the new cluster, so the connector on the old cluster gets its offsets but remains stopped.");
   move_from(plan, back_steps, Phase::returning);
   plan.steps.insert(plan.steps.begin() + 1, create_new);
 }

@@ -70,7 +70,8 @@ class Translator {
     if (!settings.contains(key)) {
       if (key != "header.converter")
         out_.obstacles.push_back(
-            fmt::format("It takes {} from its worker, whose API does not show that setting. Pass the worker's file to "
+            fmt::format("The connector inherits {} from its worker, whose API does not show that setting. Pass the "
+                        "worker's file to "
                         "--worker-config.",
                         key));
       return;
@@ -79,7 +80,8 @@ class Translator {
     for (const auto& entry : take_prefix(out_.config, key + ".")) out_.edited_keys.insert(key + "." + entry.first);
     for (const auto& [name, text] : settings)
       if (name == key || name.starts_with(key + "."))
-        set(name, text, is_secret_key(name) ? "the old worker's, now stored with the connector" : "the old worker's");
+        set(name, text,
+            is_secret_key(name) ? "the old worker's value, now stored with the connector" : "the old worker's");
   }
 
   void adapt_postgres() {
@@ -103,7 +105,8 @@ class Translator {
     const bool uses_avro =
         value("key.converter").ends_with(".AvroConverter") || value("value.converter").ends_with(".AvroConverter");
     if (uses_avro && (!has("field.name.adjustment.mode") || is("field.name.adjustment.mode", "none")))
-      set("field.name.adjustment.mode", "avro", "Debezium's choice for a connector that names AvroConverter");
+      set("field.name.adjustment.mode", "avro",
+          "Debezium uses this mode when the connector's configuration has AvroConverter");
     if (!out_.config.contains("value.converter.replace.null.with.default") &&
         !out_.config.contains("value.converter.ignore.default.for.nullables"))
       out_.differences.emplace_back(

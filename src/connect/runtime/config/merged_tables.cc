@@ -32,7 +32,8 @@ std::optional<Config> with_inherited_merging(const ConnectorConfig& config, Sour
   const Json offset = context.offset(Json::object({{"server", config.own.text("topic.prefix")}}));
   if (!offset.contains("merged") && !is_offset_of_first_release(offset)) return std::nullopt;
   context.log().warn(
-      "{} stays true, because the transforms merge tables. Set it explicitly: to false if only Highwater's JDBC and "
+      "{} is not set and is treated as true, as in earlier runs, because the transforms merge tables. Set it "
+      "explicitly: to false if only Highwater's JDBC and "
       "Iceberg sinks write these topics to tables, otherwise to true",
       merged_tables_key);
   Properties values = config.own.values();

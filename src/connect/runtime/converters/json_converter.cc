@@ -154,7 +154,7 @@ void add_json_converter(std::vector<ConverterClass>& classes) {
         {"schemas.cache.size", KeyType::int32, "1000", "How many schemas are cached."},
         {"decimal.format", KeyType::string, "BASE64", "How decimals are written.", "BASE64,NUMERIC"},
         {"replace.null.with.default", KeyType::boolean, unset,
-         "Replace null with the field's default value; default: true, except for captured rows."}},
+         "Replace null with the field's default value; default: true, except for rows from a CDC source."}},
        [](Config& config, ConverterRole) -> ConverterPtr { return std::make_unique<JsonConverter>(config); }});
 }
 

@@ -62,7 +62,8 @@ TaskResult<> hand_over_sink(const TaskEnvironment& environment, const ConnectorC
   if (handover.step != Handover::Step::check && handover.step != Handover::Step::idle) return {};
   if (config.type->stores_positions)
     handover.notes.emplace_back(
-        "If the connector has run on the new cluster before, first delete its directory in _commits; otherwise it "
+        "If the connector has run on the new cluster before, first delete the directory _commits/CONNECTOR below its "
+        "topics.dir; otherwise it "
         "resumes from the old offsets stored there.");
   HW_ASSIGN(kafka::Admin admin, open_task_admin(config.admin, environment.runtime, admin_limit));
   const auto group = admin.describe_group(config.group());
@@ -219,8 +220,8 @@ ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change
   return api_error(400, fmt::format("The configuration lacks {}, which the migration of {} has set to preserve the "
                                     "connector's behavior. Add them from {}.",
                                     keys, change.name,
-                                    exists ? "its present configuration, or remove them with a PATCH request"
-                                           : "the old worker's file, with their settings"));
+                                    exists ? "its present configuration; to remove them on purpose, use a PATCH request"
+                                           : "the old worker's properties file, together with their related settings"));
 }
 
 // Without {connector} in their paths, they need the right on the cluster.

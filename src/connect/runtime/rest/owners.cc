@@ -290,8 +290,9 @@ Json Owners::pattern_problem(const ConnectorConfig& parsed, const std::set<std::
   const Grants uses = uses_of(parsed);
   const auto missing = services::find_missing_right(parsed.consumer, context_.runtime(), as_permissions(uses));
   if (!missing) return {};
-  return services::work_problem("stalled", "Its topics.regex matches no topic that it may read. " + *missing,
-                                "Grant that right. For a name that ends with <any>, grant it on the prefix");
+  return services::work_problem(
+      "stalled", "Its topics.regex matches no topic that it may read. " + *missing,
+      "Grant that right. If the name is shown as PREFIX<any>, grant it with a prefixed ACL on PREFIX");
 }
 
 ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optional<Topics>& topics) {

@@ -152,7 +152,8 @@ Reply get_report(Api& api, const Request& request) {
   const auto here = [&]() -> Reply {
     const auto reports = api.worker().jobs().reports();
     if (const auto found = reports.find(id); found != reports.end()) return ok(found->second->describe());
-    return api_error(404, fmt::format("Connector {} has no report; see its status", id.connector));
+    return api_error(
+        404, fmt::format("Connector {} has no report from a running task; see the connector's status", id.connector));
   };
   if (api.worker().jobs().status(id)) return here();
   const auto owner = [&](const ClusterView& view) {

@@ -78,7 +78,8 @@ void add_content_transforms(std::vector<TransformClass>& classes) {
   const std::vector<ConfigKey> filter{
       {"filter.condition", string, required, "A JsonPath, as in $[?(@.amount > 10)]."},
       {"filter.type", string, required, "Include or exclude matching records.", "include,exclude"},
-      {"missing.or.null.behavior", string, "fail", "Action for missing fields.", "fail,include,exclude"}};
+      {"missing.or.null.behavior", string, "fail",
+       "What to do with a record in which the field of filter.condition is missing or null.", "fail,include,exclude"}};
   const std::vector<ConfigKey> topic{
       {"field", string, "", "Field or header with the topic name; default: the whole key or value."},
       {"field.format", string, "PLAIN", "Whether 'field' is a field name or a JsonPath expression.", "PLAIN,JSON_PATH"},

@@ -152,7 +152,8 @@ void add_change_event_transforms(std::vector<TransformClass>& classes) {
         refused_key("drop.fields.header.name", "Use ReplaceField."),
         refused_key("add.source.fields", "Use add.fields with source.FIELD."),
         refused_key("operation.header", "Use add.headers=op.", "false"),
-        {"drop.fields.", unused, unset, "It applies only to drop.fields.header.name."}},
+        {"drop.fields.", unused, unset,
+         "Dropping fields named in a header (drop.fields.header.name) is not supported."}},
        create_transform<ExtractNewRecordState>});
   classes.push_back(classes.back());
   classes.back().name = "io.debezium.transforms.UnwrapFromEnvelope";  // its name before Debezium 0.10

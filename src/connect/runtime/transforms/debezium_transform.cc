@@ -93,11 +93,11 @@ class DebeziumTransform final : public FieldTransform {
 void add_debezium_transform(std::vector<TransformClass>& classes) {
   for (const char* name : {"org.apache.iceberg.connect.transforms.DebeziumTransform",
                            "io.tabular.iceberg.connect.transforms.DebeziumTransform"}) {
-    classes.push_back(
-        {name,
-         {{"cdc.target.pattern", KeyType::string, unset, "The value of _cdc.target, with {db} and {table}."},
-          null_kept_key},
-         create_transform<DebeziumTransform>});
+    classes.push_back({name,
+                       {{"cdc.target.pattern", KeyType::string, unset,
+                         "Pattern for the field _cdc.target; {db} and {table} are replaced by the source's names."},
+                        null_kept_key},
+                       create_transform<DebeziumTransform>});
   }
 }
 

@@ -29,7 +29,7 @@ Schema with_metadata(const Schema& schema, const Schema& from);
 
 inline constexpr ConfigKey null_default_key{
     "replace.null.with.default", KeyType::boolean, unset,
-    "Read a null field as its schema's default value; default: true, except for captured rows."};
+    "Read a null field as its schema's default value; default: true, except for rows from a CDC source."};
 inline constexpr ConfigKey null_kept_key{null_default_key.name, KeyType::boolean, "false",
                                          "Whether a null field reads as the default of its schema."};
 

@@ -65,11 +65,12 @@ class HeaderFrom final : public FieldTransform {
 }  // namespace
 
 void add_header_transforms(std::vector<TransformClass>& classes) {
-  const std::vector<ConfigKey> from{{"fields", KeyType::list, required, "The fields that become headers."},
-                                    {"headers", KeyType::list, required, "The header of each field."},
-                                    {"operation", KeyType::string, required,
-                                     "'copy' keeps the fields in the record; 'move' removes them.", "move,copy"},
-                                    null_default_key};
+  const std::vector<ConfigKey> from{
+      {"fields", KeyType::list, required, "The fields that become headers."},
+      {"headers", KeyType::list, required, "The header name for each entry of 'fields', in the same order."},
+      {"operation", KeyType::string, required, "'copy' keeps the fields in the record; 'move' removes them.",
+       "move,copy"},
+      null_default_key};
   HW_ADD_FIELD_TRANSFORM(classes, HeaderFrom, from);
   classes.push_back({"org.apache.kafka.connect.transforms.InsertHeader",
                      {{"header", KeyType::string, required, "The key of the new header."},

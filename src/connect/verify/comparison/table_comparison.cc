@@ -139,7 +139,7 @@ class Comparison {
       break;
     }
     if (outcome_.lag > 0 && outcome_.lag >= outcome_.checked)
-      outcome_.note(Verdict::unknown, "all rows changed during every comparison");
+      outcome_.note(Verdict::unknown, "no row could be verified, because all rows changed during every comparison");
     return {};
   }
 
@@ -358,7 +358,9 @@ class Comparison {
       if (knows_changes_ && std::ranges::none_of(suspects_, has_changed)) break;
     }
     if (!suspects_.empty() && !knows_changes_)
-      return fatal("the topic keeps getting records whose keys cannot be read, so lag cannot be ruled out");
+      return fatal(
+          "the rows that differ may only be lagging: the topic keeps getting records whose keys cannot be read, so it "
+          "is unknown whether those records change these rows");
     is_settling_ = false;
     outcome_.lag += std::erase_if(suspects_, [](const auto& entry) { return entry.second.has_changed; });
     return std::exchange(suspects_, {});
@@ -382,7 +384,9 @@ class Comparison {
         if (const ComparedColumn& column = plan_.columns[index];
             !column.doubt.empty() && skipped_.insert(column.name).second)
           doubts_.push_back(fmt::format("the column {} cannot be compared, because {}", column.name, column.doubt));
-    if (skipped_.size() > before) return restart("too many columns cannot be compared");
+    if (skipped_.size() > before)
+      return restart(
+          "the comparison was restarted too often, because further columns that cannot be compared kept appearing");
     return {};
   }
 
@@ -390,7 +394,7 @@ class Comparison {
     if (differences.empty()) return {};
     const auto is_extra = [](const auto& entry) { return entry.second.source.count == 0; };
     if (std::ranges::any_of(differences, is_extra) && route_.find_other_writers())
-      return restart("the writers of the table keep changing");
+      return restart("the set of connectors that write to the table keeps changing");
     if (!plan_.doubt.empty()) {
       suspects_ = std::move(differences);
       for (const auto& [key, suspect] : suspects_) add_finding(key, suspect, " (this may be intended)");

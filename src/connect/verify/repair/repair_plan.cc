@@ -144,7 +144,7 @@ class RepairPlanner {
     const TableFacts& facts = tables_[table];
     if (!may_delete(table)) return keep(table, extra_rows(facts), facts.delete_obstacle);
     keep(table, facts.unaddressable_rows, "their keys are not valid in any source table");
-    keep(table, facts.unexamined_rows, "there are too many for one repair");
+    keep(table, facts.unexamined_rows, "there are too many such rows to examine in one repair");
     const std::string others = rows_text(facts.other_rows) + " that this pipeline is not known to have written";
     const bool deletes_others = facts.other_rows > 0 && other_rows_ <= limit_;
     if (facts.other_rows > 0 && !deletes_others)
@@ -166,8 +166,9 @@ class RepairPlanner {
       if (sends_all(facts)) {
         sends_[table].push_back(
             {Step::Action::send_table, table, index, false,
-             fmt::format("send all rows of {} again, so that the sink learns {}", source.name,
-                         facts.doubt == Doubt::source_tables ? "its source tables" : "their origin")});
+             fmt::format("send all rows of {} again, so that the sink can record {}", source.name,
+                         facts.doubt == Doubt::source_tables ? "which source tables write to the target table"
+                                                             : "which source table each row comes from")});
         continue;
       }
       if (source.missing + source.changed == 0) continue;

@@ -19,8 +19,10 @@ std::string find_fork(const Timeline& ours, Lsn reach, const Server& server) {
   const Lsn start = later == ends.begin() ? 0 : std::prev(later)->second;
   const bool is_known = ours.number == server.timeline.number || ends.contains(ours.number);
   if (!is_known || start != ours.start)
-    return fmt::format("is on timeline {} from {}, which is not in the history of this server's timeline {}, at {}",
-                       ours.number, format_lsn(ours.start), server.timeline.number, format_lsn(server.log_end));
+    return fmt::format(
+        "is on timeline {} (which starts at {}), and that timeline is not in the history of this server's timeline {} "
+        "(which ends at {})",
+        ours.number, format_lsn(ours.start), server.timeline.number, format_lsn(server.log_end));
   if (later == ends.end() || reach <= later->second) return "";
   return fmt::format("is on timeline {}, which this server left at {}", ours.number, format_lsn(later->second));
 }
@@ -44,7 +46,7 @@ std::string find_gap(const Position& position, const Server& server, std::string
   const std::string log_end = format_lsn(server.log_end);
   const Lsn reach = std::max(position.lsn, position.last ? position.last->commit : 0);
   if (!position.timeline.system.empty() && position.timeline.system != server.timeline.system)
-    return fmt::format("{} is from the database system {}, but this server is {}, at {}", offset,
+    return fmt::format("{} is from the database system {}, but this server is {}, and its log ends at {}", offset,
                        position.timeline.system, server.timeline.system, log_end);
   if (const std::string fork = find_fork(position.timeline, reach, server); !fork.empty()) return offset + " " + fork;
   if (reach > server.log_end)

@@ -162,8 +162,10 @@ TaskResult<> drop_member(Connection& connection, const Relation& table, const Op
       fmt::format("ALTER PUBLICATION {} DROP TABLE ONLY {}", quote_name(options.publication), quoted_name(table));
   HW_ASSIGN(const std::string reader,
             postgres_catalog::find_other_reader(connection, options.slot, options.publication));
-  const TaskResult<> dropped = reader.empty() ? connection.execute(drop)
-                                              : fatal(fmt::format("the slot {} may read the publication too", reader));
+  const TaskResult<> dropped =
+      reader.empty()
+          ? connection.execute(drop)
+          : fatal(fmt::format("another consumer, with the replication slot {}, may read the publication too", reader));
   if (dropped || dropped.error().is_retriable()) return dropped;
   log.warn("The table {} is not captured but stays published: {}. To remove it, run {}", full_name(table),
            dropped.error().text, drop);

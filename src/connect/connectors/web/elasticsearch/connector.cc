@@ -60,7 +60,8 @@ std::vector<ConfigKey> bulk_sink_keys() {
       {"max.retries", unused, unset, "Use errors.retry.timeout."},
       {"retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
       {"max.in.flight.requests", unused, unset, "A task sends one request at a time."},
-      {"max.connection.idle.time.ms", unused, unset, "A closed connection is opened again."},
+      {"max.connection.idle.time.ms", unused, unset,
+       "The sink reconnects automatically after an idle connection is closed."},
       {"connection.compression", unused, unset, "Requests are not compressed."},
       {"type.name", unused, unset, "Indexes have no types since Elasticsearch 7."},
       {"auto.create.indices.at.start", unused, unset, "An index is created when its first record is written."},
@@ -69,7 +70,7 @@ std::vector<ConfigKey> bulk_sink_keys() {
       {"data.stream.", unused, unset, "This setting applies only to data streams."},
   };
   add_unused_keys(keys, {"linger.ms", "max.buffered.records", "flush.timeout.ms", "flush.synchronously"},
-                  "Records are sent at once.");
+                  "Records are sent without delay.");
   add_refused_keys(keys, {"kerberos.", "aws."}, "Use connection.username or a client certificate.");
   return keys;
 }

@@ -67,7 +67,8 @@ class DocumentRemover final : public origins::RemovalTarget {
       return repeatable(fmt::format("Some shards of the index {} are not available", index_));
     HW_TRY(catch_up());
     if (marks_.size() > max_marked_documents)
-      return impossible(fmt::format("its topics have over {} keys", max_marked_documents));
+      return impossible(fmt::format("the index's topics have over {} keys, which is more than the sink can track",
+                                    max_marked_documents));
     Outcome outcome;
     while (page["hits"]["hits"].size() > 0) {
       HW_TRY(remove_hits(page["hits"]["hits"].items(), scope, outcome));

@@ -184,7 +184,8 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
           "Documents may have a placeholder in {}: the source did not send an unchanged long value, and {}. REPLICA "
           "IDENTITY FULL on the source table prevents that",
           printable(action.unavailable.front()),
-          is_refused ? "the server does not let the sink read the document" : "the index did not have it");
+          is_refused ? "the server does not let the sink read the document"
+                     : "the index did not have the previous value");
       result_.unmatched.emplace_back(action.change,
                                      Refusal{.reason = std::move(text), .cause = Refusal::Cause::missing_row});
     }

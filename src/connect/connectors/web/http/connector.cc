@@ -52,7 +52,7 @@ std::vector<ConfigKey> http_sink_keys() {
       refused_key("oauth2.jwt.enabled", "Use oauth2.client.secret.", "false"),
       refused_key("https.host.verifier.enabled", "Set https.ssl.endpoint.identification.algorithm to the empty value.",
                   "true"),
-      {"oauth2.jwt.", unused, unset, "This setting applies only to oauth2.jwt.enabled."},
+      {"oauth2.jwt.", unused, unset, "OAuth login with a JWT (oauth2.jwt.enabled=true) is not supported."},
       {"report.errors.as", unused, unset, "Refused records go to the dead letter queue."},
       {"retry.backoff.policy", unused, unset, "The back-off doubles up to errors.retry.delay.max.ms."},
       {"max.retries", unused, unset, "Use errors.retry.timeout."},
