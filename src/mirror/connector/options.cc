@@ -22,7 +22,7 @@
    "Seconds before expiry to refresh a token."},                                                                       \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
-  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."},      \
+  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."},    \
   {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."}
 // clang-format on
 
