@@ -38,7 +38,8 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return "the database orders an enum as it was declared, but here it is ordered as text. To get the declared "
              "order, order by a CASE expression.";
     case money:
-      return "the database rounds products and quotients of money to cents. Use ROUND() here.";
+      return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
+             "results, use ROUND().";
     case interval:
       return "intervals are stored without months, so they may compare differently from the database. Outside views "
              "and PostgreSQL's protocol, an interval is a number of microseconds or a string.";

@@ -302,7 +302,8 @@ class SourceBuilder {
     const Position at = with_.position("ENVELOPE");
     if (upper_case(with_.text("ENVELOPE")) != "DEBEZIUM") return invalid("ENVELOPE must be 'DEBEZIUM'.", at);
     if (source_.kind != SourceKind::table || source_.window || with_.has("WRAP_SINGLE_VALUE"))
-      return invalid("ENVELOPE needs a table without WINDOW_TYPE and WRAP_SINGLE_VALUE.", at);
+      return invalid(
+          "The ENVELOPE property needs a table, and cannot be combined with WINDOW_TYPE or WRAP_SINGLE_VALUE.", at);
     for (const FormatKind kind : {source_.key_format.kind, source_.value_format.kind})
       if (kind != FormatKind::json && !uses_registry(kind))
         return invalid("ENVELOPE needs JSON, JSON_SR, AVRO or PROTOBUF for both key and value. Set FORMAT.", at);
@@ -375,7 +376,8 @@ SqlResult<Definition> altered(const Statement& statement, const DefinitionContex
   if (existing->read_only)
     return invalid(fmt::format("Cannot alter {}: it is read-only. Use CREATE OR REPLACE SOURCE {}.",
                                quote_identifier(existing->name), to_sql(existing->kind)));
-  if (existing->value_format.unwrapped) return invalid("An unwrapped value cannot hold a second column.");
+  if (existing->value_format.unwrapped)
+    return invalid("Cannot add a column: an unwrapped value (WRAP_SINGLE_VALUE=false) cannot hold a second column.");
   HW_ASSIGN(const Columns added, catalog.resolve(statement.columns));
   Source source = *existing;
   source.columns.insert(source.columns.end(), added.begin(), added.end());

@@ -107,8 +107,9 @@ class LookupChooser {
     if (gap == VersionGap::skipped && !reads_history_) return {};
     const std::string remedy =
         gap == VersionGap::merged
-            ? fmt::format("or create it again with '{}'='false'", versions_property)
-            : fmt::format("read the stream from its end, or accept the gaps with '{}'='true'", versions_property);
+            ? fmt::format("or recreate the table with '{}'='false'", versions_property)
+            : fmt::format("read the stream from its end, or accept the missing row versions with '{}'='true'",
+                          versions_property);
     return invalid(fmt::format(
         "A stream would join incorrect versions of {}, which {}. The table cannot be recomputed: {} Join the SELECT "
         "that defines it as a subquery, {}.",
@@ -174,7 +175,8 @@ class LookupChooser {
     if (writer == nullptr || writer->kind != PersistentQuery::Kind::create_as_select)
       return invalid(fmt::format("no running query defines {}.", name));
     if (writer->is_replaced || writer->successor || !writer->plan->rules.waits_for_delayed_rows)
-      return invalid(fmt::format("the query of {} was replaced, or created by an early release.", name));
+      return invalid(fmt::format(
+          "the query that writes {} has been replaced, or was created by an older Highwater release.", name));
     if (!is_reproducible(*writer))
       return invalid(fmt::format("{} depends on the wall clock or on random values.", name));
     modes[table->name] = LookupMode::recomputed;
@@ -206,7 +208,7 @@ class LookupChooser {
         return invalid(fmt::format("topic '{}' no longer has all of the table's input records.", source->topic));
     }
     if (!is_persistent_ && !reads_history_ && gap != VersionGap::merged && records > max_pushed_history)
-      return invalid("its input has too many records.");
+      return invalid("the table's input topics have too many records to read again for a push query.");
     return {};
   }
 

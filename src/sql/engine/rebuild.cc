@@ -116,19 +116,26 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
 }
 
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
-  if (query.target->kind != SourceKind::table) return invalid("A stream cannot retract its earlier results.");
+  if (query.target->kind != SourceKind::table)
+    return invalid("The query writes a stream. A stream cannot retract its earlier results, so it cannot be rebuilt.");
   if (query.kind != PersistentQuery::Kind::source_table && !query.plan->rules.allows_for_partitioners)
-    return invalid("The query was created by an early release.");
+    return invalid(
+        "The query was created by an older Highwater release, and cannot be rebuilt after partitions are added.");
   bool has_grown = false;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
     if (!topic || topic->partitions <= source->partitions) continue;
     // These are routed instead.
     if (source->derived || source->window)
-      return invalid(fmt::format("{} is the result of another query, or is windowed.", quote_identifier(source->name)));
+      return invalid(fmt::format(
+          "The query cannot be rebuilt, because its source {} is the result of another query, or is windowed.",
+          quote_identifier(source->name)));
     has_grown = true;
   }
-  return has_grown ? SqlResult<void>() : invalid("None of its sources has more partitions than before.");
+  return has_grown
+             ? SqlResult<void>()
+             : invalid(
+                   "The query needs no rebuild, because none of its source topics has more partitions than before.");
 }
 
 SourcePtr Engine::latest_source(const std::string& name) const {
@@ -293,7 +300,9 @@ SqlResult<Applied> Engine::advance(const Command& command) {
     next_sources_.erase(next.target->name);
     query = std::move(next);
   } else {
-    return invalid(fmt::format("Query {} is at a different stage of its replacement.", query.id));
+    return invalid(fmt::format(
+        "This step of replacing query {} cannot be applied, because the replacement is at a different stage.",
+        query.id));
   }
   ++applied_;
   return Applied{.message = fmt::format("Query {} was replaced.", query.id), .topics = query.topics()};

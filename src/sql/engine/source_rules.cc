@@ -128,7 +128,8 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, cons
     return invalid(
         fmt::format("The running query cannot be changed in place, because {}. Drop it and create it again.", why));
   };
-  if (has_other_types && !running.is_stateless()) return refuse("it has stored a column with its earlier type");
+  if (has_other_types && !running.is_stateless())
+    return refuse("a column's type has changed, and the query's state has values of the earlier type");
   const Source& source = *before.sources[0].source;
   if (only_filters_table(running) && only_filters_table(replacement)) {
     if (text_without_filters(running) == text_without_filters(replacement)) return {};

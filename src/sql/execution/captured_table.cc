@@ -89,7 +89,8 @@ class ChangeReader {
     const auto offsets = cdc::truncate_boundary(ends, place);
     if (!offsets) {
       report(
-          "A truncate event lacks the end offsets of the other partitions, so timestamps decide which rows it removes",
+          "A change event for a TRUNCATE lacks the end offsets of the topic's other partitions, so timestamps decide "
+          "which rows were written before the TRUNCATE and are removed",
           *event.origin);
       return {};
     }

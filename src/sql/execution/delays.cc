@@ -83,7 +83,8 @@ void add_query_delays(const Plan& plan, QueryUse use, std::vector<Delay>& delays
   }
   if (is_persistent && skips_versions(plan)) {
     delays.push_back({Delay::Kind::commit, "", 0,
-                      "Updates of a key are combined until the next commit, as no stream joins the table."});
+                      "Updates of a key are combined until the next commit, and only the latest is written, because no "
+                      "stream joins the table and needs the intermediate values."});
   }
 }
 

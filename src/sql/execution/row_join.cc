@@ -167,7 +167,8 @@ class JoinOperator {
       SidedChange change{.is_right = take_number(in) != 0};
       Progress progress{take_number(in) != 0, take_number(in), take_number(in), take_number(in), take_number(in)};
       const std::size_t width = sides_[change.is_right ? 1 : 0].width;
-      if (take_row(in, key_width_, key, context_) == nullptr) context_.fail("A deferred change of a join is corrupt");
+      if (take_row(in, key_width_, key, context_) == nullptr)
+        context_.fail("A row update that a join has stored for later processing is corrupt");
       change.old_row = take_row(in, width, old_row, context_);
       change.new_row = take_row(in, width, new_row, context_);
       if (task_.error()) return false;

@@ -94,7 +94,8 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
   const bool is_number =
       serde::is_integer(target.type()) || serde::is_float(target.type()) || target.type() == serde::Type::decimal;
   if (is_number && cdc::changes_as_number(value, column))
-    return serde::record_error("the column's type would change the value");
+    return serde::record_error(
+        "the value cannot be converted to the column's declared numeric type without being changed");
   if (!cdc::is_variable_decimal(written) || target.type() == serde::Type::structure)
     return serde::convert(value, written, target, options);
   std::optional<serde::Decimal> number = cdc::variable_decimal(value);
@@ -222,8 +223,10 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     if (declared == Kind::padded || declared == Kind::unknown) {
       value = std::move(unpadded);
     } else if (part_ == RecordPart::value && unpadded != value) {
-      problem_ = fmt::format("column {}: its char(n) padding is significant until you replace the table and its views",
-                             fields_[column].name);
+      problem_ = fmt::format(
+          "column {}: the database type is now char(n), but trailing spaces still count in comparisons. To ignore "
+          "them, run CREATE OR REPLACE for the table and its views",
+          fields_[column].name);
     }
   }
 

@@ -105,7 +105,9 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
   constexpr std::pair<std::string_view, const char*> alternatives[] = {
       {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
-      {"AGE", " Subtract the times. PostgreSQL's protocol also has EXTRACT(YEAR FROM AGE(a, b))."},
+      {"AGE",
+       " Subtract the times instead. EXTRACT(YEAR FROM AGE(a, b)) is available in queries that are sent over "
+       "PostgreSQL's protocol."},
       {"TIMEZONE", " AT TIME ZONE needs a materialized view or PostgreSQL's protocol. Elsewhere, use CONVERT_TZ."},
       {"TIMESTAMPTZ", " Write CAST('...' AS TIMESTAMPTZ)."},
       {"SERIES_ARRAY", " GENERATE_SERIES in FROM needs a materialized view or PostgreSQL's protocol."},

@@ -267,9 +267,10 @@ Value postgres_part(const Call& call) {
   if (!part) return call.fail(time_part_choices(TimePart::epoch));
   const bool is_exact = call.match.result.is(TypeKind::decimal);
   if (is_exact && call.match.types[1].is(TypeKind::date) && *part < TimePart::day)
-    return call.fail("A date has no time of day");
+    return call.fail("Cannot extract a part of the time of day from a DATE value");
   const std::optional<serde::Decimal> number = exact_part(call, *part);
-  if (!number && call.match.types[1].is(TypeKind::time)) return call.fail("A time of day has no date");
+  if (!number && call.match.types[1].is(TypeKind::time))
+    return call.fail("Cannot extract a part of the date from a TIME value");
   if (!number) return call.fail("The part of an interval must be SECOND, MINUTE, HOUR, DAY or EPOCH");
   return is_exact ? Value::decimal(*number) : Value::float64(number->to_double());
 }

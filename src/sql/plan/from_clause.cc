@@ -93,7 +93,10 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
   const Position at = join.right.position;
   if (join.using_columns.empty()) return {};
   if (!context_.rules.has_postgres_clauses)
-    return invalid("USING needs a newly created materialized view or PostgreSQL's protocol. Write ON a.x = b.x.", at);
+    return invalid(
+        "JOIN ... USING is supported only in a newly created materialized view and in queries that are sent over "
+        "PostgreSQL's protocol. Write ON a.x = b.x.",
+        at);
   if (join.using_columns.size() > max_key_terms)
     return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);
   Exprs terms;

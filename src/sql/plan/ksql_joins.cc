@@ -20,7 +20,7 @@ SqlResult<std::size_t> referenced_source(const ExprPtr& side, std::span<const Re
   std::set<std::string> aliases;
   for (const ExprPtr& column : columns_in({side})) aliases.insert(column->qualifier);
   if (aliases.size() != 1) {
-    return invalid(fmt::format("Each side of a join condition must use exactly one source, but {} uses {}.",
+    return invalid(fmt::format("Each side of a join condition must use exactly one source, but {} uses {} sources.",
                                to_sql(*side), aliases.size()),
                    side->position);
   }

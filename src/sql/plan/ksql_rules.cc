@@ -147,8 +147,9 @@ std::vector<std::string> Plan::warnings() const {
         "put ORDER BY into a pull query.");
   if (rules.is_view && compares_clock_with_months(analysis.query))
     texts.emplace_back(
-        "Months are added to the row's time instead of the current time, so near the end of a month, a row may enter "
-        "or leave up to three days earlier or later than in PostgreSQL. For an exact bound, use days.");
+        "In a comparison with the current time, an interval of months is applied to the row's time instead of the "
+        "current time, so near the end of a month, a row may enter or leave the view up to three days earlier or later "
+        "than in PostgreSQL. For an exact bound, use days.");
   return texts;
 }
 

@@ -240,9 +240,11 @@ class JoinBuilder {
     if (keeps_right()) return refuse("A stream-table join must be an INNER or a LEFT join.");
     const RowKey* key = right_->key_within(join_.right);
     if (key == nullptr) {
-      return refuse(fmt::format("A stream must join the table {} on its whole key{}.",
-                                quote_identifier(written_.right.alias),
-                                right_->window ? " and window. A subquery with EMIT FINAL has no such limit" : ""));
+      return refuse(fmt::format(
+          "A stream must join the table {} on its whole key{}.", quote_identifier(written_.right.alias),
+          right_->window
+              ? " and window. To join on other columns, join a subquery that computes the windows with EMIT FINAL"
+              : ""));
     }
     join_.is_stable = key->is_stable;
     return {};

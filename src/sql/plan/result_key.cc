@@ -110,7 +110,7 @@ class ResultKeyChooser {
     if (first_error) return std::unexpected(*first_error);
     return invalid(
         "The result has updates, so it must be a table. To produce a stream, an outer join of streams needs WITHIN, or "
-        "time bounds that all allow both rows to have the same time.",
+        "time conditions in ON that are all true when the two rows have equal timestamps.",
         position());
   }
 

@@ -189,7 +189,7 @@ std::string_view extension_in(const Query& query, const Catalog& catalog, const 
   // The groups of ksqlDB's operators cannot expire.
   if (version >= PlanVersion::standard && state_ttl(properties) && !query.group_by.empty() && !query.window &&
       is_stream(query.from, catalog))
-    return "its groups have a time to live";
+    return "it uses GROUP BY with a state TTL, which ksqlDB does not support";
   return standard_clause(query, catalog, use);
 }
 
@@ -227,8 +227,9 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   if (!first.keeps_record_keys || (!has_filter && std::ranges::none_of(named_sources(query), is_windowed_result)))
     return std::nullopt;
   const bool is_postgres = !first.session_zone.empty();
-  const std::string_view cause = has_filter ? "it has FILTER, and ksqlDB's rules refuse it"
-                                            : "it reads a windowed table in a way that ksqlDB refuses";
+  const std::string_view cause = has_filter
+                                     ? "it has an aggregate with a FILTER clause and is not valid under ksqlDB's rules"
+                                     : "it reads a windowed table in a way that ksqlDB refuses";
   Rules rules = rules_of({.extended = true, .standard = true, .postgres = is_postgres}, first.version,
                          is_postgres ? first.cause : cause);
   rules.session_zone = first.session_zone;
@@ -236,7 +237,9 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   return rules;
 }
 
-Rules source_table_rules(PlanVersion version) { return rules_of({.ksql = true}, version, "it only stores a table"); }
+Rules source_table_rules(PlanVersion version) {
+  return rules_of({.ksql = true}, version, "the query only loads the topic of a SOURCE TABLE into a state store");
+}
 
 ExpressionRules postgres_expression_rules() {
   return rules_of({.standard = true, .postgres = true}, PlanVersion::current, {}).expressions;

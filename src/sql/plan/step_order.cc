@@ -61,13 +61,15 @@ struct OwnNeed {
   }
   StepOrder of_join(bool combines_tables) const {
     if (is_lookup(step)) return {OrderNeed::time, "each row is joined with the table as of the row's time"};
-    return combines_tables ? StepOrder() : StepOrder{OrderNeed::time, "it joins streams by their time"};
+    return combines_tables ? StepOrder() : StepOrder{OrderNeed::time, "the query joins streams by event time"};
   }
 
   StepOrder operator()(const TableStep&) const { return {}; }
   StepOrder operator()(const JoinStep&) const { return of_join(is_table(step)); }
   StepOrder operator()(const RowJoinStep& join) const {
-    if (join.is_current) return {OrderNeed::time, "it reads the table to its end before each row of the stream"};
+    if (join.is_current)
+      return {OrderNeed::time,
+              "each row of the stream is joined only after the table's topic has been read to its end"};
     if (join.ttl) return for_ttl;
     return step.changes && !join.within && !join.is_lookup ? until_expiry(join.expiry) : of_join(false);
   }

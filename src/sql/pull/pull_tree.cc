@@ -91,7 +91,7 @@ class PullTreeBuilder {
 
   template <class Operation>
   SqlResult<Flow> build(const Operation& /*operation*/, const RelationNode& /*node*/, const Exprs& /*used*/) {
-    return refuse("a clause that needs a stream");
+    return refuse("a clause that applies only to streams");
   }
 
   SqlResult<Flow> scan(const RelationNode& node, const Exprs& conditions, Exprs used) {

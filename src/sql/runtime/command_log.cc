@@ -133,18 +133,19 @@ void CommandLog::read(const kafka::Received& record) {
     strays_.report(logger_, record.topic, record.partition, record.offset, reason);
   };
   const bool is_signed = key && key->verify(record.key.value_or(""), value);
-  if (!is_signed && !previous.empty()) return skip("no server signed it");
+  if (!is_signed && !previous.empty()) return skip("no server signed it with the command signing key");
   Json json = Json::parse(value).value_or(Json());
   if (!is_signed && key && !key->adopts) {
     if (json.contains("format") && json.contains("statement")) doubt_key();
-    return skip("no server signed it with this key");
+    return skip("it is not signed with the SQL servers' current command signing key");
   }
   if (!is_signed && !json.contains("format") && !json.contains("statement")) return skip("it is not a command");
   if (!is_signed && !signature.empty())
     return halt(record, "It was signed with another key. Restore " + settings_.command_key_topic() + ".");
   if (const std::string& before = json["previous"].text(); is_signed && before != previous) {
     if (earlier_signatures_.contains(before)) return skip("it duplicates an earlier command");
-    return halt(record, "Commands before it are missing. Restore the topic.");
+    return halt(record,
+                "Commands before it are missing from the command topic. Restore the command topic from a backup.");
   }
   if (is_signed) earlier_signatures_.insert(previous);
   if (is_signed)
@@ -299,7 +300,8 @@ Milliseconds CommandLog::seal() {
   if (!replayed() || !log_->exists()) return retry_interval;
   const kafka::BlockingScope blocking;
   const auto sealed = submit([this](const Engine&) -> SqlResult<Submission> {
-    if (!trust().signature.empty()) return invalid("A signed command was already written.");
+    if (!trust().signature.empty())
+      return invalid("Command signing is already enabled: the command topic has a signed command.");
     return Submission{std::string(seal_id)};
   });
   if (!trust().signature.empty() || stop_.stop_requested()) return kafka::Task::until_woken;
@@ -326,7 +328,7 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
   // The broker would refuse its write and log a warning, and the statement would be prepared twice.
   if (is_fenced) writer_.reset();
   bool is_in_doubt = false;
-  kafka::Error last{.kind = kafka::Error::Kind::timed_out, .text = "other statements took too long"};
+  kafka::Error last{.kind = kafka::Error::Kind::timed_out, .text = "timed out waiting for other statements to finish"};
   while (!io::has_passed(deadline)) {
     if (!writer_) {
       auto fenced = log_->fence(settings_.prefix());

@@ -50,7 +50,9 @@ class FormerRowDeleter {
 
  private:
   static std::unexpected<Error> not_own() {
-    return invalid("The records may not all come from the table's earlier query");
+    return invalid(
+        "The records were not deleted, because producers other than the table's earlier query may have written some of "
+        "them");
   }
 
   // Without a group if there is none, or if a query still writes the topic.
@@ -88,7 +90,9 @@ class FormerRowDeleter {
         visit(record);
       }
       if (bytes_ > max_former_key_bytes)
-        return invalid(fmt::format("The keys of the records need over {} MiB", max_former_key_bytes >> 20));
+        return invalid(
+            fmt::format("The earlier records were not deleted, because their keys need more than {} MiB of memory",
+                        max_former_key_bytes >> 20));
       std::erase_if(unread, [&](const kafka::Partition& partition) {
         return consumer.position(partition).value_or(-1) >= ends.at(partition);
       });
@@ -129,7 +133,8 @@ class FormerRowDeleter {
       if (written.error().kind != kafka::Error::Kind::fenced)
         return cluster_error("Cannot write to the topic", written.error());
     }
-    return unavailable("Other statements kept interrupting the deletion");
+    return unavailable(
+        "Concurrent SQL statements on the same topic repeatedly interrupted the deletion of the earlier rows");
   }
 
   kafka::Result<void> write_tombstones_with(kafka::Producer& producer) const {
@@ -210,8 +215,10 @@ void note_ended_tables(const LogState& before, CommandLog& commands, Clients& cl
       continue;
     const kafka::BlockingScope blocking;
     if (const auto noted = note_end(topic, writer->second.group, commands, clients, deadline); !noted)
-      log.warn("If another table is created in topic '{}' later, it will keep the rows of query {}. {}", topic, id,
-               noted.error().text);
+      log.warn(
+          "Cannot record the end offsets of topic '{}', so a table that is created on this topic later will still "
+          "contain the rows that the terminated query {} wrote. {}",
+          topic, id, noted.error().text);
   }
 }
 

@@ -269,8 +269,9 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
     out.counter("highwater_sql_query_restored_total", "Changelog records that were replayed.")
         .add(labels, status.restored);
     out.counter("highwater_sql_query_restarts_total", "Restarts after a failure.").add(labels, found.life.retries);
-    out.counter("highwater_sql_query_warnings_total",
-                "Unexpected topic or offset changes after which a query continued with a warning.")
+    out.counter(
+           "highwater_sql_query_warnings_total",
+           "Times that a query logged a warning and continued after an unexpected change to its topics or offsets.")
         .add(labels, found.warning_count);
     out.gauge("highwater_sql_query_lag", "Input records that this server has yet to process.").add(labels, status.lag);
     out.gauge("highwater_sql_query_tasks", "Tasks on this server, including standby tasks.")

@@ -150,8 +150,10 @@ class PullRun {
     HW_TRY(checked(running_->application.query(
         "revision", {.partition = partition, .allows_stale = query_.reads_standbys}, compare)));
     if (is_current) return {};
-    return unavailable(query_.source.paused ? "The table gets its new columns when its query resumes."
-                                            : "Its rows are being replaced.");
+    return unavailable(query_.source.paused
+                           ? "The table's columns were changed while its query is paused. RESUME the query to make the "
+                             "table readable again."
+                           : "Its rows are being replaced after a change of the table's definition. Try again later.");
   }
 
   bool count_visit() { return ++visited_ % rows_per_tick != 0 || (continues_ = sink_.tick()); }

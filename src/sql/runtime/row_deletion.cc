@@ -95,7 +95,9 @@ class RowSearch {
     // A tombstone may belong to a transaction that is aborted, so it removes nothing here.
     if (record.value) found_.insert(place);
     if (found_.size() <= max_tombstones) return {};
-    return invalid(fmt::format("Nothing was deleted: the keys would need more than {} tombstones.", max_tombstones));
+    return invalid(fmt::format(
+        "Nothing was deleted: deleting these keys would need more than {} tombstones. Delete fewer keys per statement.",
+        max_tombstones));
   }
 
   std::string topic_;

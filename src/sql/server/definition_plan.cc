@@ -181,8 +181,9 @@ class DefinitionComparer {
     auto change = validated("replace", {replacing(statement, statement.kind == Kind::insert_select ? id : "")});
     if (change || !is_unedited || change.error().kind != ErrorKind::invalid) return change;
     // Somebody else may have changed its source, which must not block these files.
-    return DefinitionChange{.warnings = {fmt::format("Query {} keeps its earlier columns, types and functions. {}", id,
-                                                     change.error().text)}};
+    return DefinitionChange{.warnings = {fmt::format("Query {} keeps its earlier columns, types and functions, because "
+                                                     "it cannot be updated to their current definitions. {}",
+                                                     id, change.error().text)}};
   }
 
   Session session_;

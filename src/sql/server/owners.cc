@@ -177,7 +177,7 @@ SqlResult<void> Owners::store(const PersistentQuery& seen, const services::Owner
     const auto found = engine.queries().find(seen.id);
     if (found == engine.queries().end() || found->second.grants != seen.grants ||
         found->second.creator != seen.creator || found->second.plan != seen.plan)
-      return invalid("The query has changed.");
+      return invalid("The query or its owner changed while the owner's permissions were being checked.");
     return owner_change(seen.id, seen.creator,
                         review.updated(OwnerGrants::from_json(seen.grants, seen.creator)).to_json());
   }));

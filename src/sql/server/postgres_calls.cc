@@ -99,9 +99,9 @@ struct PostgresReply final : ResultEncoder {
     if (only_describes() || std::ranges::none_of(columns, is_interval_text) ||
         upper_case(property_or(call.settings, "intervalstyle", "postgres")) == "POSTGRES")
       return {};
-    return pg::pg_error(
-        pg::sqlstate::not_supported,
-        "An interval is sent only with IntervalStyle postgres. Set that, or select EXTRACT(EPOCH FROM ...).");
+    return pg::pg_error(pg::sqlstate::not_supported,
+                        "Intervals can be returned only if IntervalStyle is postgres. Run SET IntervalStyle = "
+                        "'postgres', or select EXTRACT(EPOCH FROM ...).");
   }
 
   void append_zone_warning(std::string& out) const {

@@ -364,7 +364,7 @@ class QueryRequest {
 
   SqlResult<void> read_table(const PullQuery& query, RowSink& sink, std::optional<std::size_t> scan = {}) const {
     if (is_forwarded() && body_.contains("scan") != scan.has_value())
-      return unavailable("This server has a different plan for the query.");
+      return unavailable("The SQL server to which the pull query was forwarded has a different plan for the query.");
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
@@ -400,7 +400,7 @@ class QueryRequest {
   SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
     if (body_["application"].text() != application_id(backend_.settings, query.source) ||
         body_["schema"].text() != forwarded_schema(query))
-      return unavailable("This server has another definition of the table.");
+      return unavailable("The SQL server to which the pull query was forwarded has another definition of the table.");
     using enum Search;
     const Search search = body_.contains(partitions_member(other_partitions)) ? other_partitions : expected_partition;
     PartitionSet partitions;

@@ -194,7 +194,10 @@ class FilePlanner {
     const SourcePtr existing = creates_source(statement.kind) ? engine_.latest_source(statement.name) : nullptr;
     if (existing && !statement.query && is_declared_as(*existing, statement, catalog())) {
       if (id != query_ids_.end() && engine_.queries().at(id->second).properties != change.properties)
-        plan_.warnings.push_back(fmt::format("Query {} of a source table keeps its earlier properties.", id->second));
+        plan_.warnings.push_back(
+            fmt::format("Query {} of a source table keeps its earlier properties: changed SET values in the queries "
+                        "file do not apply to an existing SOURCE TABLE.",
+                        id->second));
       return {};
     }
     if (existing && is_unused(existing->name, engine_)) HW_TRY(drop(*existing));

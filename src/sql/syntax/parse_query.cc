@@ -415,8 +415,8 @@ class QueryParser {
     const bool hops = accept_function("HOP");
     if (!hops && !accept_function("TUMBLE")) {
       in_.fail(
-          "The table functions are TUMBLE, HOP and UNNEST. For sessions, write GROUP BY SESSION(time, gap); for "
-          "running totals, OVER.",
+          "The table functions are TUMBLE, HOP and UNNEST. For sessions, write GROUP BY SESSION(time, gap). For "
+          "running totals, use an aggregate with OVER.",
           in_.position());
     }
     skip_argument_name("DATA");

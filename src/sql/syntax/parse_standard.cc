@@ -122,7 +122,10 @@ TypeName read_element_type(TokenCursor& in) {
   if (!type.name.starts_with("TIMESTAMP")) return type;
   if (in.accept("(")) {
     if (in.integer() < 3)
-      in.fail("A TIMESTAMP has millisecond precision. To truncate it, use DATE_TRUNC.", type.position);
+      in.fail(
+          "A TIMESTAMP has millisecond precision, so a precision below 3 is not supported. To truncate a value, use "
+          "DATE_TRUNC.",
+          type.position);
     in.expect(")");
   }
   const bool has_zone = in.peek().is("WITH");
