@@ -170,7 +170,8 @@ NodeId Graph::name(NodeId node, std::string text) {
 void Graph::ignore_outliers() { body_->ignores_outliers = true; }
 
 void Graph::set_scope(GraphScope scope) {
-  if (scope.max_lead && scope.max_lead->count() < 0) body_->refuse("A scope's max_lead cannot be negative");
+  if (scope.max_lead && scope.max_lead->count() < 0)
+    body_->refuse("The max_lead that is passed to set_scope() must not be negative");
   body_->scope = std::move(scope);
 }
 

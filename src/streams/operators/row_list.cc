@@ -32,7 +32,9 @@ class FirstRowCodec final : public Codec {
   void* create() const override { return rows_->create(); }
   void destroy(void* object) const override { rows_->destroy(object); }
   Result<bool> encode(const void*, std::string&) override {
-    return failure(Error::Kind::config, "the serde for the first row of a list can only deserialize");
+    return failure(
+        Error::Kind::config,
+        "cannot serialize with this internal serde, which only reads the first row of a stored list of rows");
   }
   Result<bool> decode(std::string_view bytes, void* object) override {
     FieldReader reader(bytes);

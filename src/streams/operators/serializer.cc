@@ -63,7 +63,8 @@ void Serializer::decode_key(const Format& format, NullableBytes bytes, Event& ev
   if (bytes && format.window != KeyWindow::none) {
     const std::size_t suffix = window_suffix_bytes(format.window);
     if (bytes->size() < suffix || int64_at(*bytes, bytes->size() - 8) > max_timestamp) {
-      succeeded(failure(Error::Kind::damaged, "the key does not end with a window"));
+      succeeded(
+          failure(Error::Kind::damaged, "the key of a windowed record does not end with the window's timestamps"));
       event.key = nullptr;
       return;
     }

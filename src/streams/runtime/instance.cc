@@ -149,7 +149,8 @@ Result<Location> Instance::locate(TaskId id) const {
   if (id.subtopology == global_subtopology) return Location{.is_local = true, .active = settings.server};
   const std::lock_guard lock(mutex_);
   if (assignment_.empty() || is_stopping_)
-    return failure(Error::Kind::unreachable, "The application has no assignment now");
+    return failure(Error::Kind::unreachable,
+                   "The application has no partition assignment now: it is starting, rebalancing or stopping");
   Location location{.partition = id.partition};
   for (const ThreadInfo& thread : assignment_) {
     const auto found = thread.tasks.find(id);

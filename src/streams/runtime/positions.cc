@@ -55,7 +55,9 @@ InputStart start_in_restored(const InputFacts& input, const api::Continuation& n
   const bool may_repeat = !knows_last_commit(input) && offset < next.restored_end;
   return {offset, fmt::format("Topic '{}' was restored up to offset {}: {} continues at offset {}{}",
                               input.partition.topic, next.restored_end, name_of(input.partition), offset,
-                              may_repeat ? ". Its last commit may be unknown, so records may be processed again" : "")};
+                              may_repeat ? ". The application's last committed offset may have been lost in the "
+                                           "restore, so records may be processed again"
+                                         : "")};
 }
 
 Result<InputStart> choose_start(const InputFacts& input, const api::Continuation& next, bool has_group_lost_offsets) {

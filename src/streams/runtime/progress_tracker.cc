@@ -122,7 +122,9 @@ std::optional<std::size_t> ProgressTracker::add_node(const std::string& topic, c
   if (!is_new) return entry->second;
   TopicNode node{.topic = topic, .is_internal = route.is_internal, .is_known = writers.has_value()};
   if (!writers)
-    node.obstacle = Obstacle{"", fmt::format("the writers of '{0}' are unknown: set highwater.writers.{0}", topic)};
+    node.obstacle = Obstacle{"", fmt::format("the writers of '{0}' are unknown: set highwater.writers.{0} to the ids "
+                                             "of the applications that write to this topic",
+                                             topic)};
   for (const std::string& writer : writers.value_or(std::set<std::string>())) add_feeds(node, writer, index);
   nodes_.push_back(std::move(node));
   return entry->second = nodes_.size() - 1;

@@ -13,7 +13,9 @@ constexpr std::int64_t min_idle_check_ms = 50;
 constexpr std::int64_t max_idle_check_ms = 5'000;
 constexpr std::int64_t clock_step_ms = 5'000;
 constexpr std::int64_t max_ordered_lead_ms = 3'600'000;  // the brokers' default limit
-constexpr std::string_view late_hint = "Its records may now be late: see highwater.time.order.timeout.ms";
+constexpr std::string_view late_hint =
+    "Records may now be processed out of timestamp order and be treated as late. To wait longer, raise "
+    "highwater.time.order.timeout.ms";
 
 }  // namespace
 

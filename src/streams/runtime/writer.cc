@@ -135,7 +135,10 @@ Error Writer::reconsider(Error error) {
   if (has_changed || (unknown.empty() && code == api::ErrorCode::invalid_timestamp))
     return {.kind = Error::Kind::closed, .text = error.text};
   if (!unknown.empty())
-    error.text += ". To skip or identify the record, allow DescribeConfigs on topic '" + unknown + "'";
+    error.text +=
+        ". The rejected record cannot be identified or skipped without the topic's configuration: allow "
+        "DescribeConfigs on topic '" +
+        unknown + "'";
   return error;
 }
 
