@@ -61,7 +61,8 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
     if (const auto loaded = login.password_file->load(); !loaded) settings.reject("password file", loaded.error().text);
     if (method == "BEARER" || login.cluster != own)
       settings.reject(method_key,
-                      "a password file cannot be combined with tokens or a separate login listener of the cluster");
+                      "a password file cannot be combined with authentication.method=BEARER, or with highwater.login.* "
+                      "settings that check logins on a separate listener of the cluster");
   } else if (security_protocol(login.cluster).contains("sasl")) {
     if (const std::string roles = settings.text("authentication.roles", "**"); roles != "**" && method != "BASIC")
       settings.reject("authentication.roles",

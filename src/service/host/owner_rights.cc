@@ -299,7 +299,8 @@ Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::strin
   if (!late.unexplained) return {};
   return work_problem(
       "unchecked",
-      fmt::format("No ACL gives {} {}, but the right may come from {}", owner.principal, grant_text(*late.unexplained),
+      fmt::format("No ACL gives {} {}. The permission may come from {}, which this service cannot check",
+                  owner.principal, grant_text(*late.unexplained),
                   rules->policy ? "a group in a token" : "super.users or another authorizer"),
       fmt::format("To check and record the owner's permissions again, run as the new or current owner: highwater {} "
                   "hand-over {}",

@@ -33,7 +33,7 @@ DevPort DevPorts::reserve(std::string_view name, std::uint16_t standard) {
   } else if (chosen.port() != wanted[0]) {
     known = fmt::format("{},{}", wanted[0], chosen.port());
   } else if (chosen.port() != standard) {
-    note = fmt::format(" (as before; the default is {})", standard);
+    note = fmt::format(" (same port as in the previous run; the default is {})", standard);
   }
   return {std::move(chosen), note};
 }
