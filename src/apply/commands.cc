@@ -251,7 +251,7 @@ int apply_command(std::span<const std::string> words) {
        {"--reset-secrets", "", Takes::nothing, Need::none,
         "Also set passwords and secret settings whose current value cannot be checked."},
        {"--throttle", "", Takes::long_integer, Need::none,
-        "Bytes per second and broker for copying new replicas (default: 50 MiB)."},
+        "Rate limit for copying new replicas, in bytes per second per broker (default: 50 MiB)."},
        output_format_rule});
   return run({"highwater apply",
               "Makes a cluster's topics, settings, users, ACLs, quotas, schemas, connectors and SQL match "

@@ -47,7 +47,7 @@ void add_warnings(Planner& planner) {
   const kafka::AdminBody& body = kafka::AdminBody::of(planner.targets.admin);
   auto warnings = body.run("Checking the ACLs", client::rights::check_acls(body.handle(), bindings));
   if (!warnings) {
-    planner.findings.note("", "the groups of the ACLs are not checked: " + warnings.error().text);
+    planner.findings.note("", "the user groups that the ACLs name could not be checked: " + warnings.error().text);
     warnings = client::rights::warnings(bindings, std::nullopt);
   }
   for (const std::string& warning : *warnings) planner.findings.note("", warning);

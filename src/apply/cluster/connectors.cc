@@ -185,7 +185,7 @@ void warn_of_old_records(Planner& planner, const std::string& name, const Json& 
 std::string owner_at(Planner& planner, const Site& site, const Connector& connector) {
   std::string owner = planner.owner_for(connector.owner, planner.targets.login());
   if (owner.empty() || !site.cluster.is_apache) return owner;
-  planner.findings.note(connector.place, "its owner has no effect on Apache Kafka Connect workers");
+  planner.findings.note(connector.place, "the connector's 'owner' has no effect on Apache Kafka Connect workers");
   return "";
 }
 
@@ -302,7 +302,8 @@ void prune_connectors(Planner& planner, const Site& site) {
   }
   if (kept.empty()) return;
   planner.findings.note(
-      "", fmt::format("these connectors stay, because the files have none on cluster {}: {}. To delete one, run: {}",
+      "", fmt::format("these connectors are not deleted, because the files declare no connector on Connect cluster {}: "
+                      "{}. To delete one, run: {}",
                       site.cluster.name, fmt::join(kept, ", "),
                       services::with_connect_cluster("highwater connector delete NAME", site.cluster.name)));
 }
@@ -387,8 +388,8 @@ Result<void> export_connectors(Exporter& exporter) {
       }
     }
   }
-  exporter.leave_out("these connectors", "another cluster has one of the same name", namesakes);
-  exporter.leave_out("these mirrors", "highwater mirror manages them", mirrors);
+  exporter.leave_out("these connectors", "another Connect cluster has a connector with the same name", namesakes);
+  exporter.leave_out("these mirrors", "they are managed with the command `highwater mirror`", mirrors);
   exporter.leave_out("these connectors", "you may not read their configuration", denied);
   exporter.leave_out("the owners of these connectors", user_owners_reason, of_users);
   return {};

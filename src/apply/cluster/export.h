@@ -40,6 +40,7 @@ Result<void> export_sql(Exporter& exporter);
 
 // A user who created something on one cluster need not exist on another, so only groups are exported as owners.
 inline constexpr std::string_view user_owners_reason =
-    "they are individual users; whoever applies the file becomes the owner";
+    "those owners are individual users, and only groups are exported as owners; whoever applies the file becomes the "
+    "owner";
 
 }  // namespace highwater::declared

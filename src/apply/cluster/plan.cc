@@ -59,7 +59,7 @@ bool Planner::drops_keys(const Place& place, const std::string& object, const st
 std::string Planner::owner_for(const std::string& own, Login login) {
   const std::string& owner = own.empty() ? wanted.owner.text : own;
   if (login == Login::required || owner.empty()) return owner;
-  const std::string note = "owners have no effect, because the service has no login";
+  const std::string note = "owners have no effect, because the service does not require authentication";
   if (std::ranges::count(findings.notes, note) == 0) findings.note("", note);
   return "";
 }

@@ -349,7 +349,7 @@ Result<void> plan_schemas(Planner& planner) {
   const State& wanted = planner.wanted;
   if (wanted.subjects.empty() && wanted.registry.members.size() == 0 && !planner.prunes("schemas")) return {};
   if (!planner.targets.registry)
-    return failure("The file has schemas or settings of a registry: name it with --registry URL.");
+    return failure("The file declares schemas or Schema Registry settings: specify the registry with --registry URL.");
   return SchemaPlanner(planner, *planner.targets.registry).plan();
 }
 
@@ -389,7 +389,7 @@ Result<void> export_schemas(Exporter& exporter) {
   }
   if (state.sections.contains("registry")) add_mode(registry, "/mode", "the registry", modes);
   exporter.leave_out("these subjects", "you may not read them", denied);
-  exporter.leave_out("these modes", "files cannot declare them", modes);
+  exporter.leave_out("these modes", "files for `highwater apply` cannot declare them", modes);
   return {};
 }
 

@@ -36,7 +36,8 @@ void warn_of_risks(Planner& planner, const SettingsOwner& owner, const kafka::Se
     planner.endangered.insert(owner.object);
   };
   const auto effective = effective_settings(planner.targets.admin, owner);
-  if (!effective) return warn("the present values are unknown: " + effective.error().text);
+  if (!effective)
+    return warn("the current settings could not be read, so the change may lose records: " + effective.error().text);
   Properties present;
   for (const auto& [key, setting] : *effective) present[key] = setting.value.value_or("");
   for (const auto& [key, value] : changes)

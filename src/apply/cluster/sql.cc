@@ -18,11 +18,10 @@ constexpr const char* sql_owner_property = "highwater.owner";
 Result<Json> ask_sql(const Service& sql, std::string_view method, const std::string& target, const Json& body = {}) {
   HW_ASSIGN(std::optional<Json> found, sql.find(method, target, body));
   if (found) return std::move(*found);
-  return failure(
-      Failure::Cause::not_found,
-      fmt::format(
-          "{} lists no definitions: the server is not a SQL server, runs with --queries-file, or must be upgraded.",
-          sql.endpoint.url));
+  return failure(Failure::Cause::not_found,
+                 fmt::format("{} lists no definitions of streams, tables and queries: the server is not a SQL server, "
+                             "runs with --queries-file, or must be upgraded.",
+                             sql.endpoint.url));
 }
 
 std::string definition_label(const Json& definition) {
@@ -163,7 +162,7 @@ class SqlPlanner {
       end_uses(definition);
     }
     if (definition["checked"] == Json(false))
-      details.emplace_back("(checked only when it runs, after its schemas exist)");
+      details.emplace_back("(this statement is validated only when it runs, after its schemas are registered)");
     const Json body = Json::object(
         {{"sql", definition["statement"]}, {"queryId", definition["queryId"]}, {"streamsProperties", properties}});
     planner_.changes.push_back({action == "create" ? Change::Kind::create : Change::Kind::update, object, details,
@@ -186,7 +185,7 @@ class SqlPlanner {
           removed.push_back(&definition);
           continue;
         }
-        planner_.findings.note("", fmt::format("{} stays, because {} needs it", object, user->second));
+        planner_.findings.note("", fmt::format("{} is not dropped, because {} needs it", object, user->second));
       }
       for (const Json& needed : definition["needs"].items()) needed_by_.emplace(needed.text(), object);
     }
@@ -260,7 +259,7 @@ Result<void> export_sql(Exporter& exporter) {
   }
   for (const auto& [reason, objects] : omitted)
     exporter.leave_out("these SQL statements", "for each, " + reason, objects);
-  exporter.leave_out("the pauses of these queries", "files cannot declare them", paused);
+  exporter.leave_out("the paused states of these queries", "files for `highwater apply` cannot declare them", paused);
   exporter.leave_out("the owners of these queries", user_owners_reason, of_users);
   return {};
 }

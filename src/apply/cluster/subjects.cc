@@ -67,7 +67,7 @@ class SubjectPruner {
     if (topic.empty()) return "";
     if (api::holds_platform_state(topic)) return fmt::format("topic {} is an internal topic", topic);
     HW_ASSIGN(const std::string use, remaining_use(planner_, topic));
-    return use.empty() ? use : fmt::format("it describes topic {}, and {}", topic, use);
+    return use.empty() ? use : fmt::format("the subject belongs to topic {}, and {}", topic, use);
   }
 
   Result<std::string> remaining_referrer(const std::string& subject, int depth) {

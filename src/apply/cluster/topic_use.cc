@@ -39,7 +39,7 @@ Result<std::string> reason_to_keep_lifetime(Planner& planner, const std::string&
   for (const usage::Use& use : map->uses_of(name))
     if (use.dependent->kind == usage::Kind::table) return text_of(use);
   for (const usage::Gap& gap : map->gaps())
-    if (gap.prevents_deletion && gap.concerns(name)) return "its use is unknown: " + gap.text;
+    if (gap.prevents_deletion && gap.concerns(name)) return "it is unknown whether the topic is in use: " + gap.text;
   return "";
 }
 
@@ -94,7 +94,7 @@ bool is_user_topic(const kafka::TopicFacts& topic) {
 
 Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
   for (const auto& [object, will_use] : planner.effects.topic_users)
-    if (will_use(topic)) return fmt::format("the files' {} uses it", object);
+    if (will_use(topic)) return fmt::format("{}, which the files declare, uses it", object);
   HW_ASSIGN(const usage::UseMap* map, planner.uses());
   const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
     if (dependent.kind == usage::Kind::producer) return true;  // the plan only warns of it
@@ -109,7 +109,8 @@ Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
             effects.ends_use.at(dependent.name)(topic));
   });
   if (verdict.is_unused()) return "";
-  if (verdict.state == usage::Verdict::State::unknown) return "its use is unknown: " + verdict.reason;
+  if (verdict.state == usage::Verdict::State::unknown)
+    return "it is unknown whether the topic is in use: " + verdict.reason;
   return verdict.remedy.empty() ? verdict.reason : verdict.reason + ". " + verdict.remedy;
 }
 

@@ -186,7 +186,7 @@ Result<void> export_defaults(Exporter& exporter) {
   exporter.state.sections.insert("settings");
   exporter.state.settings = exported(*defaults);
   if (exporter.state.settings.size() < defaults->size())
-    exporter.leave_out("replication throttles", "they belong to a reassignment", {"those of the cluster"});
+    exporter.leave_out("replication throttles", "they belong to a reassignment", {"the cluster-wide throttle rates"});
   // The controller stores this default by itself, and in a larger cluster it would replace a higher value.
   std::erase_if(exporter.state.settings,
                 [](const auto& entry) { return entry.first == "min.insync.replicas" && entry.second.text == "1"; });
@@ -199,8 +199,9 @@ Result<void> export_defaults(Exporter& exporter) {
       if (setting.source == kafka::SettingSource::this_broker)
         own.push_back(fmt::format("{} of broker {}", key, broker.id));
   }
-  exporter.leave_out("the settings of individual brokers", "files declare only cluster-wide defaults", own);
-  exporter.leave_out("subscriptions to client metrics", "files have no section for them",
+  exporter.leave_out("the settings of individual brokers",
+                     "files for `highwater apply` can declare only cluster-wide defaults", own);
+  exporter.leave_out("subscriptions to client metrics", "files for `highwater apply` have no section for them",
                      admin.list_setting_owners(Owner::client_metrics).value_or(std::vector<std::string>()));
   return {};
 }

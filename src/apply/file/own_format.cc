@@ -162,9 +162,11 @@ void read_scope_and_owner(NodeReader& reader, const Node& document, State& state
   if (!document.has("owner")) return;
   const Value owner{read_owner(reader, document["owner"]), document["owner"].place};
   if (!state.owner.text.empty() && state.owner.text != owner.text)
-    reader.error(document["owner"],
-                 fmt::format("{} names another owner for all files: apply files with different owners separately",
-                             state.owner.place));
+    reader.error(
+        document["owner"],
+        fmt::format(
+            "{} declares a different 'owner', which applies to all files: apply files with different owners separately",
+            state.owner.place));
   state.owner = owner;
 }
 
@@ -225,7 +227,8 @@ void read_own_document(NodeReader& reader, const Node& document, const std::stri
                                section.key == "acls" || section.key == "quotas" || section.key == "sql" ? "[]" : "{}"));
     const bool is_single = section.key == "minimum-replicas" || section.key == "registry";
     if (!state.sections.insert(section.key).second && is_single)
-      reader.error(section, "another document also has " + section.key);
+      reader.error(section,
+                   "only one YAML document may have this section, but another document also has " + section.key);
   }
   for (auto& [key, value] : reader.values(with_helm_numbers(document["settings"])))
     declare(reader, document["settings"][key], state.settings, key, value);

@@ -95,7 +95,8 @@ class FileSetReader {
         findings_.note(file, "this SQL file is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : context_.skipped_kinds) kinds.push_back(fmt::format("{} ({})", kind, count));
-    if (!kinds.empty()) findings_.note("", fmt::format("these kinds are skipped: {}", fmt::join(kinds, ", ")));
+    if (!kinds.empty())
+      findings_.note("", fmt::format("resources of these kinds are skipped: {}", fmt::join(kinds, ", ")));
     // Such as the empty output of a failed `helm template`, beside a file with the scope.
     if (state_.sections.empty() && !state_.has_strimzi_resources && findings_.errors.empty())
       findings_.error("", fmt::format("{} declares nothing", fmt::join(paths, " with ")));
@@ -135,11 +136,11 @@ std::string acl_refusal(const Scope& scope, const kafka::Acl& acl) {
                          scope.covers_principal(acl.principal) ? cluster_entry : std::string_view(acl.principal));
   const std::string text = fmt::format("{} is outside the scope ({}): move it to the files whose scope has that {}",
                                        object, fmt::join(scope.entries(), ", "), word_of(acl.resource));
-  return allows
-             ? fmt::format(
-                   "{}. If no other files manage that resource with --prune acls, you can instead add {} to the scope",
-                   text, acl.principal)
-             : text;
+  return allows ? fmt::format(
+                      "{}. You can instead add {} to the scope, unless other files manage that resource and are "
+                      "applied with --prune acls, which would remove this ACL",
+                      text, acl.principal)
+                : text;
 }
 
 }  // namespace
@@ -177,7 +178,8 @@ State read_state(std::span<const std::string> paths, const Scope& limit, Finding
   State state = FileSetReader(findings).read(paths);
   for (const std::string& entry : state.scope.entries())
     if (!limit.includes(entry))
-      findings.error("", fmt::format("the files' scope has {}, which --scope does not include", entry));
+      findings.error("",
+                     fmt::format("the 'scope' section of the files lists {}, which --scope does not include", entry));
   if (!state.scope.is_given()) state.scope = limit;
   // Such files have no way to say that the last resource of a kind is gone.
   if (state.has_strimzi_resources && state.scope.is_given())

@@ -107,7 +107,7 @@ acls:
                    " lines-shop.Line: {versions: [{schema: '\"int\"'}]}}")
         # The plan alone: these connectors do not exist yet.
         planned = site.apply(json.dumps({"topics": {}, "connectors": {"files": connectors["files"]}}), "--prune", "topics", "--dry-run")
-        self.assertIn("topic lines stays, because the files' connector files uses it", planned)
+        self.assertIn("topic lines stays, because connector files, which the files declare, uses it", planned)
         self.assertEqual(site.services["connect"].post("/connectors", {"name": "capture", "initial_state": "STOPPED",
                                                                        "config": connectors["capture"]["config"]}).status, 201)
         site.apply(json.dumps({"connectors": connectors}))
@@ -122,7 +122,7 @@ acls:
         unnamed = site.platform.command("apply", "-", "-b", site.platform.bootstrap, "--command-config", site.platform.client_file,
                                         "--prune", "topics", "--yes", input="topics: {}")
         self.assertEqual(unnamed.stdout, "No changes.\n", unnamed.stderr)
-        self.assertRegex(unnamed.stderr, "topic idle stays, because its use is unknown: .*--connect")
+        self.assertRegex(unnamed.stderr, "topic idle stays, because it is unknown whether the topic is in use: .*--connect")
         site.platform.tool("produce", "idle", input="one\n")
         printed = site.apply("topics: {}\nschemas: {}", "--prune", "topics,schemas", "--yes")
         self.assertRegex(printed, r"- topic idle and its records\n +warning: producer \S+ writes it")
@@ -192,7 +192,7 @@ acls:
         printed = site.apply("scope: [a.*]\ntopics: {}\nsql: []", "--prune", "sql,topics", "--yes")
         self.assertRegex("\n".join(signs(printed)), r"^- query \S+ into A_OUT and its state\n- stream A_OUT, its query and its state\n"
                                                     r"- function A_TWICE\n- type A_MONEY\n- topic a.out and its records$")
-        self.assertIn("stream A_IN stays, because stream B_COPY needs it", printed)
+        self.assertIn("stream A_IN is not dropped, because stream B_COPY needs it", printed)
         site.apply(exported)
         self.assertEqual(site.export("--scope", "a.*").count("statements:"), 5)
 
@@ -230,7 +230,7 @@ acls:
             self.assertEqual(created.status, 201, created)
         printed = site.apply("topics: {}\nconnectors: {}", "--connect", f"{first.url},{second.url}", "--prune", "topics,connectors", "--yes")
         self.assertEqual(signs(printed), ["- connector sink"])
-        self.assertIn("the files have none on cluster second: sink", printed)
+        self.assertIn("the files declare no connector on Connect cluster second: sink", printed)
         self.assertIn("topic theirs stays, because connector sink", printed)
 
 
