@@ -102,10 +102,10 @@ Result<void> GroupSources::add_listener(const Properties& config, const std::str
         "{} to {}",
         name, sasl::delegation_token_login, sasl::ldap_group_logins_key);
   if (has_claim && lists_login(*shared, "OAUTHBEARER"))
-    return failure(
-        fmt::format("{} has OAUTHBEARER, and highwater.oauthbearer.groups.claim.name is set; choose one source for the "
-                    "groups of OAUTHBEARER users",
-                    sasl::ldap_group_logins_key));
+    return failure(fmt::format(
+        "{} includes OAUTHBEARER, and highwater.oauthbearer.groups.claim.name is set; choose one source for the "
+        "groups of OAUTHBEARER users",
+        sasl::ldap_group_logins_key));
   return {};
 }
 

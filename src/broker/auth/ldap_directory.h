@@ -42,7 +42,7 @@ class LdapDirectory {
       pass_over(index, done.error(), reasons);
     }
     return directory_unavailable("the LDAP directory is unavailable: " +
-                                 (reasons.empty() ? "earlier logins are still waiting for it" : reasons));
+                                 (reasons.empty() ? "earlier logins are still waiting for its response" : reasons));
   }
 
  private:

@@ -238,7 +238,8 @@ Checked<DirectoryEntry> explain_missing_user(LdapSession& session, std::string_v
   }
   HW_ASSIGN(const auto others, find(fmt::format("({}=*)", settings.name_attribute)));
   if (others.empty())
-    return directory_unavailable("no user is readable; check the search account and the ldap.user.* settings");
+    return directory_unavailable(
+        "no user entry can be read from the LDAP directory; check the search account and the ldap.user.* settings");
   return DirectoryEntry{DirectoryState::absent};
 }
 
@@ -251,10 +252,11 @@ Checked<DirectoryEntry> look_up_user(LdapSession& session, std::string_view user
   if (entries.empty()) return explain_missing_user(session, user);
   if (std::ranges::all_of(entries, is_disabled)) return DirectoryEntry{DirectoryState::disabled};
   if (groups == Related::omit) return DirectoryEntry{DirectoryState::present};
-  if (entries.size() > 1) return present_with({}, sasl::reject("several entries match the name"));
+  if (entries.size() > 1) return present_with({}, sasl::reject("several LDAP entries match this name"));
   // The directory ignores case and extra spaces, but ACLs do not: another spelling would escape the user's own DENY.
   if (const Names& spellings = entries[0].values[user_name]; std::ranges::count(spellings, user) == 0)
-    return present_with({}, sasl::reject("the directory spells the name as " + sasl::excerpt(first_of(spellings))));
+    return present_with({},
+                        sasl::reject("the LDAP directory spells the name as " + sasl::excerpt(first_of(spellings))));
   GroupSearch search{session};
   const Checked<void> listed =
       settings.groups->from_user_entries ? search.from_user_entry(entries[0]) : search.from_group_entries(entries[0]);
@@ -282,7 +284,7 @@ Checked<DirectoryEntry> look_up_parents(LdapSession& session, std::string_view g
     return DirectoryEntry{shown ? DirectoryState::absent : DirectoryState::no_directory};
   }
   // The members of one are not in the parents of the other.
-  if (entries->size() > 1) return present_with({}, sasl::reject("several groups have the name"));
+  if (entries->size() > 1) return present_with({}, sasl::reject("several LDAP groups have this name"));
   const Checked<void> listed = search.add_with_parents(term(search.settings.member_attribute, entries->front()));
   return present_with(std::move(search.names), listed);
 }

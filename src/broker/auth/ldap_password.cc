@@ -29,7 +29,8 @@ struct Attempt {
     HW_TRY(session.bind_search_account());
     auto found = session.search_users(sasl::ldap_user_filter(settings, credentials.user), attributes(), 2);
     if (found && found->empty() && shows_no_user())
-      return directory_unavailable("no user is readable; check the search account and the ldap.user.* settings");
+      return directory_unavailable(
+          "no user entry can be read from the LDAP directory; check the search account and the ldap.user.* settings");
     HW_ASSIGN(io::LdapEntry entry, only_entry(std::move(found)));
     const std::string user = sasl::excerpt(credentials.user);
     if (settings.password_attribute.empty()) {
@@ -53,7 +54,8 @@ struct Attempt {
   // the domain, and only without such an entry the one with this sAMAccountName (MS-ADTS, 5.1.1.1.1).
   Checked<io::LdapEntry> bind_and_search() {
     if (credentials.user.find_first_of("@\\/=") != std::string::npos)
-      return sasl::reject("the user name has a domain", "Authentication failed: give the user name without a domain");
+      return sasl::reject("the user name must not include a domain",
+                          "Authentication failed: give the user name without a domain");
     const std::string name = credentials.user + '@' + settings.upn_domain;
     HW_TRY(bind_user(name, "a user"));
     const std::string domain(sasl::ldap_domain_of(sasl::ldap_search_base(settings, session.server())));

@@ -64,12 +64,14 @@ void AclMonitor::follow_nodes(const metadata::MetadataImage& image) {
   if (node == reported_node_ || (!has_source() && !names_groups(image.acl_index()))) return;
   reported_node_ = node;
   if (node == no_node) {
-    deps_.log.info("All nodes apply the ACLs of groups");
+    deps_.log.info("All nodes now enforce the ACLs that name user groups");
   } else if (accepts_mixed_cluster_) {
-    deps_.log.warn("Node {} ignores groups of users, so it enforces neither DENY nor ALLOW ACLs of groups", node);
+    deps_.log.warn("Node {} does not support groups of users, so it enforces neither DENY nor ALLOW ACLs of groups",
+                   node);
   } else {
     deps_.log.warn(
-        "Node {} ignores groups of users, so it does not enforce DENY ACLs of groups. ALLOW ACLs of groups grant "
+        "Node {} does not support groups of users, so it does not enforce DENY ACLs of groups. ALLOW ACLs of groups "
+        "grant "
         "nothing until that node is upgraded or unregistered, unless {}=true",
         node, mixed_cluster_key);
   }
@@ -99,7 +101,7 @@ io::Task<std::string> AclMonitor::warning_about(std::string principal) {
   const auth::PrincipalReport report =
       co_await deps_.sources.describe_group(deps_.reactor, name, auth::Related::omit, deadline);
   if (report.state == api::DirectoryState::absent)
-    warning = "it matches nobody, because the directory has no group with exactly this name";
+    warning = "it matches nobody, because the LDAP directory has no group with exactly this name";
   co_return warning;
 }
 

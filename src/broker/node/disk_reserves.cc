@@ -196,8 +196,9 @@ void DiskReserves::report(const Directory& directory, replica::DiskReserve::Repo
       if (holds_logs) {
         log_.error("The disk of {} is full. Producers are refused until more than {:.1f} MiB are free. {}",
                    directory.path, in_mebibytes(reserve.floors().producers), full_disk_remedy);
-        log_.info("For now, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
-                  directory.path);
+        log_.info(
+            "While the disk is full, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
+            directory.path);
       } else {
         log_.error("The disk of {} is full, and the metadata log is using the reserve. Free some space",
                    directory.path);

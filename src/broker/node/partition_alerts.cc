@@ -66,7 +66,7 @@ void PartitionAlerts::report_if_newly_tiered(const metadata::MetadataImage& befo
   if (checked) return;
   const metadata::TopicImage* was = before.find_topic(topic.id);
   if (was == nullptr || check_not_tiered(before, *was, node_))
-    log_.error("This broker will refuse its next start: {}", checked.error().text);
+    log_.error("This broker will fail to start the next time it is restarted: {}", checked.error().text);
 }
 
 }  // namespace highwater::node

@@ -53,7 +53,7 @@ class Users:
         self.expect(TOPIC_DENIED, 1, "staff", "contractors")
         self.expect(TOPIC_DENIED, 1, "team", "team", "admins")
         result = self.connect(1, "node").request("CreateAcls", 3, Creations=[acl("Group:team", Op.READ, "x", DENY)])["Results"][0]
-        if result["ErrorCode"] != POLICY_VIOLATION or f"Node {foreign} ignores groups" not in self.cluster.nodes[1].process.output:
+        if result["ErrorCode"] != POLICY_VIOLATION or f"Node {foreign} does not support groups" not in self.cluster.nodes[1].process.output:
             raise RuntimeError(f"no refusal or no warning for a DENY that node {foreign} ignores: {result}")
 
 

@@ -39,7 +39,7 @@ std::string_view access_text(Access access) {
     case Access::no_key:
       return "cannot be decrypted with this node's keys";
     case Access::suspect:
-      return "are in a suspect log";
+      return "are in a suspect log (one that may have lost records)";
     case Access::not_in_log:
       return "were uploaded, but are not part of the leader's log";
     case Access::damaged:

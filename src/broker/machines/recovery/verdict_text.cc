@@ -81,7 +81,8 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
       return fmt::format("{} was emptied, with all its records", verdict.directory);
     case Cause::directory_unlisted:
       return fmt::format(
-          "it has no directory, and {}/highwater-replicas, which would show whether it is new, is missing, damaged or "
+          "the replica has no directory, and {}/highwater-replicas, which would show whether the replica is new or was "
+          "lost, is missing, damaged or "
           "outdated",
           verdict.directory);
     case Cause::end_unknown:
@@ -126,11 +127,12 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
                          verdict.position, synced);
     case Cause::skips_synced_offset:
       if (evidence.plan.was_closed_cleanly)
-        return fmt::format("{} is damaged: its offsets skip {}, where the log was closed", path,
+        return fmt::format("{} is damaged: its offsets skip {}, the offset at which the log was closed", path,
                            evidence.plan.recovery_point);
       return fmt::format(
-          "{} is damaged at byte {}: its offsets skip {}, where the log was flushed; nothing was truncated", path,
-          verdict.position, synced);
+          "{} is damaged at byte {}: its offsets skip {}, the offset up to which the log was flushed; nothing was "
+          "truncated",
+          path, verdict.position, synced);
     case Cause::unconfirmed_offset:
       return fmt::format(
           "the last batch of {}, at byte {}, begins above offset {}, and no checkpoint shows whether compaction or "

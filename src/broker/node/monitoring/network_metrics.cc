@@ -90,7 +90,8 @@ void write_network_metrics(const Snapshot& node, Report& out) {
   write_requests(node, out);
   for (const auto& [name, listener] : node.listeners) write_listener(name, listener, out);
   write_event_loops(node.core_cpu_seconds, out);
-  out.counter("highwater_core_messages_total", "Messages between the event loops.").add(node.core_messages);
+  out.counter("highwater_core_messages_total", "Messages passed between the node's event loops (one per core).")
+      .add(node.core_messages);
 }
 
 }  // namespace highwater::node::monitoring

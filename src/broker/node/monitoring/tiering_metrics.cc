@@ -63,7 +63,8 @@ void write_findings(const TieringSample& tiering, Report& out) {
             "Remote segments of this broker's replicas with an object missing from the remote store.")
       .add(tiering.missing_segments);
   out.gauge(prefix + "foreign_segments",
-            "Complete remote segments that are not recorded in the metadata, for partitions that this broker leads.")
+            "Complete remote segments that are not recorded in __remote_log_metadata, for partitions that this broker "
+            "leads.")
       .add(tiering.foreign_segments);
   out.gauge(prefix + "replicas_without_objects", "Replicas for which this broker finds none of the remote segments.")
       .add(tiering.replicas_without_objects);
@@ -80,7 +81,9 @@ void write_findings(const TieringSample& tiering, Report& out) {
   out.gauge(prefix + "kept_folders",
             "Directories of reassigned replicas that are kept because they may have the last copy of records.")
       .add(tiering.counters.kept_folders);
-  out.gauge(prefix + "failing_saves", "Partitions whose settings or group offsets could not be saved for a restore.")
+  out.gauge(prefix + "failing_saves",
+            "Partitions whose settings or group offsets could not be saved to the remote store, from which a restore "
+            "reads them.")
       .add(tiering.counters.failing_saves);
   out.counter(
          prefix + "replaced_segments_total",
@@ -168,7 +171,8 @@ void write_tiering_metrics(const Snapshot& node, Report& out) {
       .add(tiering.partitions_with_gaps);
   out.gauge(prefix + "replicas_loading", "Tiered replicas whose segment metadata is not loaded.")
       .add(tiering.loading_replicas);
-  out.counter(prefix + "damaged_reads_total", "Reads that found an object damaged.").add(tiering.reads.damaged);
+  out.counter(prefix + "damaged_reads_total", "Reads from remote storage that found an object damaged.")
+      .add(tiering.reads.damaged);
   out.gauge(prefix + "reads_waiting", "Remote reads that are queued, or waiting for memory or the quota.")
       .add(tiering.reads.waiting_loads);
   out.gauge(prefix + "read_memory_bytes", "Memory reserved for verified batches read from remote storage.")

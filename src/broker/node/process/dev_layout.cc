@@ -80,7 +80,8 @@ Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored
     return failure(fmt::format("--nodes {} uses consecutive ports: --port must be at most {}", options_->nodes, last));
   if (stored && file_.port != 0 && file_.port != stored->port)
     return failure(
-        fmt::format("the voters in {} are registered with fixed ports: start with --port {}, or with another --data",
+        fmt::format("the controllers of the cluster in {} are registered with fixed ports: start with --port {}, or "
+                    "with another --data",
                     options_->data, stored->port));
   if (file_.port != 0) return {};
   if (stored) {

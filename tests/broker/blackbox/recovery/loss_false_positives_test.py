@@ -98,7 +98,7 @@ class FalsePositives(NodeTest):
         shutil.rmtree(node.data)
         node.format(self.cluster.cluster_id)
         node.start().wait_for("t-0 is no longer suspect")
-        self.assertIn("It fetches the records from its leader, broker 2", node.process.output)
+        self.assertIn("The replica fetches the records from its leader, broker 2", node.process.output)
         for each in self.nodes.values():
             self.assertNotRegex(each.process.output, " ERROR |accept-loss|may be lost")
 

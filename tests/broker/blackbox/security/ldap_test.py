@@ -131,7 +131,7 @@ class Ldap(LdapTest):
     def test_a_directory_without_users_is_no_verdict_on_the_user(self):
         base = f"ou=restored,{SUFFIX}"
         self.directory.change(f"dn: {base}\nobjectClass: organizationalUnit\nou: restored\n")
-        self.assert_unavailable(self.start_with({"ldap.user.search.base": base}), "no user is readable")
+        self.assert_unavailable(self.start_with({"ldap.user.search.base": base}), "no user entry can be read")
         self.directory.change(person("ann", under=base))
         self.assertTrue(self.logs_in("ann"))
         self.assertEqual(self.refusal("nobody"), INVALID)

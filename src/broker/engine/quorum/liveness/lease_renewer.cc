@@ -79,7 +79,8 @@ void LeaseRenewer::tick(liveness::BrokerId self, Offset metadata_offset,
 
 void LeaseRenewer::log_change() {
   if (is_held()) {
-    if (std::exchange(expired_ticks_, 0) >= expired_ticks_logged) deps_.log.info("The leader lease is renewed");
+    if (std::exchange(expired_ticks_, 0) >= expired_ticks_logged)
+      deps_.log.info("The leader lease is renewed; the partitions that this broker leads are served normally again");
   } else if (++expired_ticks_ == expired_ticks_logged) {
     deps_.log.warn(
         "The leader lease has expired: neither the controller nor a majority of the brokers has renewed it. Until it "

@@ -254,7 +254,8 @@ Result<void> RaftRecovery::check_bootstrap() const {
     return failure(damaged_snapshots_.back().why + "; restore it from a copy of this directory");
   if (!bootstrap_damage_.has_value() || bootstrap_.is_in_snapshot) return {};
   if (is_needed) return std::unexpected(*bootstrap_damage_);
-  log_.warn("{} cannot be used; it is not needed, because the log has records", metadata_log_.bootstrap_path());
+  log_.warn("{} cannot be used; this bootstrap file is not needed, because the metadata log already has records",
+            metadata_log_.bootstrap_path());
   return {};
 }
 

@@ -178,8 +178,10 @@ io::Task<Result<void>> RemoteMetadataTopic::try_load(TopicPartition partition) {
   if (reader.state.restarts() != restarts) co_return request_failure("reading", index, leader->node, leader_changed);
   if (reader.log_start > std::max(reader.state.superseded_end(), reader.reported_start)) {
     reader.reported_start = reader.log_start;
-    deps_.logger.warn("{}-{} begins at offset {}: remote segments that were recorded before it are unknown",
-                      tiering::metadata_topic, index, reader.log_start);
+    deps_.logger.warn(
+        "{}-{} begins at offset {}: its earlier records were deleted, so the remote segments that only they described "
+        "are unknown",
+        tiering::metadata_topic, index, reader.log_start);
   }
   reader.state.finish_load(partition);
   co_return reached;

@@ -228,8 +228,10 @@ class ResumeAttempt {
     const ErrorCode error = co_await std::move(restarted);
     if (error != ErrorCode::none) co_return failure(fmt::format("its log cannot be reset: {}", api::error_name(error)));
     const std::vector<std::string> lines = restore::describe(resumption.plan, resumption.copies);
-    shared_.logger.warn("{}-{} ended at offset {}, before its remote records, and now continues after them: {}",
-                        name_.topic, name_.id.index, local_.end, fmt::join(lines, "; "));
+    shared_.logger.warn(
+        "{}-{} ended at offset {} locally, but remote storage has later records, so the log now continues after those "
+        "records: {}",
+        name_.topic, name_.id.index, local_.end, fmt::join(lines, "; "));
     co_return done;
   }
 

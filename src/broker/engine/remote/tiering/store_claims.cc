@@ -51,8 +51,10 @@ void StoreClaims::start() {
 
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
-  return fmt::format("{} is the ownership claim of a second writer to this store",
-                     deps_.store.name_of(location_.claim_key(foreign_.front())));
+  return fmt::format(
+      "{} is the ownership claim of a second writer to this store (brokers write such objects to show that their "
+      "cluster uses the store)",
+      deps_.store.name_of(location_.claim_key(foreign_.front())));
 }
 
 bool StoreClaims::has_recorded_marker() {
@@ -92,8 +94,10 @@ io::Task<void> StoreClaims::run() {
       warn_at = done.has_value() ? std::nullopt : std::optional(warn_at.value_or(now + unreported_failure));
       if (warn_at.has_value() && now >= *warn_at) {
         warn_at = Instant::never();
-        deps_.logger.warn("This broker's ownership claim on the remote store cannot be checked or renewed: {}",
-                          done.error().text);
+        deps_.logger.warn(
+            "This broker's ownership claim (an object in the remote store that shows which cluster uses it) cannot be "
+            "checked or renewed: {}",
+            done.error().text);
       }
     }
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + tick_);
@@ -178,7 +182,9 @@ io::Task<Result<void>> StoreClaims::create_marker() {
   if (!recorded().marker().has_value() || has_recorded_marker()) co_return done;
   const auto removed = co_await deps_.store.remove_finished(location_.marker_key());
   if (!removed.has_value())
-    deps_.logger.info("An unused marker object remains in the remote store: {}", removed.error().text);
+    deps_.logger.info(
+        "An unused marker object (which identifies a store) could not be deleted from the remote store: {}",
+        removed.error().text);
   co_return Result<void>();
 }
 
@@ -252,7 +258,8 @@ io::Task<Result<void>> StoreClaims::write_claim() {
   const Uuid id = *announced_;
   if (!has_recorded_marker()) {
     announced_.reset();
-    co_return failure("another marker object, which identifies the remote store, was recorded first");
+    co_return failure(
+        "the cluster has already recorded a different marker object (the object that identifies its remote store)");
   }
   std::string text = fmt::format("broker {} at {}\n", deps_.broker, deps_.reactor.wall_now().ms);
   const auto written = co_await write_whole_object(deps_.store, location_.claim_key(id), std::move(text));
@@ -292,14 +299,18 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
         "content",
         problem());
   if (lacked_marker && state == MarkerState::present)
-    deps_.logger.info("The marker object of the remote store is present again");
+    deps_.logger.info(
+        "The marker object of the remote store is present again; this object identifies the store as the cluster's");
   if (had_second_writer && !has_second_writer())
-    deps_.logger.info("The remote store no longer has an unrecorded ownership claim");
+    deps_.logger.info(
+        "The remote store no longer has an unrecorded ownership claim (an object showing that another cluster may be "
+        "using the store)");
   if (had_second_writer || !has_second_writer()) return;
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(
-      "No remote or local segment of a tiered topic is deleted for now: {}, and the claim is not recorded in {}. "
+      "No remote or local segment of a tiered topic is deleted for now: {}, and that claim object is not recorded in "
+      "{}. "
       "Either a copy of this cluster uses the same store, or this cluster has lost records or was restored. Once no "
       "other cluster uses the objects, remove all *{} objects under that prefix, or run `highwater tiered restore "
       "--take-over`",

@@ -115,7 +115,8 @@ io::Task<Result<void>> TieredPartition::list_other_folders(const std::vector<Uui
 
 void TieredPartition::note_foreign(const std::vector<RemoteSegmentKey>& foreign) {
   const bool is_new = std::exchange(findings_.foreign_segments, foreign.size()) == 0;
-  if (foreign.empty() && !is_new) shared_.logger.info("{} no longer has unrecorded remote segments", label_);
+  if (foreign.empty() && !is_new)
+    shared_.logger.info("{} no longer has remote segments that are missing from __remote_log_metadata", label_);
   if (foreign.empty() || !is_new) return;
   ++shared_.counters.second_writers;
   audit_soon();

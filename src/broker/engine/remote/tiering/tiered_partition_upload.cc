@@ -119,7 +119,9 @@ io::Task<Result<void>> TieredPartition::upload(Offset offset) {
   if (!store.admission().epochs().epoch_at(offset).has_value())
     co_return failure(fmt::format("the records at offset {} have no leader epoch, so they cannot be uploaded", offset));
   if (index().unfinished().size() >= unfinished_max)
-    co_return failure(fmt::format("uploads wait until {} unfinished segments are deleted", unfinished_max));
+    co_return failure(fmt::format(
+        "uploads are paused until the objects of unfinished uploads are deleted; the limit is {} unfinished segments",
+        unfinished_max));
   shared_.upload_quota.record(store.closed_segment_at(offset)->size_bytes, shared_.reactor.now());
   const Result<UploadSource> source = co_await shared_.sources.prepare(name_.id, offset);
   if (!source.has_value()) co_return std::unexpected(source.error());

@@ -70,7 +70,9 @@ void note_refusal(HostedPartition& hosted, const OpenFailure& failure) {
   log->damaged_segment = failure.segment;
   log->known_end = failure.known_end;
   if (failure.refused_for == recovery::Cause::unconfirmed_offset)
-    return hosted.trust.on_refused("the offset of its last batch is not confirmed", Remedy::reopen);
+    return hosted.trust.on_refused(
+        "its last batch skips offsets, and no checkpoint shows whether compaction or damage is the cause",
+        Remedy::reopen);
   hosted.trust.on_refused("its log is damaged", failure.segment.has_value() ? Remedy::repair : Remedy::discard);
 }
 

@@ -206,7 +206,10 @@ io::Task<void> LogTruncator::run(TopicPartition id, Cut wanted, Reply<ErrorCode>
   if (is_marked) lowered = co_await folders_.log_dirs().lower_ends(cut_log);
   ErrorCode error = ErrorCode::kafka_storage_error;
   if (!is_marked) {
-    logger_.error("{} is not copied again yet, because it cannot be marked as suspect", identity.path);
+    logger_.error(
+        "{} is not copied again from the leader yet, because the file that marks the log as suspect (possibly missing "
+        "records) cannot be written",
+        identity.path);
   } else if (lowered.has_value()) {
     if (partition.compacted_to.has_value()) partition.compacted_to = std::min(*partition.compacted_to, wanted.end);
     const bool done = co_await cut(partition, std::move(wanted));

@@ -75,7 +75,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
     return false;
   };
   if (!deps_.set_aside.is_enabled()) return refuse("highwater.set.aside.retention.ms is 0");
-  if (end < store.start()) return refuse("the log start offset is higher");
+  if (end < store.start()) return refuse("the log start offset is higher than that offset");
   if (end < store.local_start() || (store.is_tiered() && store.uploaded_end() > end))
     return refuse("later records are in remote storage");
   // The tail may have replaced earlier records, so only the whole log can go.
@@ -84,7 +84,9 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
     return false;
   }
   if (store.admission().epochs().epoch_at(store.end() - 1) >= partition.leader_epoch())
-    return wait("The controller has not started a new leader epoch. It may run an older version.");
+    return wait(
+        "The controller has not started a new leader epoch, which the truncation requires. The controller may be "
+        "running an older version.");
   if (store.is_tiered() && !store.uploaded_end() && end < store.segment_base_of(store.end()))
     return wait("It is not known yet which records are in remote storage.");
   if (deps_.cleaner.is_compacting(partition.identity().id)) return wait("The log is being compacted.");

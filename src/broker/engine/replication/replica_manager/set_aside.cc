@@ -150,7 +150,7 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   copy.finished = reactor_.now();
   copy.state = Copy::State::done;
   if (copy.reason == Reason::deleted) {
-    logger_.warn("The leader has deleted {}. They are {}", records,
+    logger_.warn("The leader has deleted {}. This replica's copies of these records are {}", records,
                  written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
@@ -163,8 +163,8 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   }
   const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
   if (copy.reason == Reason::outdated && (written || may_drop)) {
-    logger_.warn("The leader's compacted log replaces {}. They may include deleted keys, and are {}", records,
-                 written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
+    logger_.warn("The leader's compacted log replaces {}. The replaced records may include deleted keys, and are {}",
+                 records, written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
   ++(written ? counters_.truncations : counters_.failures);
@@ -228,7 +228,9 @@ io::Task<Result<std::uint64_t>> SetAside::write_batches(HostedPartition& hosted,
     const bool takes_reserve = budget != nullptr && !budget->has_room_for(needed);
     if (takes_reserve || needed > room_for(copy.reason, copy.is_optional, *space, written))
       co_return failure(
-          fmt::format("{} bytes or more exceed the space available for set-aside files", written + needed));
+          fmt::format("{} bytes or more exceed the space available for set-aside files (copies of records that are "
+                      "saved before truncation)",
+                      written + needed));
     if (budget != nullptr) budget->charge(read->bytes);
     const auto status = co_await file.write(written, std::move(read->slices));
     if (!status) co_return io_failure("writing to " + root, status.error());

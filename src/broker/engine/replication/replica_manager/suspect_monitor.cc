@@ -30,8 +30,9 @@ void log_suspicion(const Logger& logger, const HostedPartition& hosted) {
   const Membership membership = membership_of(hosted);
   // As after a disk was replaced: the operator has nothing to do.
   if (hosted.is_online() && membership.leader == Membership::Leader::other)
-    return logger.warn("{} is suspect and will not lead: {}. It fetches the records from its leader, broker {}",
-                       name_of(hosted), hosted.trust.reason(), hosted.assignment.leader);
+    return logger.warn(
+        "{} is suspect and will not lead: {}. The replica fetches the records from its leader, broker {}",
+        name_of(hosted), hosted.trust.reason(), hosted.assignment.leader);
   const std::string_view remedy = membership.peers == Membership::Peers::some
                                       ? "It fetches the records from another replica. If none has them, stop"
                                       : "It has no other replica. Stop";
@@ -97,7 +98,9 @@ void SuspectMonitor::watch(HostedPartition& hosted) {
 void SuspectMonitor::log_change(HostedPartition& hosted) {
   const Trust::Change change = hosted.trust.take_change();
   if (change == Trust::Change::became_suspect) log_suspicion(logger_, hosted);
-  if (change == Trust::Change::became_sound) logger_.info("{} is no longer suspect", name_of(hosted));
+  if (change == Trust::Change::became_sound)
+    logger_.info("{} is no longer suspect (marked as possibly missing records), and is allowed to lead again",
+                 name_of(hosted));
 }
 
 void SuspectMonitor::on_assigned(HostedPartition& hosted) {
@@ -142,8 +145,10 @@ io::Task<void> SuspectMonitor::clear(HostedPartition& hosted) {
   (void)co_await remove_origin_note(reactor_.files(), folder.substr(0, folder.rfind('/')), hosted.assignment.partition);
   const auto removed = co_await remove_suspect_marker(reactor_.files(), folder);
   if (!removed.has_value())
-    logger_.warn("Removing {} from {} failed: {}; the replica will be suspect again after a restart",
-                 suspect_marker_name, partition.identity().path, io::io_error_text(removed.error()));
+    logger_.warn(
+        "Removing {} from {} failed: {}; after a restart, the replica will again be treated as suspect (possibly "
+        "missing records)",
+        suspect_marker_name, partition.identity().path, io::io_error_text(removed.error()));
   hosted.trust.on_cleared();
   partition.is_suspect = hosted.is_suspect();
   log_change(hosted);

@@ -112,7 +112,7 @@ io::Task<bool> is_foreign_segment(io::Reactor& reactor, OpenFiles& files, Segmen
 std::string foreign_segment_text(const Segment& segment) {
   return fmt::format(
       "{} has different records than the segment that was written there; it may be a copy from another partition. It "
-      "is treated as damaged. If it is the correct segment, remove {}",
+      "is treated as damaged. If it is the correct segment, remove {} so that the segment is accepted",
       segment.log.path(), segment.path(suffix::time_index));
 }
 
