@@ -135,8 +135,10 @@ void DirectoryAccounts::look_up(std::deque<Handle> accounts, Instant deadline, c
   if (is_failing_.exchange(!done) != !done) {
     if (done) log_.info("User lookups in the LDAP directory work again");
     if (!done)
-      log_.warn("LDAP user lookups are failing. Users keep their last known state and groups, because {}",
-                done.error().reason);
+      log_.warn(
+          "LDAP user lookups are failing. Users keep their last known account status and groups. The lookups fail "
+          "because {}",
+          done.error().reason);
   }
   const std::lock_guard lock(mutex_);
   for (const Handle& account : accounts) account->standing.is_outdated = true;

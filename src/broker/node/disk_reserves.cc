@@ -16,7 +16,8 @@ constexpr Duration space_interval = Duration::from_seconds(1);
 constexpr Duration low_space_interval = Duration::from_ms(250);
 constexpr std::string_view full_disk_remedy =
     "To keep all data, add space, move partitions, or fix the uploads of tiered topics. Otherwise delete a topic, "
-    "lower retention or delete records; the last two free whole segments only";
+    "lower retention or delete records. Lowering retention or deleting records frees space only when a whole segment "
+    "can be removed";
 
 std::int64_t signed_bytes(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 4));
@@ -200,8 +201,10 @@ void DiskReserves::report(const Directory& directory, replica::DiskReserve::Repo
             "While the disk is full, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
             directory.path);
       } else {
-        log_.error("The disk of {} is full, and the metadata log is using the reserve. Free some space",
-                   directory.path);
+        log_.error(
+            "The disk of {} is full, and the metadata log is using the disk space that the node reserved for "
+            "emergencies. Free some space",
+            directory.path);
       }
       break;
     case Report::writable:

@@ -36,7 +36,7 @@ std::optional<MirrorRefusal> check_batch(const records::RawBatch& raw, Offset ne
   if (const std::string_view problem = header_problem(batch); !problem.empty())
     return refuse(ErrorCode::invalid_record, problem);
   if (batch.last_offset() - target.log_end >= mirror_offsets_max)
-    return refuse(ErrorCode::invalid_record, "extends the append beyond 2^40 offsets");
+    return refuse(ErrorCode::invalid_record, "ends 2^40 or more offsets after the log end offset");
   if (static_cast<std::int64_t>(batch.size()) > target.segment_bytes) {
     return refuse(ErrorCode::record_list_too_large,
                   fmt::format("has {} bytes. Raise the topic's segment.bytes to at least that size", batch.size()));

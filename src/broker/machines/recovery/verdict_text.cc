@@ -72,7 +72,9 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::none:
       return "";
     case Cause::marked:
-      return fmt::format("it lost records before this start, according to {}/highwater-suspect", path);
+      return fmt::format(
+          "it lost records before the broker was last started, according to the marker file {}/highwater-suspect",
+          path);
     case Cause::folder_missing:
       return describe_missing_folder(verdict, path);
     case Cause::directory_gone:
@@ -87,8 +89,8 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
           verdict.directory);
     case Cause::end_unknown:
       return fmt::format(
-          "the checkpoints and highwater-replicas in {} are missing, damaged or outdated, so nothing shows where the "
-          "log ended",
+          "the checkpoint files and the file highwater-replicas in {} are missing, damaged or outdated, so nothing "
+          "shows where the log ended",
           path.substr(0, path.rfind('/')));
     case Cause::journal_hole:
       return *evidence.journal->hole;
@@ -99,13 +101,15 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
     case Cause::journal_lost:
       return "the journal has lost entries: " + *evidence.journal->unknown_loss;
     case Cause::older_copy:
-      return fmt::format("{} is a copy from before the broker last ran, so any later records are missing",
-                         verdict.directory.empty() ? path.substr(0, path.rfind('/')) : verdict.directory);
+      return fmt::format(
+          "{} is a copy from before the broker last ran (for example, a restored snapshot or backup), so any later "
+          "records are missing",
+          verdict.directory.empty() ? path.substr(0, path.rfind('/')) : verdict.directory);
     case Cause::copied_without_journal:
       return fmt::format(
-          "{} was copied after a crash from a log directory that is gone, whose journal may have had newer records (if "
-          "that log directory still exists, run `highwater journal replay` on it and replace this directory with a new "
-          "copy)",
+          "{} was copied after a crash from a log directory that this broker cannot find, whose journal (write-ahead "
+          "log) may have had newer records (if that log directory still exists elsewhere, run `highwater journal "
+          "replay` on it and replace this directory with a new copy)",
           path);
     case Cause::topic_id_unknown:
       return "its topic id is unknown";
@@ -127,16 +131,16 @@ std::string describe(const LogEvidence& evidence, const Verdict& verdict, std::s
                          verdict.position, synced);
     case Cause::skips_synced_offset:
       if (evidence.plan.was_closed_cleanly)
-        return fmt::format("{} is damaged: its offsets skip {}, the offset at which the log was closed", path,
+        return fmt::format("{} is damaged: its batches jump over offset {}, at which the log was closed", path,
                            evidence.plan.recovery_point);
       return fmt::format(
-          "{} is damaged at byte {}: its offsets skip {}, the offset up to which the log was flushed; nothing was "
+          "{} is damaged at byte {}: its batches jump over offset {}, up to which the log was flushed; nothing was "
           "truncated",
           path, verdict.position, synced);
     case Cause::unconfirmed_offset:
       return fmt::format(
-          "the last batch of {}, at byte {}, begins above offset {}, and no checkpoint shows whether compaction or "
-          "damage has caused the skipped offsets",
+          "the last batch of {}, at byte {}, begins above offset {}, which is the next expected offset, and no "
+          "checkpoint shows whether compaction or damage has caused the gap",
           path, verdict.position, verdict.offset);
     case Cause::gap:
       return fmt::format("{} ends at offset {}, although the next segment begins at {}{}", path, verdict.offset,

@@ -69,7 +69,8 @@ std::optional<InSyncWish> InSync::ask_again(Instant now) {
 Violation InSync::find_violation() const {
   if (!wish_.has_value()) {
     if (!joining_.empty()) return "a replica is joining the ISR without a proposal";
-    return ask_again_at_ != Instant::never() ? "a retry is scheduled without an ISR proposal" : nullptr;
+    return ask_again_at_ != Instant::never() ? "an AlterPartition retry is scheduled, although no ISR change is pending"
+                                             : nullptr;
   }
   if (wish_->partition_epoch != partition_epoch_) return "an ISR proposal has an outdated partition epoch";
   std::size_t outside = 0;
@@ -78,9 +79,9 @@ Violation InSync::find_violation() const {
       return "a replica in the proposed ISR is not included in the high watermark calculation";
     if (!has(member.node)) ++outside;
   }
-  return outside != joining_.size()
-             ? "a replica that is joining the ISR is not in the ISR proposal, or is already in the ISR"
-             : nullptr;
+  return outside != joining_.size() ? "a replica that is joining the ISR is missing from the pending AlterPartition "
+                                      "request, or is already in the ISR"
+                                    : nullptr;
 }
 
 }  // namespace highwater::replica

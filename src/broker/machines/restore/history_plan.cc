@@ -166,7 +166,8 @@ std::vector<Piece> runs_of(std::vector<Piece> pieces) {
 
 const char* gap_text(Gap::Cause cause) {
   if (cause == Gap::Cause::lost) return "are lost";
-  return cause == Gap::Cause::deleted ? "had expired or were deleted" : "stay unused";
+  return cause == Gap::Cause::deleted ? "had expired or were deleted"
+                                      : "are skipped: the restored log has no records there";
 }
 
 }  // namespace
@@ -234,9 +235,9 @@ std::vector<std::string> describe(const HistoryPlan& plan, std::span<const Copy>
   for (const Gap& gap : plan.gaps) ranges.emplace_back(gap.begin, gap.end, gap_text(gap.cause));
   std::ranges::sort(ranges);
   for (const Piece& run : runs_of(plan.diverged))
-    ranges.emplace_back(
-        run.begin, run.end,
-        fmt::format("of {} are left out, because a later leader did not have them", copies[run.copy].name));
+    ranges.emplace_back(run.begin, run.end,
+                        fmt::format("of {} are left out, because they diverge from the log of a later partition leader",
+                                    copies[run.copy].name));
   std::vector<std::string> lines;
   lines.reserve(ranges.size() + 1);
   for (const auto& [begin, end, text] : ranges)

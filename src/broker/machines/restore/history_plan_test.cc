@@ -65,10 +65,12 @@ TEST_CASE("duplicate and overlapping segments give each offset one segment") {
 TEST_CASE("the latest leader decides although an earlier one had uploaded more") {
   const Copy bucket =
       Uploads().add({{0, 0}}, 9).add({{0, 10}}, 19).add({{0, 20}}, 29).add({{3, 14}}, 17).copy({{0, 0}, {3, 14}});
-  CHECK(lines_of({bucket}) ==
-        Lines{"offsets 0 to 17 come from the bucket", "offsets 18 to 29 stay unused",
-              "offsets 14 to 29 of the bucket are left out, because a later leader did not have them",
-              "writing continues at offset 30"});
+  CHECK(
+      lines_of({bucket}) ==
+      Lines{
+          "offsets 0 to 17 come from the bucket", "offsets 18 to 29 are skipped: the restored log has no records there",
+          "offsets 14 to 29 of the bucket are left out, because they diverge from the log of a later partition leader",
+          "writing continues at offset 30"});
 }
 
 TEST_CASE("an epoch without records decides nothing") {

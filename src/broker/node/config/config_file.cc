@@ -49,8 +49,8 @@ void read_as_typed(const Properties& typed, ConfigFile& file) {
     if (found == typed.end() || found->second == value) continue;
     if (!names_directories(name)) {
       std::string sentence = fmt::format(
-          "Configuration '{}' is read as '{}', as Apache Kafka reads a file without a byte-order mark; for the value "
-          "'{}', write {}={}",
+          "Configuration '{}' is read as '{}', because a file without a byte-order mark is decoded as ISO-8859-1, like "
+          "in Apache Kafka; for the value '{}', write {}={}",
           name, shown(name, value), shown(name, found->second), name, shown(name, escaped(found->second)));
       file.doubts.push_back({name, std::move(sentence)});
       continue;

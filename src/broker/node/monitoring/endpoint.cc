@@ -136,7 +136,7 @@ class HttpEndpoint final : public Endpoint {
     http::Response response = scrape(Dialect::strimzi);
     if (response.status != 200) return "# " + response.body;
     if (server_ == nullptr)
-      response.body.insert(0, "# Requests and traffic are measured only with highwater.http.listeners.\n");
+      response.body.insert(0, "# Requests and traffic are measured only if highwater.http.listeners is set.\n");
     return std::move(response.body);
   }
 

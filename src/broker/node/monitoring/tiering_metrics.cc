@@ -90,8 +90,8 @@ void write_findings(const TieringSample& tiering, Report& out) {
          "Remote segments that were found incomplete while their records were still local and could be uploaded again.")
       .add(tiering.counters.replaced_segments);
   out.counter(prefix + "second_writers_total",
-              "Times that deletions were suspended because the remote store had segments or ownership claims that this "
-              "cluster has not recorded.")
+              "Times that deletions were suspended because another cluster may be writing to the remote store: it had "
+              "segments or in-use markers that are not in this cluster's metadata.")
       .add(tiering.counters.second_writers);
   out.counter(prefix + "audits_total", "Comparisons of a replica's segment metadata with the remote store.")
       .add(tiering.counters.audits);

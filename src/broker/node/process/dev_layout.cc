@@ -86,8 +86,9 @@ Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored
   if (file_.port != 0) return {};
   if (stored) {
     if (reserve_ports(stored->port)) return {};
-    return failure(fmt::format("the cluster in {} needs its ports from {} on, and one of them is in use",
-                               options_->data, stored->port));
+    return failure(
+        fmt::format("the cluster in {} must reuse its range of ports, which starts at {}, but one of them is in use",
+                    options_->data, stored->port));
   }
   const auto start = static_cast<int>(UuidHash()(fixed_directory_id(file_.cluster_id, 1)) % free_port_ranges);
   for (int range = start; range < start + free_port_ranges; ++range)

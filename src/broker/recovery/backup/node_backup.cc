@@ -158,9 +158,10 @@ CopyResult<NodeBackup::Ends> NodeBackup::choose_ends(WallTime moment) const {
   for (const auto& [key, cut] : cuts) {
     const auto end = cut.decide(transactions);
     if (!end.has_value())
-      return changed(fmt::format(
-          "the transactions of {} follow each other too closely to find a consistent end offset for the backup",
-          folder_name(key.log)));
+      return changed(
+          fmt::format("the transactions of {} follow each other too closely: the backup found no end offset that is "
+                      "consistent with the transaction state",
+                      folder_name(key.log)));
     ends[key] = *end;
   }
   return ends;

@@ -168,8 +168,8 @@ void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& se
   if (!plan.are_logs_suspect) {
     if (plan.metadata == RestorePlan::Metadata::keep)
       fmt::print(
-          "First start the controller with the newest backup and just enough other controllers for a majority. "
-          "Otherwise topics that were created between the backups may be missing.\n");
+          "First start the controller that was restored from the newest backup, and just enough other controllers for "
+          "a majority. Otherwise topics that were created between the backups may be missing.\n");
     fmt::print(
         "Start the node. Restart the clients, since they may have seen records that the restored node does not "
         "have.\n");

@@ -50,7 +50,8 @@ Result<void> check_restoring_user(io::Host& host, const std::string& directory, 
   if (is_writable_for_others(directory))
     return failure(
         fmt::format("The node ran as user id {}, which cannot write to files that root restores. Run the restore as "
-                    "the node's user. If the node now runs as root, first run: chmod go-w {}",
+                    "the node's user. If the node now runs as root, confirm that by making the directory writable only "
+                    "for root, and restore again: chmod go-w {}",
                     backup_owner, directory));
   return {};
 }

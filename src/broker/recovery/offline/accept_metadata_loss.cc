@@ -30,7 +30,8 @@ void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
   if (former_end <= prefix.end.offset)
     return fmt::print("This node has no evidence that the metadata log had records after its intact part\n");
   fmt::print("Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
-  if (!prefix.later_records.empty()) fmt::print("The lost records that are still readable contain:\n");
+  if (!prefix.later_records.empty())
+    fmt::print("These records after the damage are still readable, but are lost too:\n");
   for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);
   if (prefix.later_topics.empty()) return;
   const bool is_cut = prefix.later_topics.size() == engine::SoundMetadata::later_topics_max;

@@ -61,7 +61,7 @@ io::Task<Result<void>> LogPlanner::print(std::string folder, restore::Copy log, 
   if (!decided) co_return failure(fmt::format("{}: {}", folder, printable(decided.error().text)));
   std::vector<std::string> lines = restore::describe(decided->plan, decided->copies);
   if (decided->action == restore::Resumption::Action::adopt)
-    lines.back() += ", or after the markers that end the open transactions";
+    lines.back() += " (or later, if the broker must first write markers to end open transactions)";
   for (const std::string& line : lines) fmt::print("{}: {}\n", folder, line);
   co_return Result<void>();
 }

@@ -23,7 +23,9 @@ io::Task<RepairResult> CompactedRepair::run(DamagedRange last, std::vector<PeerR
   } else {
     is_planned = co_await plan_refused_log(last);
   }
-  if (!is_planned) co_return postponed("the log has changed, or the segment is not committed yet");
+  if (!is_planned)
+    co_return postponed(
+        "the log has changed since the damage was found, or the segment is not yet below the high watermark");
   RepairResult result;
   std::string problems;
   for (const PeerReader::Peer& source : sources) {

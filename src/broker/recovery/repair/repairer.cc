@@ -225,7 +225,9 @@ class Repairer::Impl final : public DamageListener {
     counters_.copied_bytes += result.copied_bytes;
     logger_.info("Repaired {} with {} bytes from {}{}", target.path(), result.copied_bytes,
                  result.has_used_remote ? "remote storage" : "other replicas",
-                 copies_log ? "; they had compacted it differently, so the compacted part of the log was copied" : "");
+                 copies_log ? "; those replicas had compacted the log differently, so its compacted part was copied, "
+                              "not only the damaged range"
+                            : "");
     if (result.leaves_gap)
       logger_.warn("No replica has all offsets of {}; the missing offsets are treated as removed by compaction",
                    target.path());

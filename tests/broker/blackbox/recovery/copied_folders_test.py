@@ -240,7 +240,7 @@ class CopiedFolders(NodeTest):
         node.kill()
         self.remove_checkpoints()
         node = self.server(self.properties)
-        node.wait_for("t-0 is suspect and will not lead: the checkpoints and highwater-replicas")
+        node.wait_for("t-0 is suspect and will not lead: the checkpoint files and the file highwater-replicas")
         node.stop()
         self.assertEqual(run("accept-loss", "-c", self.properties, "t-0/").returncode, 0)
         self.assert_serves(self.server(self.properties))

@@ -119,7 +119,7 @@ class DirectoryGroups(GroupTest):
         self.assertEqual(own_groups(ann), ANN)
         self.directory.send(signal.SIGSTOP)
         until(PATIENCE, "unknown groups", lambda: self.assertEqual(self.writable(eve), ["open"]) or own_groups(eve) is None)
-        node.wait_for("Users keep their last known state and groups")
+        node.wait_for("Users keep their last known account status and groups")
         until(PATIENCE, "unknown groups", lambda: own_groups(ann) is None)
         self.assertEqual([self.writable(user) for user in (eve, ann, self.connect().scram("ann"))], [["open"]] * 3)
         self.assertEqual(look_up(self.admin, "User:nobody")[0], UNAVAILABLE)
@@ -147,7 +147,7 @@ class DirectoryGroups(GroupTest):
         connections = {name: self.connect().plain(name) for name in ("ann", "eve", "bob", "root", "zoe")}
         # Its second name exceeds the limit of a search's response.
         self.directory.change(group("large", *(user_dn(name) for name in connections if name != "bob")).rstrip() + f"\ncn: {'x' * 1_100_000}\n")
-        node.wait_for("Users keep their last known state and groups")
+        node.wait_for("Users keep their last known account status and groups")
         self.directory.change(f"dn: {user_dn('bob')}\nchangetype: delete\n")
         self.assertTrue(connections["bob"].closes_silently())
 

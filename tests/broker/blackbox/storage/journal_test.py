@@ -143,7 +143,7 @@ class Journal(NodeTest):
         self.cut_power()
         for path in glob.glob(f"{self.data}/*-journal-end-*"):
             os.remove(path)
-        self.assert_reports_a_loss("which shows where the journal ended, is missing or damaged")
+        self.assert_reports_a_loss("which shows where the journal (the write-ahead log) ended, is missing or damaged")
 
     def test_the_end_files_that_an_earlier_release_leaves_are_named_with_the_remedy(self) -> None:
         self.cut_power()
@@ -153,7 +153,7 @@ class Journal(NodeTest):
             with open(path, "wb") as file:
                 file.write(end)
         node = self.server(self.properties)
-        node.wait_for("if an earlier release has replayed the journal without an error, nothing is lost")
+        node.wait_for("the earlier release has replayed the journal without an error, nothing is lost")
         node.stop()
         self.assertEqual(run("accept-loss", "-c", self.properties, "--all").returncode, 0)
         self.assert_serves(self.values)

@@ -185,7 +185,7 @@ class Verify(StoreTest):
         self.assertEqual(rows_of(self.tool("verify", "--content", "--rate", str(8 * len(sound)))), equal)
         self.assertGreater(time.monotonic() - began, 0.5)
         log.write_bytes(sound[:15] + b"?" + sound[16:])  # a leader epoch, which the batch's checksum leaves out
-        self.assertIn("does not have the checksum in its manifest", self.finding("--content"))
+        self.assertIn("differs from the checksum in its manifest", self.finding("--content"))
         log.write_bytes(sound[:900] + b"?" + sound[901:])
         self.assertEqual(rows_of(self.tool("verify")), equal)
         self.assertIn(f"offsets 6 to 11: {log}: the object is damaged", self.finding("--content"))
@@ -256,7 +256,7 @@ class Restore(StoreTest):
         self.node.wait_for("highwater tiered restore")
         log, store = rows_of(self.tool("verify"), 1)
         self.assertIn("are neither local nor in a segment listed in the remote log metadata", log["findings"][0])
-        self.assertIn("a copy of this cluster uses the store, or the metadata record of the object is lost", store["findings"][0])
+        self.assertIn("a clone of this cluster uses the store, or the metadata record of the object is lost", store["findings"][0])
         planned, done = self.tool("restore", "--dry-run"), self.tool("restore")
         self.assertEqual(rows_of(planned, 1), rows_of(done, 1))
         self.assertEqual([(row["result"], row["segments"]) for row in rows_of(done, 1)], [("rebuilt", 3)])

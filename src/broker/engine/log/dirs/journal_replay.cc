@@ -248,13 +248,15 @@ io::Task<Result<void>> Replay::replay_core(std::size_t core, Guard guard) {
   // End files are created before the guard, and removed after it.
   const bool has_end_file = end != ends_.end() || unwritten_ends_.contains(core);
   if (scan->keeps_end_file && !has_end_file && guard == Guard::present && !scan->unknown_loss.has_value())
-    scan->unknown_loss = fmt::format("{}, which shows where the journal ended, is missing or damaged",
-                                     join_path(root_, journal_end_name(core)));
+    scan->unknown_loss =
+        fmt::format("{}, which shows where the journal (the write-ahead log) ended, is missing or damaged",
+                    join_path(root_, journal_end_name(core)));
   // The files cannot tell an earlier release's replay from a removal by hand.
   if (has_only_ends_)
     scan->unknown_loss = fmt::format(
-        "{} is gone, but the files that record the journal's end still exist (if an earlier release has replayed the "
-        "journal without an error, nothing is lost, and `highwater accept-loss --all` opens the logs)",
+        "the write-ahead journal {} is missing, although the files that record its end position still exist, so "
+        "records may be lost (if you downgraded and the earlier release has replayed the journal without an error, "
+        "nothing is lost, and `highwater accept-loss --all` opens the logs)",
         join_path(root_, journal_directory_name));
   if (scan->logs.empty() && !scan->unknown_loss.has_value()) co_return Result<void>{};
   status_ = co_await load_folders(scan->unknown_loss);

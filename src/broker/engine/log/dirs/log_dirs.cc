@@ -502,8 +502,8 @@ io::Task<Result<void>> LogDirs::mark_clean(BrokerEpoch epoch, std::vector<Closed
     if (!unopened_lines_[i].empty()) {
       logger_.warn(
           "{} is not marked as stopped cleanly, because a suspect log (one that may have lost records) in it could not "
-          "be opened. The next start recovers only such logs; Apache Kafka and Highwater 1.0.0 would recover all logs "
-          "in the directory",
+          "be opened. The next start recovers only the suspect logs that could not be opened. If you switch to Apache "
+          "Kafka or Highwater 1.0.0 first, they recover all logs in the directory",
           all_[i].path);
       continue;
     }

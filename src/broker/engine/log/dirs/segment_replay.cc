@@ -132,9 +132,10 @@ io::Task<Result<ReplayedSegment>> replay_segment(io::FileSystem& files, std::str
     // A log is synced before it rolls, so it needs these entries no more.
     ReplayedSegment replayed;
     if (name->offset < entries.back().entry.end)
-      replayed.conflict =
-          fmt::format("{} begins at an offset that belongs to an earlier segment according to the journal",
-                      join_path(folder, entry.name));
+      replayed.conflict = fmt::format(
+          "{} overlaps an earlier segment: according to the journal (the write-ahead log), its base offset belongs to "
+          "that earlier segment",
+          join_path(folder, entry.name));
     co_return replayed;
   }
   const std::string path = join_path(folder, offset_file_name(base, suffix::log));

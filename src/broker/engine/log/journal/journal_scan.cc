@@ -106,8 +106,10 @@ Result<JournalScan> scan_journal(const std::array<JournalFile, 2>& files, std::o
   scan.keeps_end_file = generations.size() == 2 && !is_ignorant_of_end(generations);
   if (is_being_created && !end.has_value()) scan.unknown_loss.reset();
   if (generations.size() == 2 && generations[0].header.generation + 1 != generations[1].header.generation)
-    scan.unknown_loss = fmt::format("the journal file {} is too old to be the predecessor of {}",
-                                    generations[0].file->path, generations[1].file->path);
+    scan.unknown_loss = fmt::format(
+        "the journal file {} is not the one that was written directly before {}, so the entries between them are "
+        "missing",
+        generations[0].file->path, generations[1].file->path);
   if (end.has_value() && !scan.unknown_loss.has_value()) scan.unknown_loss = find_lost_end(*end, generations, blocks);
   if (blocks.empty()) return scan;
 

@@ -173,8 +173,8 @@ io::Task<void> SilenceFencer::fence(liveness::SilenceAgreement::Verdict verdict)
         verdict.limit.ms(), fmt::to_string(fmt::join(verdict.witnesses, ", ")));
   } else if (outcome == FenceOutcome::demoted || outcome == FenceOutcome::kept) {
     deps_.log.warn(
-        "Broker {} is unresponsive, but until its session expires it keeps the partitions that receive acks=1 writes "
-        "or would fall below min.insync.replicas without this broker{}",
+        "Broker {} is unresponsive, but until its session expires it stays in the ISR of partitions that receive "
+        "acks=1 writes, and of partitions that would fall below min.insync.replicas without this broker{}",
         broker, outcome == FenceOutcome::demoted ? "; it was removed from all other ISRs" : "");
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + floor_);
   } else if (outcome == FenceOutcome::declined) {

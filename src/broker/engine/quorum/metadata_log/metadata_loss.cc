@@ -135,8 +135,8 @@ io::Task<Result<MetadataLoss::Accepted>> MetadataLoss::accept() {
   const Offset lost = former_.offset - best_.end.offset;
   if (lost > epoch_max || former_.epoch > epoch_max)
     co_return failure(
-        fmt::format("The metadata log in {} cannot be continued beyond offset {} and epoch {}, because these values "
-                    "are too high; nothing was changed",
+        fmt::format("The metadata log in {} cannot accept new records after offset {} and epoch {}, because the epoch "
+                    "or the number of lost offsets exceeds the supported maximum; nothing was changed",
                     best_.directory, former_.offset, former_.epoch));
   const Offset gap = ((lost + gap_unit / 2) / gap_unit + 1) * gap_unit;
   auto accepted = co_await replace_directory(best_.end.offset + gap, gap);

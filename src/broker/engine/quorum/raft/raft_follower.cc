@@ -271,11 +271,12 @@ io::Task<bool> RaftFollower::may_follow(std::shared_ptr<link::Channel> channel, 
   const auto finding = co_await history_.check(channel, std::move(request), api::error_from_wire(part->error_code),
                                                part->current_leader.leader_epoch);
   if (finding == HistoryCheck::Finding::lost)
-    status_.fail(fmt::format(
-        "the controllers have lost metadata, for example because their volumes were emptied or restored from an older "
-        "copy (the log at {}:{} lacks committed records that this broker has): restore their directories, or remove {} "
-        "to accept the controllers' metadata and set aside every partition that is missing from it",
-        channel->address().host, channel->address().port, metadata_log_.directory()));
+    status_.fail(
+        fmt::format("the controllers have lost metadata, for example because their volumes were emptied or restored "
+                    "from an older copy (the log at {}:{} lacks committed records that this broker has): restore their "
+                    "directories, or remove {} to accept the controllers' metadata. The broker then stops serving "
+                    "every partition that is missing from that metadata, and renames its directory to end in -stray",
+                    channel->address().host, channel->address().port, metadata_log_.directory()));
   co_return finding == HistoryCheck::Finding::follow&& status_.running();
 }
 

@@ -216,8 +216,10 @@ io::Task<Result<void>> RemoteSegments::check_objects(Reliance reliance, log::Epo
     const tiering::RemoteSegment& segment = *located->segment;
     const RemoteSegmentKey key = key_of(reliance.id, segment);
     if (segment.may_vanish() && !discards)
-      co_return failure(fmt::format("{} is not a reliable copy and may be deleted at any time",
-                                    storage_.object_name(key, SegmentObject::log)));
+      co_return failure(
+          fmt::format("{} is not a reliable copy (its upload did not finish, or tiering was disabled with deletion), "
+                      "so the cluster may delete it at any time",
+                      storage_.object_name(key, SegmentObject::log)));
     at = located->end;
     const auto size = static_cast<std::uint64_t>(segment.size_bytes);
     const bool reads = segment.broker == reliance.discarded_by || segment.standing != tiering::Standing::sound;

@@ -117,7 +117,7 @@ bool BatchCollector::accept(const records::RawBatch& batch) {
   if (follows_gap && !is_previous_sound_) {
     fail("the batch before it is damaged");
   } else if (is_wanted && is_at_index_entry) {
-    fail("its offset is too high");
+    fail("its offset is higher than the segment's offset index says");
   } else if (is_wanted && !is_sound) {
     fail("its checksum or last offset is wrong");
   } else if (is_wanted && batch.is_current() && batch.view().leader_epoch() > rules_.epoch_max) {

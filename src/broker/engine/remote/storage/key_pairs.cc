@@ -98,8 +98,8 @@ Result<std::string> KeyPairs::unwrap(std::string_view id, std::string_view wrapp
       key = run_oaep(other.private_key.get(), EVP_PKEY_decrypt_init, EVP_PKEY_decrypt, wrapped);
   if (key.empty())
     return failure(
-        fmt::format("the key in {}{} does not decrypt the segment's data key: the segment was written with another "
-                    "pair of that name, or the object is damaged",
+        fmt::format("the key in {}{} does not decrypt the segment's data key: the segment was written with a different "
+                    "encryption key pair that had the same key id, or the object is damaged",
                     pair(id).setting, private_kind.setting));
   return key;
 }

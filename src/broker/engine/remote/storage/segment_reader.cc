@@ -127,7 +127,7 @@ struct ContentCheck {
     if (opened->original_range(end - 1).end() < opened->manifest.file_bytes) return Slice();
     if (const Result<void> finished = batches.finish(); !finished) return damaged(finished.error().text);
     if (opened->manifest.log_checksum.value_or(checksum) != checksum)
-      return damaged("it does not have the checksum in its manifest");
+      return damaged("its checksum differs from the checksum in its manifest");
     return Slice();
   }
 };

@@ -55,7 +55,8 @@ void RemoteMetadataTopic::on_topic_change() {
   const Uuid id = topic != nullptr ? topic->id : Uuid();
   const bool is_other = std::exchange(topic_id_, id) != id;
   for (auto& [index, reader] : readers_) {
-    if (is_other && reader.state.position(Cursor::tail) > 0) restart(index, "its topic was deleted or altered");
+    if (is_other && reader.state.position(Cursor::tail) > 0)
+      restart(index, "the remote log metadata topic was deleted or recreated, or its partition count has changed");
     if (const Leader leader = leader_of(index); std::exchange(reader.leader, leader) != leader) {
       fail_waiters(reader, fmt::format("the leader of {}-{} has changed", tiering::metadata_topic, index));
       reader.rests_until = {};

@@ -92,8 +92,10 @@ RemovedLogs::Verdict RemovedLogs::check_range(const RemovedLog& log, Offset from
     const RemoteSegmentKey key{log.topic, log.id, segment.base_offset, segment.id,
                                segment.custom_metadata.value_or("")};
     if (segment.may_vanish())
-      co_return fmt::format("{} is not a reliable copy and may be deleted at any time",
-                            shared_.storage.object_name(key, SegmentObject::log));
+      co_return fmt::format(
+          "{} is not a reliable copy (its upload did not finish, or tiering was disabled with deletion), so the "
+          "cluster may delete it at any time",
+          shared_.storage.object_name(key, SegmentObject::log));
     at = located->end;
     const auto size = static_cast<std::uint64_t>(segment.size_bytes);
     const auto checked = co_await shared_.storage.check_content(key, size, segment.last_offset);

@@ -96,10 +96,10 @@ class ResumeAttempt {
         settings.cleanup_delete && (retains_more(*saved, "retention.ms", settings.retention_ms) ||
                                     retains_more(*saved, "retention.bytes", settings.retention_bytes));
     if (!has_more_partitions && !expires_early) co_return Result<void>();
-    co_return wait_for_operator(
-        fmt::format("the topic got {} after the backup that this node was restored from. To apply that change, run "
-                    "`highwater tiered restore --take-over`",
-                    has_more_partitions ? "more partitions" : "a longer retention"));
+    co_return wait_for_operator(fmt::format(
+        "this node was restored from a backup, but remote storage shows that the topic got {} after that backup was "
+        "made. To apply the newer topic settings from remote storage, run `highwater tiered restore --take-over`",
+        has_more_partitions ? "more partitions" : "a longer retention"));
   }
 
   // The marker shows that this is the cluster's store, and not an empty mount point.
@@ -269,7 +269,8 @@ class ResumeAttempt {
     (void)co_await shared_.barrier.controller.ask<messages::AlterPartitionResponse>(request, std::move(caller));
     co_return failure(
         fmt::format("its remote records have leader epoch {}, and the controller has not raised the current epoch, {}, "
-                    "above it. Apache Kafka's controller raises the epoch only in leader elections",
+                    "above it, which new records require. Apache Kafka's controller raises the epoch only in leader "
+                    "elections, so with that controller, trigger elections for this partition",
                     wanted - 1, epoch_));
   }
 

@@ -52,8 +52,8 @@ void StoreClaims::start() {
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
   return fmt::format(
-      "{} is the ownership claim of a second writer to this store (brokers write such objects to show that their "
-      "cluster uses the store)",
+      "{} is the ownership claim of a second writer, possibly another cluster (brokers write such objects to show that "
+      "their cluster uses the store)",
       deps_.store.name_of(location_.claim_key(foreign_.front())));
 }
 
@@ -293,27 +293,27 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   deps_.counters.foreign_claims = foreign_.size();
   if (lacks_marker() && !lacked_marker)
     deps_.logger.error(
-        "This broker uploads nothing and keeps its local segments, because its remote store is not the cluster's: {}. "
-        "Check the broker's remote storage settings and, for a network share, that it is mounted. If this is the right "
-        "store, move the objects of the previous store into it; if those are lost, create the missing object with any "
-        "content",
+        "This broker uploads nothing and keeps its local segments, because the marker object that identifies the "
+        "cluster's remote store is missing, which suggests that its remote store is not the cluster's: {}. Check the "
+        "broker's remote storage settings and, for a network share, that it is mounted. If you changed the store on "
+        "purpose, move the objects of the previous store into the new one; if those are lost, create the marker object "
+        "with any content",
         problem());
   if (lacked_marker && state == MarkerState::present)
     deps_.logger.info(
         "The marker object of the remote store is present again; this object identifies the store as the cluster's");
   if (had_second_writer && !has_second_writer())
     deps_.logger.info(
-        "The remote store no longer has an unrecorded ownership claim (an object showing that another cluster may be "
-        "using the store)");
+        "The remote store no longer shows signs of use by another cluster: all its ownership claims (objects that mark "
+        "the store as in use) are recorded in this cluster's metadata");
   if (had_second_writer || !has_second_writer()) return;
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(
-      "No remote or local segment of a tiered topic is deleted for now: {}, and that claim object is not recorded in "
-      "{}. "
-      "Either a copy of this cluster uses the same store, or this cluster has lost records or was restored. Once no "
-      "other cluster uses the objects, remove all *{} objects under that prefix, or run `highwater tiered restore "
-      "--take-over`",
+      "No remote or local segment of a tiered topic is deleted for now: {}, and that object is not recorded in {}. "
+      "Either a clone of this cluster uses the same store, or this cluster has lost records or was restored. Once no "
+      "other cluster uses the store, remove all ownership claims (the objects named *{}) under that prefix, or run "
+      "`highwater tiered restore --take-over`",
       problem(), tiering::metadata_topic, tiering::claim_suffix);
 }
 

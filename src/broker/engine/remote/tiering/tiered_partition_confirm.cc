@@ -139,7 +139,8 @@ io::Task<Result<Offset>> TieredPartition::find_confirmed_end() {
     // The leader uploads in order, so it is still at work unless the last segment is sound.
     if (!(*index().finished().rbegin())->may_vanish())
       problem = fmt::format(
-          "{} is not a reliable copy and may be deleted at any time, and the leader has not uploaded the segment again",
+          "{} is not a reliable copy (its upload did not finish, or tiering was disabled with deletion), so the "
+          "cluster may delete it at any time, and the leader has not uploaded the segment again",
           shared_.storage.object_name(key_of(*first.segment), SegmentObject::log));
   } else if (first.segment.has_value() && failed.has_value() && failed->first == first.segment->id) {
     problem = failed->second.text;

@@ -38,8 +38,8 @@ io::Task<void> LeaderLoop::come_back_into_range() {
     } else if (last.has_value() && last->epoch > partition->leader_epoch() && last->start_offset < end) {
       // No checksum covers a batch's leader epoch. The leader refuses every fetch that names one above its own.
       logger_.warn(
-          "{}-{} is truncated to offset {}, where its leader epoch is damaged: the local log has epoch {}, and the "
-          "current leader epoch is {}",
+          "{}-{} is truncated to offset {}, because the leader epoch of the batch at that offset is damaged: the local "
+          "log has epoch {}, which is higher than the current leader epoch, {}",
           partition->identity().topic, id.index, last->start_offset, last->epoch, partition->leader_epoch());
       moves.emplace_back(id, truncate(id, last->start_offset));
     } else {

@@ -309,7 +309,8 @@ void Partition::refuse(const AppendJob& job, ErrorCode error, std::string messag
     outcome.message = full_disk_text(identity_.self);
   if (error == ErrorCode::kafka_storage_error && end_check_ == EndCheck::blocked)
     outcome.message =
-        "Remote storage may already contain the next offsets of this partition. See the broker's log for the remedy.";
+        "Writes are refused because the local log may have lost its latest records, so new records could reuse offsets "
+        "that are already in remote storage. See the broker's log for the remedy.";
   if (job.options.mirror != nullptr && leads()) outcome.base_offset = store_.end();
   outcome.log_start_offset = store_.start();
   ++counters_.appends_refused;

@@ -156,22 +156,27 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   }
   if (copy.reason == Reason::mirrored) {
     if (!written) copy.state = Copy::State::failed;
-    logger_.warn("A mirror is replacing {}. {}", records,
-                 written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
-                         : "The mirror waits until they can be set aside: " + written.error().text);
+    logger_.warn(
+        "A mirror is replacing {}. {}", records,
+        written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
+                : "The mirror waits until these records can be saved to a set-aside file: " + written.error().text);
     co_return;
   }
   const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
   if (copy.reason == Reason::outdated && (written || may_drop)) {
-    logger_.warn("The leader's compacted log replaces {}. The replaced records may include deleted keys, and are {}",
-                 records, written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
+    logger_.warn(
+        "This follower replaces {} with the leader's compacted log. The replaced records may include keys whose "
+        "tombstones this follower missed, and are {}",
+        records, written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
   ++(written ? counters_.truncations : counters_.failures);
   if (written) {
     logger_.error(
-        "The leader lacks {}, which are committed below offset {}. They are set aside in {} for {} ms; `highwater "
-        "produce TOPIC --segment FILE` writes them to the topic again",
+        "The leader lacks {}, although they were committed (this replica's high watermark is {}). This replica "
+        "truncates them after saving them to a file. They are set aside in {} for {} ms; `highwater produce TOPIC "
+        "--segment FILE` writes "
+        "them to the topic again",
         records, partition.high_watermark(), path, options_.retention.ms());
   } else if (may_drop) {
     logger_.error(

@@ -37,9 +37,9 @@ void log_suspicion(const Logger& logger, const HostedPartition& hosted) {
                                       ? "It fetches the records from another replica. If none has them, stop"
                                       : "It has no other replica. Stop";
   std::string text = fmt::format(
-      "{0} is suspect and will not lead: {1}. {2} the broker and run as the broker's user: highwater accept-loss -c "
-      "CONFIG {0} (for highwater dev, CONFIG is the data directory). With --backup DIR, the command first restores the "
-      "records in that backup",
+      "{0} is suspect and will not lead: {1}. A suspect replica is one that may have lost records. {2} the broker and "
+      "run as the broker's user: highwater accept-loss -c CONFIG {0} (for highwater dev, CONFIG is the data "
+      "directory). With --backup DIR, the command first restores the records in that backup",
       name_of(hosted), hosted.trust.reason(), remedy);
   // The error before this line has named the remedy, which is another one.
   if (hosted.found.log.has_value() && hosted.found.log->damage.has_value())

@@ -24,7 +24,10 @@ io::Task<Loaded<void>> LogLoader::load_local_start(std::vector<Offset>& bases) {
     co_return std::unexpected(broken(path, file.error()));
   if (file.has_value()) local_start_ = decode_local_start(file->view());
   if (!local_start_.has_value()) {
-    store_.logger().warn("{} is damaged; the local log starts at its first segment", path);
+    store_.logger().warn(
+        "{} is damaged and is removed; the base offset of the first local segment is used as the local log start "
+        "offset",
+        path);
     auto removed = co_await remove(std::move(path));
     co_return removed;
   }
