@@ -253,12 +253,13 @@ int apply_command(std::span<const std::string> words) {
        {"--throttle", "", Takes::long_integer, Need::none,
         "Rate limit for copying new replicas, in bytes per second per broker (default: 50 MiB)."},
        output_format_rule});
-  return run({"highwater apply",
-              "Makes a cluster's topics, settings, users, ACLs, quotas, schemas, connectors and SQL match "
-              "files.\nhighwater apply cluster.yaml --dry-run",
-              rules,
-              {}},
-             words, apply_file);
+  return run(
+      {"highwater apply",
+       "Updates a cluster to match the given files: topics, settings, users, ACLs, quotas, schemas, connectors and "
+       "SQL.\nhighwater apply cluster.yaml --dry-run",
+       rules,
+       {}},
+      words, apply_file);
 }
 
 int export_command(std::span<const std::string> words) {

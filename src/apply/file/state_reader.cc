@@ -134,11 +134,12 @@ std::string acl_refusal(const Scope& scope, const kafka::Acl& acl) {
   if (is_shared_resource(acl))
     return scope.refusal(object,
                          scope.covers_principal(acl.principal) ? cluster_entry : std::string_view(acl.principal));
-  const std::string text = fmt::format("{} is outside the scope ({}): move it to the files whose scope has that {}",
+  const std::string text = fmt::format("{} is outside the scope ({}): move it to the set of files that manages that {}",
                                        object, fmt::join(scope.entries(), ", "), word_of(acl.resource));
   return allows ? fmt::format(
-                      "{}. You can instead add {} to the scope, unless other files manage that resource and are "
-                      "applied with --prune acls, which would remove this ACL",
+                      "{}. You can instead add {} to the scope of these files. Do not do so if another set of files "
+                      "manages the ACL's resource and is applied with --prune acls, because applying that set would "
+                      "remove this ACL",
                       text, acl.principal)
                 : text;
 }

@@ -148,8 +148,8 @@ int run_acl(std::span<const std::string> words) {
           "highwater acl explain --user alice --topic orders",
           explain_rules},
       CommandRule{"check",
-                  "List the ACLs that can match no user or no topic. The exit status is 1 if there are any.\n"
-                  "highwater acl check",
+                  "List the ACLs whose principal, host or topic name cannot match anything, such as "
+                  "the literal topic name 'pay.*'. The exit status is 1 if there are any.\nhighwater acl check",
                   check_rules},
   };
   const ProgramRule program{"highwater acl", "Lists, changes, explains and checks ACLs.", {}, commands};

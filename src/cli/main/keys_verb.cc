@@ -56,7 +56,7 @@ std::string_view support_name(configs::Support support) {
     case configs::Support::not_yet:
       return "not yet";
     case configs::Support::without_effect:
-      return "needs none";
+      return "not needed";
   }
   return "?";
 }
@@ -65,7 +65,7 @@ std::string_view support_name(configs::Support support) {
 std::string change_text(configs::Scope scope, const ConfigKey& key) {
   const bool waits = scope == configs::Scope::broker && key.dynamic != configs::DynamicMode::read_only &&
                      key.support == configs::Support::built && !configs::acts_while_running(key);
-  return fmt::format("{}{}", change_name(key.dynamic), waits ? ", waits" : "");
+  return fmt::format("{}{}", change_name(key.dynamic), waits ? ", not applied" : "");
 }
 
 // As a cell of a table: bars would end it.
@@ -89,7 +89,8 @@ std::string default_text(const ConfigKey& key) {
 
 void print_table(configs::Scope scope, std::string_view title, std::string_view what) {
   fmt::print(
-      "\n## {}\n\n{}\n\n| key | type | default | allowed | change | acts | meaning |\n|---|---|---|---|---|---|---|\n",
+      "\n## {}\n\n{}\n\n| key | type | default | allowed | update mode | has effect | description "
+      "|\n|---|---|---|---|---|---|---|\n",
       title, what);
   for (const ConfigKey& key : configs::config_keys(scope))
     if (key.visibility != configs::Visibility::internal)
@@ -101,13 +102,13 @@ void print_table(configs::Scope scope, std::string_view title, std::string_view 
 
 ExitStatus run_keys() {
   fmt::print(
-      "# Configuration keys\n\nEvery key of Apache Kafka 4.4, and ours. This page is what `highwater keys` prints; do "
-      "not edit it.\n\n`change` says when a key may change: at a restart, for one broker while it runs, or for the "
-      "whole cluster. A change that *waits* is accepted, kept\nand warned about, and the file's value stays "
-      "in effect. `acts` says whether this version does what the key says; *needs none* is\nfor settings of a JVM or "
-      "of "
-      "thread pools that Highwater does not have, or the meaning gives the reason; *not yet* is for "
-      "Java plug-ins.\nNumbers: `1..` is at least 1, `1..9\\|-1` is 1 to 9 or -1.\n");
+      "# Configuration keys\n\nEvery key of Apache Kafka 4.4, and Highwater's own keys. This page is what `highwater "
+      "keys` prints; do not edit it.\n\n`update mode` says how a key can be changed: with a restart, dynamically for "
+      "one broker, or dynamically for the whole cluster.\n*not applied* means that a dynamic change is accepted and "
+      "stored with a warning, but the value in the configuration file stays in effect.\n`has effect` says whether this "
+      "version implements the key. *not needed* marks keys that are accepted and ignored, either because "
+      "they\nconfigure a JVM or thread pools, which Highwater does not have, or for the reason in the description. "
+      "*not yet* marks keys for Java plug-ins.\nNumbers: `1..` is at least 1, `1..9\\|-1` is 1 to 9 or -1.\n");
   print_table(configs::Scope::broker, "Nodes", "In `server.properties`, or as `--override key=value`.");
   print_table(configs::Scope::topic, "Topics", "Per topic. A key that is not set takes the broker's value.");
   print_table(configs::Scope::group, "Groups", "Per group.");

@@ -94,8 +94,8 @@ class TopicCopy {
 
   std::string name_is_taken() const {
     return fmt::format(
-        "the cluster has another topic '{}', perhaps created by a client. Stop its clients and delete it, or restore "
-        "under another name with --to",
+        "the cluster has another topic '{}', which has the same name but is not the topic to restore; a client may "
+        "have created it. Stop its clients and delete it, or restore under another name with --to",
         options_.target);
   }
 

@@ -22,11 +22,13 @@ void note_unchecked_owners(std::span<const usage::Dependent> dependents, client:
     cluster.skipped.insert("owners");
     const bool is_service = work.kind == usage::Kind::service;
     if (!is_service && ++count > examples_max) continue;
-    const std::string subject =
-        is_service ? work.name +
-                         " cannot check owners, so connectors and queries keep running when "
-                         "the user who owns them loses a permission"
-                   : fmt::format("The owner of {} is not checked for lost permissions", usage::label_of(work));
+    const std::string subject = is_service ? work.name +
+                                                 " cannot check owners, so connectors and queries keep running when "
+                                                 "the user who owns them loses a permission"
+                                           : fmt::format(
+                                                 "The permissions of the owner of {} are not checked, so it keeps "
+                                                 "running if its owner loses a permission",
+                                                 usage::label_of(work));
     notes.push_back(printable(fmt::format("{}. {}. {}", subject, work.warning->reason, work.warning->remedy)));
   }
   if (count > examples_max) notes.push_back(fmt::format("The same applies to {} more.", count - examples_max));

@@ -42,7 +42,9 @@ TEST_CASE("unchecked owners are notes and a skipped check, and a long list does 
   health::Health cluster;
   const std::vector<std::string> notes = add_work_problems(all, {}, cluster);
   REQUIRE(notes.size() == 12);
-  CHECK(notes[0] == "The owner of connector c is not checked for lost permissions. No ACL. Hand it over");
+  CHECK(notes[0] ==
+        "The permissions of the owner of connector c are not checked, so it keeps running if its owner loses a "
+        "permission. No ACL. Hand it over");
   CHECK(notes[10].starts_with("SQL cannot check owners"));
   CHECK(notes[11] == "The same applies to 2 more.");
   CHECK(cluster.status == health::Status::healthy);

@@ -261,8 +261,8 @@ class TopicRestore {
     next_offset = last.end = std::max({last.end, next_offset, log.end + options_.skipped_offsets});
     if (last.end - last.begin > INT32_MAX)
       return failure(
-          fmt::format("{}: the range of unused offsets from {} on is too large. To restore the rest, move the segments "
-                      "that precede that range out of the store",
+          fmt::format("{}: the gap in the offsets that starts at {} is too large (more than 2147483647 offsets). To "
+                      "restore the other segments, move the segments that precede the gap out of the store",
                       partition.report.name.text(), last.begin));
     if (last.begin < last.end) add_filler(partition, std::move(last));
     return {};
@@ -465,7 +465,8 @@ class TopicRestore {
         const Offset wanted = partitions_[static_cast<std::size_t>(name.index)].local_start();
         if (const auto end = ends[broker].find(name); end == ends[broker].end() || end->second < wanted)
           return fmt::format(
-              "Broker {} has no log of {} that reaches offset {}; check that the broker runs this release of Highwater",
+              "Broker {} has no log of {}, or its log ends before offset {}; check that the broker runs this release "
+              "of Highwater, because other brokers may not support the restore",
               broker, name.text(), wanted);
       }
     return {};

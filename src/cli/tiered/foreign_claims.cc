@@ -42,8 +42,9 @@ Result<void> adopt_claims(Session& session, const std::set<std::string>& keys) {
   if (keys.empty()) return {};
   complain(
       "The claim objects, which a cluster writes to mark the bucket as in use, cannot be deleted, so this cluster "
-      "adopts them as its own. This command detects a running copy of the cluster by deleting them, so it may have "
-      "missed one: make sure that no copy is running.\n");
+      "adopts them by recording them in its metadata. Normally this command deletes them and checks whether a running "
+      "cluster writes a new one. That check was not possible: make sure that no clone of this cluster is using the "
+      "bucket.\n");
   std::vector<Uuid> ids;
   for (const std::string& key : keys) ids.push_back(*claim_in(key));
   RecordedSegments recorded(session);

@@ -221,7 +221,8 @@ void wait_for_leaders(const Command& command, std::vector<RestoredPartitions>& a
       if (is_done) continue;
       report.is_incomplete = true;
       report.notes.push_back(
-          fmt::format("the leader has not advanced its log past offset {} yet; see the broker's log for the cause",
+          fmt::format("the leader has not yet moved its log end offset past {}, the last offset in remote storage; see "
+                      "the broker's log for the cause",
                       report.end - 1));
     }
 }

@@ -149,8 +149,10 @@ Result<void> RecordedSegments::write_claims(std::span<const Uuid> ids) {
   const tiering::NamedPartition partition{std::string(tiering::claims_topic), tiering::claims_partition};
   const PartitionName target = metadata_partition(tiering::metadata_partition_of(partition.id, partitions_));
   if (!claims_.marker().has_value())
-    return failure(fmt::format("{} has no record of the marker object that identifies the cluster's remote store",
-                               tiering::metadata_topic));
+    return failure(
+        fmt::format("this cluster cannot be recorded as the user of the remote store, because {} has no record of the "
+                    "store's marker object (an object that the brokers write to identify their store)",
+                    tiering::metadata_topic));
   while (!ids.empty()) {
     records::BatchBuilder builder{records::BatchOptions()};
     const WallTime now = session_.reactor().wall_now();

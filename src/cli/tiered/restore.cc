@@ -121,9 +121,10 @@ class Restore {
         continue;
       }
       if (!options_.takes_over) {
-        complain("{}\n", printable(fmt::format("The bucket has later settings of topic '{}': {}. They were saved after "
-                                               "the settings that the cluster has now. To apply them, add --take-over.",
-                                               name, newer.text())));
+        complain("{}\n",
+                 printable(fmt::format("The bucket has newer settings of topic '{}' than the cluster has: {}. To apply "
+                                       "them, add --take-over, which declares that no other cluster uses the bucket.",
+                                       name, newer.text())));
         has_failed_ = has_failed_ || newer.costs_records();
         continue;
       }
@@ -139,8 +140,9 @@ class Restore {
 
   void update_topics(const std::vector<NewerSettings>& all) {
     for (const NewerSettings& newer : all) {
-      complain("{}\n", printable(fmt::format("Topic '{}' gets the later settings from the bucket: {}.", newer.topic,
-                                             newer.text())));
+      complain("{}\n", printable(fmt::format(
+                           "Topic '{}' gets the settings from the bucket, which are newer than the cluster's: {}.",
+                           newer.topic, newer.text())));
       const Result<void> applied = options_.is_dry_run ? Result<void>() : apply_newer_settings(command_, newer);
       if (applied) continue;
       complain("{}\n", printable(fmt::format("Not all settings were applied: {}", applied.error().text)));
@@ -152,12 +154,12 @@ class Restore {
   Result<void> settle_claims(const FoundClaims& claims) {
     if (claims.foreign.empty()) return {};
     if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
-    complain("{}\n",
-             printable(fmt::format(
-                 "The brokers delete no remote objects, because another cluster may be using the store: the object {}, "
-                 "which a cluster wrote to mark the store as in use, is not in this cluster's metadata. If no copy of "
-                 "this cluster needs the store, run the command again with --take-over.",
-                 command_.bucket.store().name_of(claims.foreign.front()))));
+    complain("{}\n", printable(fmt::format(
+                         "The brokers delete no remote objects, because another cluster may be using the store: the "
+                         "object {}, which a cluster wrote to mark the store as in use, is not in this cluster's "
+                         "metadata. If no other cluster (such as a clone of this one, or the original of a restored "
+                         "cluster) needs the store, run the command again with --take-over.",
+                         command_.bucket.store().name_of(claims.foreign.front()))));
     has_failed_ = true;
     return {};
   }

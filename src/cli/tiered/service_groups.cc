@@ -11,13 +11,13 @@ namespace {
 
 constexpr std::string_view restored_sink_note =
     "Highwater's sinks continue at their own positions, which these connectors store outside the consumer group, even "
-    "if those positions are later than the restored group offsets. S3, "
-    "HDFS and Elasticsearch sinks and Iceberg sinks with upserts fail with an error that gives the recovery steps. To "
-    "correct database tables that a connector keeps in sync with the topic, run `highwater connector verify --repair`";
+    "if those positions are later than the restored group offsets. In that case, S3, HDFS and Elasticsearch sinks and "
+    "Iceberg sinks with upserts fail with an error that gives the recovery steps. To correct database tables that a "
+    "connector keeps in sync with the topic, run `highwater connector verify --repair`";
 constexpr std::string_view restored_query_note =
-    "Highwater's queries and streams applications continue at their own positions, not at the restored group offsets. "
-    "Their results still include the "
-    "effects of records that were not restored";
+    "Highwater's queries and streams applications continue at their own positions (input offsets that they store "
+    "outside the consumer group), not at the restored group offsets. Their results still include the effects of "
+    "records that were not restored";
 
 }  // namespace
 

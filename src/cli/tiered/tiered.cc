@@ -29,7 +29,7 @@ constexpr std::array verify_rules = {
     comparison::content_rule,
     comparison::rate_rule,
     ArgumentRule{"--for-apache", "", Takes::nothing, Need::none,
-                 "Also check that Apache Kafka would find every uploaded offset."},
+                 "Also check that Apache Kafka brokers could locate all records in remote storage."},
     server_rule,
     config_rule,
     output_rule,

@@ -242,10 +242,11 @@ class Verification {
                                                bucket_.store().name_of(*marker)));
     for (const std::string& key : claims->foreign)
       part.add(Verdict::different,
-               fmt::format("the object {}, which a cluster wrote to mark the remote store as in use, is not in {}: "
-                           "either a copy of this cluster uses the store, or the metadata record of the object is "
-                           "lost. To repair a lost record, run `highwater tiered restore --take-over`",
-                           bucket_.store().name_of(key), tiering::metadata_topic));
+               fmt::format(
+                   "the remote store has the object {}, which a cluster wrote to mark the store as in use, but the "
+                   "topic {} has no record of it: either a clone of this cluster uses the store, or the metadata "
+                   "record of the object is lost. To repair a lost record, run `highwater tiered restore --take-over`",
+                   bucket_.store().name_of(key), tiering::metadata_topic));
     return part;
   }
 

@@ -45,7 +45,8 @@ std::string DeadLetterSetup::problem() const {
     return fmt::format("the name {} does not begin with '{}', the prefix required by the broker setting {}", topic,
                        *prefix, dead_letter_prefix_key);
   if (topic_exists == false && creates_topics == false)
-    return fmt::format("topic {} does not exist; create it with {}=true", topic, dead_letter_enable_key);
+    return fmt::format("topic {} does not exist; create the topic, and set its topic config {}=true", topic,
+                       dead_letter_enable_key);
   if (topic_exists == true && topic_is_enabled == false)
     return fmt::format("topic {} needs {}=true", topic, dead_letter_enable_key);
   return {};

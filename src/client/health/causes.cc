@@ -75,19 +75,19 @@ CauseText text_of(Cause cause) {
               "Give all brokers the same store and prefix, and check that network shares are mounted. The broker's log "
               "names a missing object."};
     case Cause::objects_missing:
-      return {
-          "objects_missing",
-          "Remote objects are missing or damaged, so the broker may have the last copy of their records",
-          "The broker's log names the objects. Restore them, or make that broker the leader, which uploads them again. "
-          "If the broker no longer hosts a replica of the partition, back up the directory named in its log messages "
-          "before you remove the broker."};
+      return {"objects_missing",
+              "Remote objects are missing or damaged, so the broker may have the last copy of their records",
+              "The broker's log messages name the objects. Restore them, or make that broker the leader, which uploads "
+              "them again. If the broker no longer hosts a replica of the partition, back up the directory named in "
+              "its log messages before you remove the broker."};
     case Cause::second_writer:
-      return {"second_writer",
-              "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
-              "Stop the copy of this cluster that also writes to the store. Then remove that copy's segments and the "
-              "objects with which it marked the store as in use; the broker's log names them. If instead this cluster "
-              "has lost metadata or was restored from a backup, run: "
-              "highwater tiered restore --take-over (add --all after a restore from a backup)"};
+      return {
+          "second_writer",
+          "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
+          "If a clone of this cluster also writes to the store, stop the clone. Then remove its segments and the "
+          "objects with which it marked the store as in use; the broker's log messages name them. If instead this "
+          "cluster has lost metadata or was restored from a backup, declare it the only user of the store: highwater "
+          "tiered restore --take-over (after a restore from a backup, add --all to include all topics in the store)"};
     case Cause::store_failing:
       return {"store_failing",
               "Requests to the remote store keep failing: disks fill up, or data that a restore needs is not saved",

@@ -243,10 +243,11 @@ void UseMap::add_producers(const ClusterEvidence& cluster) {
   for (const std::string& topic : unnamed) add_write("", topic, "");
   for (auto& [name, topics] : producers) add({.kind = Kind::producer, .name = name, .topics = std::move(topics)});
   if (!cluster.writes.unknown.empty())
-    gaps_.push_back({.source = "producers",
-                     .text = "a partition's leader did not report recent writes. See highwater status",
-                     .prevents_deletion = false,  // nobody can write without a leader
-                     .topics = cluster.writes.unknown});
+    gaps_.push_back(
+        {.source = "producers",
+         .text = "recent writes are unknown, because a partition's leader did not report them. See highwater status",
+         .prevents_deletion = false,  // nobody can write without a leader
+         .topics = cluster.writes.unknown});
 }
 
 std::vector<Use> UseMap::uses_of(std::string_view topic) const {
@@ -277,7 +278,7 @@ TopicOwner UseMap::owner_of(std::string_view topic) const {
     principals.insert(use.dependent->owner);
   }
   if (principals.size() > 1)
-    owner.reason = "own the connectors, mirrors or queries that write to or depend on the topic";
+    owner.reason = "they own the connectors, mirrors or queries that write to or depend on the topic";
   if (principals.empty()) {
     std::size_t narrowest = 0;
     for (const DeleteRight& right : delete_rights_) {
