@@ -158,7 +158,7 @@ TaskResult<std::string> CaptureSource::obstacle(const SourceTable& table) {
   const auto queue = capture::SnapshotQueue::from_offset(offset);
   if (std::ranges::count(queue.requests, table.full_name(), &capture::SnapshotRequest::table) == 0) return "";
   if (queue.is_paused) return fatal(fmt::format("the incremental snapshot of {} is paused", table.full_name()));
-  return fmt::format("{} has {} incremental snapshots to finish; the position of the first one is {:.40}", source,
+  return fmt::format("{} has {} incremental snapshots to finish; the first one has read its table up to {:.40}", source,
                      queue.requests.size(), queue.progress.last.empty() ? "its start" : queue.progress.last.front());
 }
 

@@ -127,8 +127,10 @@ class Planner {
           return;
         }
     if (sample.probe.removal.empty()) keep_first(plan_.keeps_deleted, "a transform drops deletes");
-    keep_first(plan_.deletes_missing, target.deletes_missing.empty() ? "the sink does not treat the records as deletes"
-                                                                     : target.deletes_missing);
+    keep_first(plan_.deletes_missing,
+               target.deletes_missing.empty()
+                   ? "the sink does not treat the source's delete events and tombstones as deletes"
+                   : target.deletes_missing);
   }
 
   std::optional<std::size_t> copy_column(const std::string& name) const {
@@ -217,7 +219,8 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
                                    const Target& target) {
   const comparison::End& end = plan.sources[source];
   const Table& copy = *plan.copy.table;
-  if (!target.refuses_repeats.empty()) return {target.refuses_repeats + ", so it cannot accept a resent row"};
+  if (!target.refuses_repeats.empty())
+    return {target.refuses_repeats + ", so it cannot accept the rows that a repair sends again"};
   if (!target.appends.empty()) return {target.appends + ", so it would add each row again"};
   if (layout.event_key.empty()) return {end.table->name + " has no key"};
   if (copy.columns.empty() && !target.creates_tables) return {"the sink does not create tables; create " + copy.name};

@@ -117,7 +117,7 @@ TEST_CASE("a repair is refused if the sink could not write its rows") {
   trace.sample.key.clear();
   CHECK(obstacles_for(trace).to_rows == "t has no key");
   target.refuses_repeats = "it inserts";
-  CHECK(obstacles_for(trace).to_rows == "it inserts, so it cannot accept a resent row");
+  CHECK(obstacles_for(trace).to_rows == "it inserts, so it cannot accept the rows that a repair sends again");
 }
 
 TEST_CASE("a key that the records do not keep cannot name a row") {

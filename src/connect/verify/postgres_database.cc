@@ -74,7 +74,8 @@ TaskResult<Definition> read_definition(postgres::Connection& connection, const s
   if (columns.empty()) return definition;
   const auto uses = map_items(columns, &postgres_catalog::Column::type);
   HW_ASSIGN(const auto types, postgres_catalog::resolve_types(connection, uses));
-  if (types.size() != columns.size()) return fatal("the server sent too few types of " + quoted_table);
+  if (types.size() != columns.size())
+    return fatal("the server did not return the data types of all columns of " + quoted_table);
   for (std::size_t i = 0; i < columns.size(); ++i) definition.columns.push_back(postgres_column(columns[i], types[i]));
   HW_ASSIGN(const auto indexes, postgres_catalog::read_indexes(connection, table));
   for (const postgres_catalog::Index& listed : indexes) {

@@ -259,9 +259,10 @@ bool Verification::is_repaired(const std::string& topic) const {
 }
 
 TaskResult<> Verification::close_gaps(const TableRoute& route, const Feed& feed, const std::set<std::string>& reasons) {
-  const std::string reason =
-      fmt::format("The source {} missed changes, and only the table of another sink was repaired: {}",
-                  feed.connector->connector_name(), *reasons.begin());
+  const std::string reason = fmt::format(
+      "The source {} missed changes, and only the table of another sink was repaired. This sink's table may still be "
+      "wrong; run `highwater connector verify --repair` for this sink too. Cause: {}",
+      feed.connector->connector_name(), *reasons.begin());
   for (const auto& [name, state] : environment_.configs.snapshot().connectors) {
     const auto is_own = [&sink = name](const Feed& known) { return known.sink->connector_name() == sink; };
     if (std::ranges::any_of(route.feeds(), is_own)) continue;

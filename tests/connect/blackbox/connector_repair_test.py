@@ -49,7 +49,7 @@ class Repairs(VerifyTest):
         self.assertEqual(self.verify("eu", "--repair"), {"public.eu + public.us -> world": EQUAL})
 
         self.postgres.run("INSERT INTO only_eu VALUES (3, 0), (4, 0)")
-        kept = "keep 2 rows that this pipeline is not known to have written; to delete such rows, add --delete-other-rows 2"
+        kept = "the repair keeps 2 rows that this pipeline is not known to have written; to delete such rows, add --delete-other-rows 2 (the maximum number to delete)"
         self.assertEqual(self.result("only-eu", "--repair", "--delete-other-rows", "1")[:2], ("different", kept))
         self.assertEqual(self.result("only-eu", "--repair", "--delete-other-rows", "2")[0], "equal")
         self.postgres.run("INSERT INTO eu VALUES (5, 0)")

@@ -84,8 +84,8 @@ class Verify(VerifyTest):
         self.capture("spans")
         self.lab.create("spans-copy", self.postgres.change_event_sink("spans_copy") | {"topics": "spans.public.spans"})
         self.assertEqual(self.result("spans-copy"), (
-            "different", "the records of the column span lack the number of months; to send the full value, add interval to the source's highwater.text.types",
-            "the records of the column at lack the time zone; to send the full value, add timetz to the source's highwater.text.types", "id=1: differs in span, at"))
+            "different", "the values of the column span may differ in the copy, because the change events lack the number of months; to send the full value, add interval to the source's highwater.text.types",
+            "the values of the column at may differ in the copy, because the change events lack the time zone; to send the full value, add timetz to the source's highwater.text.types", "id=1: differs in span, at"))
         self.lab.remove("spans")
         self.capture("spans", **{"highwater.text.types": "interval,timetz"})
         wait_for_states(self.lab.worker, "spans", "RUNNING", "RUNNING")

@@ -386,7 +386,8 @@ class Comparison {
           doubts_.push_back(fmt::format("the column {} cannot be compared, because {}", column.name, column.doubt));
     if (skipped_.size() > before)
       return restart(
-          "the comparison was restarted too often, because further columns that cannot be compared kept appearing");
+          "the comparison was restarted too often, because each attempt discovered more columns that cannot be "
+          "compared and had to be excluded");
     return {};
   }
 
@@ -464,7 +465,8 @@ class Comparison {
       if (!plan_.copy.fields[column].column) note_once("the copy has no column for " + plan_.columns[column].name);
     for (std::size_t i = 0; i < plan_.columns.size(); ++i)
       if (!plan_.columns[i].loss.empty() && (i < plan_.key_count || columns.contains(i)))
-        note_once(fmt::format("the records of the column {} lack {}", plan_.columns[i].name, plan_.columns[i].loss));
+        note_once(fmt::format("the values of the column {} may differ in the copy, because the change events lack {}",
+                              plan_.columns[i].name, plan_.columns[i].loss));
   }
 
   Route& route_;

@@ -357,7 +357,7 @@ class Repair {
         const std::size_t referenced = step.action == Step::Action::delete_rows ? tables_[step.table].referenced : 0;
         std::string note = "some rows were not repaired; see the logs of the source and the sink";
         if (referenced > 0)
-          note = fmt::format("keep {} that only the copy has, because of a foreign key from other rows",
+          note = fmt::format("the repair keeps {} that only the copy has, because of a foreign key from other rows",
                              rows_text(referenced));
         if (std::ranges::count(notes[step.table], note) == 0) notes[step.table].push_back(std::move(note));
       }

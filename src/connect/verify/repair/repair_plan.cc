@@ -137,18 +137,22 @@ class RepairPlanner {
   void leave(std::size_t table, std::string text) { plan_.omissions.push_back({table, std::move(text)}); }
 
   void keep(std::size_t table, std::uint64_t rows, std::string_view reason) {
-    if (rows > 0) leave(table, fmt::format("keep {} that only the copy has, because {}", rows_text(rows), reason));
+    if (rows > 0)
+      leave(table, fmt::format("the repair keeps {} that only the copy has, because {}", rows_text(rows), reason));
   }
 
   void plan_deletes(std::size_t table) {
     const TableFacts& facts = tables_[table];
     if (!may_delete(table)) return keep(table, extra_rows(facts), facts.delete_obstacle);
-    keep(table, facts.unaddressable_rows, "their keys are not valid in any source table");
+    keep(table, facts.unaddressable_rows, "their keys are not valid values for the key columns of any source table");
     keep(table, facts.unexamined_rows, "there are too many such rows to examine in one repair");
     const std::string others = rows_text(facts.other_rows) + " that this pipeline is not known to have written";
     const bool deletes_others = facts.other_rows > 0 && other_rows_ <= limit_;
     if (facts.other_rows > 0 && !deletes_others)
-      leave(table, fmt::format("keep {}; to delete such rows, add --delete-other-rows {}", others, other_rows_));
+      leave(table,
+            fmt::format(
+                "the repair keeps {}; to delete such rows, add --delete-other-rows {} (the maximum number to delete)",
+                others, other_rows_));
     if (facts.own_rows == 0 && !deletes_others) return;
     std::string text = "delete ";
     if (facts.own_rows > 0) text += rows_text(facts.own_rows) + " that this pipeline wrote";

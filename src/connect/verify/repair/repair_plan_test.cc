@@ -55,12 +55,14 @@ TEST_CASE("the rows of other writers are deleted only if all of them are within 
   for (const std::uint64_t limit : {0U, 2U})
     CHECK(planned(tables, limit) ==
           Lines{"1 a: delete 1 row that this pipeline wrote",
-                "a: keep 2 rows " + others + "; to delete such rows, add --delete-other-rows 3",
-                "b: keep 1 row " + others + "; to delete such rows, add --delete-other-rows 3",
-                "c: keep 50 rows that only the copy has, because it takes none"});
+                "a: the repair keeps 2 rows " + others +
+                    "; to delete such rows, add --delete-other-rows 3 (the maximum number to delete)",
+                "b: the repair keeps 1 row " + others +
+                    "; to delete such rows, add --delete-other-rows 3 (the maximum number to delete)",
+                "c: the repair keeps 50 rows that only the copy has, because it takes none"});
   CHECK(planned(tables, 3) == Lines{"1 a: delete 1 row that this pipeline wrote and 2 rows " + others,
                                     "1 b: delete 1 row " + others,
-                                    "c: keep 50 rows that only the copy has, because it takes none"});
+                                    "c: the repair keeps 50 rows that only the copy has, because it takes none"});
 }
 
 TEST_CASE("nothing is requested for a table whose rows cannot follow, nor for its children") {
