@@ -211,7 +211,7 @@ class Source(JdbcTest):
         refill = "TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('w'), ('x'), ('y'), ('z')"
         cases = {"refilled": (refill, {}, "its first and last rows have changed"),
                  "renewed": (refill, {"connection.user": USER, "query": "SELECT id FROM renewed", "topic.prefix": "q-renewed", "incrementing.column.name": "id"},
-                             "the table is new"),
+                             "the table was recreated or reloaded"),
                  "shortened": ("TRUNCATE {0}; INSERT INTO {0} (v) VALUES ('a')", {}, "its next id is 2"),
                  "rebuilt": ("ALTER TABLE {0} ADD w int FIRST, FORCE; DELETE FROM {0} WHERE id = 3; INSERT INTO {0} (v) VALUES ('d')", {"connection.user": USER}, None)}
         for name, (_, config, _) in cases.items():

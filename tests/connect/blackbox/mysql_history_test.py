@@ -82,7 +82,7 @@ class History(CaptureTest):
         self.stream("lost")
         self.remove("lost")
         history = [record["payload"] for record in self.lab.consume("lost-schema-history")]
-        for topic, records, words in (("empty", [], "has no records"), ("late", history[1:], "lacks a record before"), ("early", history[:-1], "lacks the last record")):
+        for topic, records, words in (("empty", [], "has no records"), ("late", history[1:], "lacks a record that"), ("early", history[:-1], "lacks the last record")):
             produce(self.lab.bootstrap, topic, records, "-p", "0")
             self.capture("lost", config={"schema.history.internal.kafka.topic": topic})
             self.fails("lost", f"The schema history topic {topic} {words}", "snapshot.mode=recovery")

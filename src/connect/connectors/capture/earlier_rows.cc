@@ -58,12 +58,11 @@ void EarlierRows::on_first_offset(const EarlierEvents& events, std::span<const C
         events.has_run && read == InSnapshot::yes && may_replace(name, TableEvent::doubtful_rows, options);
     if (events.has_run) stale_.insert(name);
     if (!is_replaced && log == Log::lost)
-      gaps.add(
-          name, TableEvent::doubtful_rows,
-          fmt::format("{} has events from before the connector's first offset (its topic has records of an earlier "
-                      "run). Changes between the two runs were not captured, so consumers may miss changes or "
-                      "keep rows that were deleted",
-                      name));
+      gaps.add(name, TableEvent::doubtful_rows,
+               fmt::format("{} has events from before the connector started without a stored offset (its topic has "
+                           "records of an earlier run). Changes between the two runs were not captured, so consumers "
+                           "may miss changes or keep rows that were deleted",
+                           name));
   }
   if (log == Log::complete) return;
   for (const std::string& topic : other_topics)
@@ -71,8 +70,9 @@ void EarlierRows::on_first_offset(const EarlierEvents& events, std::span<const C
         std::ranges::count(name, '.') == 1 && is_captured(name))
       gaps.add(name, TableEvent::dropped,
                name +
-                   " has events from before the connector's first offset (its topic has records of an earlier run), "
-                   "and no longer exists in the database");
+                   " has events from before the connector started without a stored offset (its topic has records of an "
+                   "earlier run), and no longer exists in the database, so consumers may keep the rows of the dropped "
+                   "table");
 }
 
 TaskResult<bool> EarlierRows::on_lost_log(const CapturedTable& table, Gaps& gaps) {

@@ -45,8 +45,11 @@ TaskResult<Decision> Gaps::on_event(const std::string& table, TableEvent event, 
   const Decision decision = decide(event, key, policy);
   if (decision.stops) {
     const bool needs_truncate = policy.is_merged && event != TableEvent::unrecoverable;
-    return stop_for(table,
-                    needs_truncate ? problem + ", and highwater.merged.tables forbids a truncate event" : problem);
+    return stop_for(table, needs_truncate
+                               ? problem +
+                                     ", and highwater.merged.tables forbids a truncate event, which the connector "
+                                     "would have to send so that consumers remove the table's outdated rows"
+                               : problem);
   }
   if (decision.truncates) on_read(table, Reread::replace);
   if (decision.is_gap) {
@@ -70,15 +73,15 @@ void Gaps::on_unsent(const std::string& table, const std::string& problem, std::
 }
 
 TaskResult<bool> Gaps::on_lost_log(const std::string& table, InSnapshot read) {
-  std::string problem = fmt::format("The log may have lost changes of {}", table);
+  std::string problem = fmt::format("The database's transaction log may have lost changes of {}", table);
   TableEvent event = TableEvent::lost_log;
   if (read == InSnapshot::no || options_.snapshot_queries.contains(table)) {
     problem += ", and the snapshot does not read all its rows";
     event = TableEvent::unrecoverable;
   } else if (options_.merges_topics && !options_.incomplete_tables.empty()) {
     problem +=
-        ", and a truncate event would also remove the rows of tables in highwater.incomplete.tables that are merged "
-        "into the same target table";
+        ", and the connector cannot correct that with a truncate event and a new snapshot: its transforms merge "
+        "tables, so the event would also remove the rows of the tables listed in highwater.incomplete.tables";
     event = TableEvent::unrecoverable;
   }
   HW_ASSIGN(const Decision decision, on_event(table, event, HasKey::yes, problem));

@@ -33,17 +33,18 @@ Keys selection_keys() {
        "fail,warn,skip"},
       {"highwater.copy", boolean, unset,
        "Copy mode, for consumers that replicate the tables: if a change produces no events (such as DROP TABLE), send "
-       "events that correct the copy, or fail. If false, only report a data gap in the status. Default: true with "
-       "skipped.operations=none."},
+       "a truncate event or a new snapshot so that the replicas stay correct; if that is not possible, fail the task. "
+       "If false, only report a data gap in the status. Default: true with skipped.operations=none."},
       {"highwater.incomplete.tables", list, unset,
-       "Regexes for the tables whose missed changes are reported in the status instead of failing the task when "
-       "highwater.copy=true."},
+       "With highwater.copy=true, the task fails if it cannot capture some changes of a table. For the tables that "
+       "match these regexes, it continues and reports a data gap in the status instead."},
       {"highwater.snapshot.altered.tables", list, unset,
        "Regexes for the tables to snapshot again when ALTER TABLE may have changed their values; default: all tables "
        "if highwater.copy=true."},
       {"highwater.merged.tables", boolean, unset,
-       "Set to true if a consumer merges several tables into one. Truncate events are then sent only for TRUNCATE "
-       "statements. Default: false for a new connector."},
+       "Set to true if a consumer merges several tables into one. The connector then sends truncate events only for "
+       "TRUNCATE statements, and not to clear a table that was dropped or is snapshotted again. Default: false, but a "
+       "connector whose transforms merge tables keeps true if its earlier runs used true."},
       {"snapshot.mode", string, "initial", "When to read the existing rows.",
        "initial,initial_only,no_data,always,when_needed,never,schema_only,exported"},
       {"snapshot.include.collection.list", list, unset, "Regexes for the full names of the tables to snapshot."},
@@ -123,7 +124,8 @@ Keys unused_keys() {
        "snapshot.query.mode.custom.name"},
       "It is used only by values of snapshot.mode or snapshot.query.mode that this connector does not support.");
   add_unused_keys(keys, {"signal.kafka.", "signal.consumer."},
-                  "Signals are read from the worker's cluster; see consumer.override.");
+                  "Signals are read from the worker's Kafka cluster. To configure that consumer, use settings with the "
+                  "prefix 'consumer.override.'.");
   add_unused_keys(keys, {"notification.", "custom.metric.tags", "openlineage."},
                   "To monitor the connector, see its status, offsets and log.");
   add_unused_keys(keys, {"table.ignore.builtin"}, "System tables are never captured.");

@@ -58,7 +58,9 @@ bool reads_added_table(const std::string& table, Gaps& gaps) {
   if (options.snapshot_mode == "no_data" || options.snapshot_mode == "always") return false;
   if (options.is_copy && !options.snapshot_queries.contains(table)) return true;
   gaps.add(table, TableEvent::gained_rows,
-           table + " has rows from before it was added to the filters; an incremental snapshot sends them");
+           table +
+               " has rows from before it was added to the filters, and these rows are missing from its topic; to send "
+               "them, request an incremental snapshot");
   return false;
 }
 

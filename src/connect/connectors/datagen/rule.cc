@@ -146,7 +146,8 @@ Result<void> read_options(const Node& type, const Json& options, Rule& rule) {
   std::deque<Node> holder(1);
   for (const Json& option : options.items())
     holder[0].fields.push_back({.name = "options", .type = &type, .default_json = option});
-  if (!serde::avro::encode_defaults(holder)) return failure("the options are too large");
+  if (!serde::avro::encode_defaults(holder))
+    return failure("the values in the \"options\" list are too large to encode; use fewer or smaller values");
   for (const serde::avro::RecordField& field : holder[0].fields) {
     if (!field.default_bytes)
       return failure(fmt::format("option {} is not a value of type {}", rule.options.size() + 1, type.full_name));

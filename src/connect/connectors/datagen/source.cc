@@ -145,7 +145,8 @@ Result<void> validate_offset(const SourceOffset& offset) {
   if (offset.partition[task_key].as_int().value_or(-1) < 0)
     return failure(fmt::format("The partition needs the numeric field {}", task_key));
   if (offset.offset[count_key].as_int().value_or(-1) < 0)
-    return failure(fmt::format("The offset needs {}, the number of records so far", count_key));
+    return failure(
+        fmt::format("The offset needs the numeric field {}, the number of records generated so far", count_key));
   return {};
 }
 

@@ -149,7 +149,8 @@ TaskResult<bool> Removals::search(Entry& entry) {
   if (search.next >= search.end && search.from <= search.start) {
     HW_TRY(gaps_.set_truncate(
         first.topic, "",
-        "the topic does not have the truncate event that marks the start of the table's new snapshot"));
+        "the topic does not have the truncate event that the source connector sends before a repeated snapshot of a "
+        "table, so the sink cannot tell which rows of the target table are outdated"));
     return true;
   }
   if (search.next >= search.end) {
@@ -176,9 +177,9 @@ TaskResult<bool> Removals::on_begin_found(const Entry& entry, const Record& even
   for (const std::string& table : targets_.tables_of(event)) {
     HW_ASSIGN(auto boundary, boundary_of(event));
     if (!boundary) {
-      HW_TRY(
-          gaps_.set_truncate(table, origin_of(event).name,
-                             "it is unknown which records of the topic's partitions precede the table's new snapshot"));
+      HW_TRY(gaps_.set_truncate(table, origin_of(event).name,
+                                "it is unknown which records of the topic's partitions precede the table's new "
+                                "snapshot, so the sink cannot tell which rows of the target table are outdated"));
       continue;
     }
     add({.partition = entry.partition,
@@ -230,8 +231,8 @@ TaskResult<bool> Removals::on_swept(Entry& entry, const Sweep::Result& result) {
   // Nobody has truncated the source table, so nobody expects this.
   if (result.presumed > 0 && !header_text(entry.truncation.event, reread_begin_header).empty()) {
     context_.log().warn(
-        "Removed {} rows from the table {}, because {} was read again without them. The removed rows include any that "
-        "an application had added directly to the target table",
+        "Removed {} rows from the table {}, because a new snapshot of {} did not contain them. The removed rows "
+        "include any that an application had added directly to the target table",
         result.presumed, entry.truncation.table, origin);
   }
   entry.obstacle.clear();

@@ -226,7 +226,11 @@ Sweep::Step Sweep::remove() {
   const auto catch_up = [this]() -> TaskResult<> {
     phase_ = Phase::later;
     HW_ASSIGN(const bool is_whole, add_later_ranges());
-    if (!is_whole) return retriable(fmt::format("Topic {} has lost records while it was read again", topic()));
+    if (!is_whole)
+      return retriable(
+          fmt::format("Records of topic {} were removed (for example by retention) while the sink was rereading the "
+                      "topic to apply a truncate event",
+                      topic()));
     while (!ranges_.empty()) HW_TRY(read_slice());
     return {};
   };

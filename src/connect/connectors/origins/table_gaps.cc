@@ -131,11 +131,12 @@ TaskResult<> TableGaps::check_adopted(const std::string& table, const std::strin
   if (adopted_.contains(table)) return {};
   HW_ASSIGN(const bool is_doubtful, may_be_merged(table, topic, origin, topics));
   if (is_doubtful) {
-    HW_TRY(store(
-        {table, std::string(adopted_gap)},
-        with_repair(fmt::format("The table has rows whose source table the sink does not know. If {} is not its only "
-                                "source table, a delete may have removed a row that had moved to another source table",
-                                origin.name))));
+    HW_TRY(store({table, std::string(adopted_gap)},
+                 with_repair(fmt::format(
+                     "The target table has rows whose source table the sink does not know. If only {} is written to "
+                     "this target, no data is lost. If several source tables are, rows may be missing: a delete in one "
+                     "source table may have removed the row of another that has the same key",
+                     origin.name))));
   }
   adopted_.insert(table);
   return {};

@@ -142,7 +142,10 @@ std::vector<RowChange> CopyMachine::changes_of(const Record& record) {
 
 TaskResult<RowChange> CopyMachine::plan_again(const Record& record) {
   std::vector<RowChange> changes = changes_of(record);
-  if (changes.size() != 1) return cannot_write(record, "the record no longer maps to a change of exactly one row");
+  if (changes.size() != 1)
+    return cannot_write(record,
+                        "the sink had postponed this record, and on retrying it could not convert it to an insert, "
+                        "update or delete of exactly one row; the target table may have been altered meanwhile");
   return std::move(changes.front());
 }
 
@@ -206,8 +209,9 @@ TaskResult<> CopyMachine::add_truncate(const RowChange& change) {
   HW_ASSIGN(const std::int32_t count,
             begins_reread(event) ? context_.partition_count(std::string(event.origin->topic)) : 1);
   if (count > 1)
-    return gaps().report_surplus(change.table, change.origin.name,
-                                 "cannot distinguish old rows from resent rows across several partitions");
+    return gaps().report_surplus(
+        change.table, change.origin.name,
+        "cannot distinguish outdated rows from the rows of the new snapshot, because the topic has several partitions");
   const auto keyed = options_.has_transactions ? next : later;
   return removals_.add_truncate(event, change.table, options_.rows == Rows::replaced ? keyed : now,
                                 options_.truncate_remedy);
@@ -370,7 +374,8 @@ TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal
   if (refusal.cause == Cause::table ||
       (change.is_captured && (refusal.cause == Cause::narrow || refusal.cause == Cause::conflict))) {
     constexpr std::string_view advice =
-        ". The table is at fault, so the record is not skipped: correct the table, and restart the task";
+        ". The table is at fault: the cause is the target table's definition or existing rows, so the record is not "
+        "skipped, regardless of errors.tolerance; correct the table, and restart the task";
     return cannot_write(record, fmt::format("{}{}", refusal.reason, refusal.has_remedy ? "" : advice));
   }
   const TaskResult<> skipped =

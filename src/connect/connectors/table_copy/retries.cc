@@ -105,14 +105,18 @@ TaskResult<> CopyMachine::give_up(const Entry& entry) {
 std::string CopyMachine::reason_to_wait() const {
   if (!waiting_.empty() && waiting_.oldest().is_conflict()) {
     const kafka::Partitions full = waiting_.full_partitions();
-    return fmt::format("A record waits for changes of other rows{}: {}",
-                       full.empty() ? "" : fmt::format(", and topic {} is not read meanwhile", full.begin()->topic),
-                       waiting_.oldest().refusal.reason);
+    return fmt::format(
+        "A record violates a constraint of the target table (such as a unique or foreign key), so it waits for changes "
+        "of other rows that may resolve the conflict{}: {}",
+        full.empty() ? "" : fmt::format(", and topic {} is not read meanwhile", full.begin()->topic),
+        waiting_.oldest().refusal.reason);
   }
   const auto is_long = [this](Time since) { return steady_ms() > since.steady_ms + options_.timeout_ms; };
   if ((!waiting_.empty() && is_long(waiting_.oldest().since)) ||
       std::ranges::any_of(stalled_, [&](const auto& table) { return is_long(table.second); }))
-    return "An update of a missing row waits until the source has sent the later changes of that row";
+    return "An update omits unchanged values, and refers to a missing row of the target table. The sink postpones the "
+           "update until the source has sent the later changes of that row, which may supply the values or delete the "
+           "row";
   return removals_.obstacle();
 }
 

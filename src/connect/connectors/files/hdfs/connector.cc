@@ -21,7 +21,9 @@ std::vector<ConfigKey> hdfs_keys() {
        "io.confluent.connect.hdfs3.json.JsonFormat,io.confluent.connect.hdfs3.string.StringFormat,"
        "io.confluent.connect.hdfs.parquet.ParquetFormat,io.confluent.connect.hdfs3.parquet.ParquetFormat"},
       refused_key("hdfs.authentication.kerberos",
-                  "Connect through a gateway that authenticates by hdfs.user.name or a client certificate.", "false"),
+                  "Instead of Kerberos, access HDFS through a gateway that authenticates by hdfs.user.name or a client "
+                  "certificate.",
+                  "false"),
       refused_key("topic.capture.groups.regex", "Use RegexRouter to choose the directory below topics.dir."),
       HW_CONNECTOR_TLS_KEYS("hdfs."),
       {"logs.dir", unused, unset,

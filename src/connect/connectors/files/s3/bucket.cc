@@ -70,7 +70,8 @@ class Bucket final : public storage::Store {
       auto removed = objects_->remove(path);
       if (removed || (removed.error().kind != Error::Kind::denied && !removed.error().is_locked())) return removed;
       can_remove_ = false;
-      context_.log().warn("Cannot delete old commits from the bucket: {}", removed.error().text);
+      context_.log().warn("Cannot delete the sink's obsolete metadata objects (in _commits) from the bucket: {}",
+                          removed.error().text);
       return {};
     });
   }

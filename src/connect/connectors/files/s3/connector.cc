@@ -30,7 +30,9 @@ std::vector<ConfigKey> s3_keys() {
   using enum KeyType;
   std::vector<ConfigKey> keys = {
       refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
-      refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
+      refused_key("s3.object.tagging.key.value.pairs",
+                  "Instead of tags, let S3 lifecycle rules and policies select the objects by their key prefix, the "
+                  "value of topics.dir."),
       older_key("s3.sse.key", "s3.sse.customer.key"),
       {"s3.endpoint", unused, unset, "Set the endpoint in store.url."},
       {"aws.s3.endpoint", unused, unset, "Set the endpoint in store.url."},

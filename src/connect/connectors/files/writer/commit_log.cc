@@ -38,7 +38,8 @@ std::vector<Upload> uploads_of(const Json& commit) {
 }
 
 std::unexpected<TaskError> overtaken(const std::string& directory) {
-  return retriable(fmt::format("another task has committed to {}", directory));
+  return retriable(
+      fmt::format("another task has committed files of the same partition meanwhile, as recorded in {}", directory));
 }
 
 }  // namespace

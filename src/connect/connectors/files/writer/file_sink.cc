@@ -122,8 +122,10 @@ class FileSink final : public SinkTask {
                             config_.text("partitioner.class").ends_with(".DefaultPartitioner")};
     HW_ASSIGN(const auto ends, find_file_ends(*store_, search));
     for (const auto& [index, file] : ends) {
-      context_.log().warn("{}-{} skips the records before offset {}, where the existing file {} ends", topic, index,
-                          file.end, file.path);
+      context_.log().warn(
+          "For {}-{}, the sink skips the records before offset {}, because existing files cover them; the last such "
+          "file is {}",
+          topic, index, file.end, file.path);
       partitions_.at({topic, index}).existing = file;
     }
     return {};
@@ -134,8 +136,9 @@ class FileSink final : public SinkTask {
     constexpr std::int64_t clock_skew_ms = 10'000;
     if (std::max<std::int64_t>(record.timestamp, 0) - clock_skew_ms <= file.modified_ms) return {};
     return fatal(fmt::format(
-        "Offset {} of {}-{} is newer than {}. If the topic was recreated, choose another topics.dir. If the existing "
-        "files already contain this record, stop the connector and reset its group to offset {}",
+        "Offset {} of {}-{} is newer than the existing file {}, by the record's timestamp, so the files may lack the "
+        "record although their names cover its offset. If the topic was recreated, choose another topics.dir. If the "
+        "existing files already contain this record, stop the connector and reset its group to offset {}",
         record.offset, record.topic, record.partition, file.path, file.end));
   }
 

@@ -129,7 +129,8 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
   using enum KeyType;
   keys.insert(
       keys.end(),
-      {refused_key("iceberg.catalog.io-impl", "Files are in S3, Google Cloud Storage, Azure or a local file system.",
+      {refused_key("iceberg.catalog.io-impl",
+                   "Only the FileIO implementations for S3, Google Cloud Storage, Azure and local files are supported.",
                    "org.apache.iceberg.aws.s3.S3FileIO,org.apache.iceberg.io.ResolvingFileIO,"
                    "org.apache.iceberg.gcp.gcs.GCSFileIO,org.apache.iceberg.azure.adlsv2.ADLSFileIO,"
                    "org.apache.iceberg.hadoop.HadoopFileIO"),
@@ -154,14 +155,18 @@ void add_storage_keys(std::vector<ConfigKey>& keys) {
                    "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider"),
        refused_key("iceberg.catalog.s3.remote-signing-enabled", "Use vended credentials.", "false"),
        refused_key("iceberg.catalog.s3.access-grants.enabled", "Use vended credentials.", "false"),
-       refused_key("iceberg.catalog.s3.write.tags.", "Use bucket rules that select by the table's prefix."),
+       refused_key(
+           "iceberg.catalog.s3.write.tags.",
+           "Instead of tags, let S3 lifecycle rules and policies select the objects by the table's key prefix."),
        refused_key("iceberg.catalog.encryption.", "Use iceberg.catalog.s3.sse.type."),
        {"iceberg.catalog.gcs.service.host", string, unset, "Custom Google Cloud Storage endpoint."},
        {"iceberg.catalog.gcs.oauth2.token", password, unset, "GCS token; default: the catalog's or the worker's."},
-       {"iceberg.catalog.gcs.no-auth", boolean, unset, "Send no token, as for an emulator."},
+       {"iceberg.catalog.gcs.no-auth", boolean, unset, "Disable GCS authentication, for example for an emulator."},
        {"iceberg.catalog.gcs.project-id", unused, unset, "Access to objects does not require a project id."},
-       {"iceberg.catalog.adls.sas-token.", password, unset, "SAS token for the account named in the suffix."},
-       {"iceberg.catalog.adls.connection-string.", password, unset, "Endpoint for the account named in the suffix."},
+       {"iceberg.catalog.adls.sas-token.", password, unset,
+        "SAS token of an Azure storage account; append the account to this setting's name."},
+       {"iceberg.catalog.adls.connection-string.", password, unset,
+        "Endpoint of an Azure storage account; append the account to this setting's name."},
        {"iceberg.catalog.adls.auth.shared-key.account.name", string, unset, "The account of the shared key."},
        {"iceberg.catalog.adls.auth.shared-key.account.key", password, unset,
         "Shared key of the storage account, used if there is no SAS token."}});

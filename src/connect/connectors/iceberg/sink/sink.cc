@@ -226,8 +226,9 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     const std::vector<std::string>& tables = (*route)->tables;
     if (tables.empty() && record.value.value.is_null()) {
       return unusable(
-          fmt::format("A tombstone of topic {} deletes a row, but has no route-field. Use DebeziumTransform, or "
-                      "delete.tombstone.handling.mode=rewrite with iceberg.tables.cdc-field=__deleted",
+          fmt::format("A tombstone of topic {} has no route-field, so the table to delete the row from is unknown. Use "
+                      "DebeziumTransform, or set delete.tombstone.handling.mode=rewrite in the ExtractNewRecordState "
+                      "transform together with iceberg.tables.cdc-field=__deleted",
                       record.origin->topic));
     }
     if (tables.empty() && ignores_unrouted()) return {};

@@ -47,7 +47,8 @@ TaskResult<std::optional<std::int64_t>> read_stored_rows(CatalogTable& table, co
     scanned.push_back(static_cast<std::size_t>(found - current.begin()));
   }
   ScannedFiles files(table);
-  const std::string unreadable = "Cannot read the unchanged values from the table: ";
+  const std::string unreadable =
+      "Cannot read the unchanged values that update events omit (such as TOAST columns) from the table: ";
   const auto snapshot = iceberg_scan::TableSnapshot::open(
       *json, metadata->refs.contains(branch) ? branch : "main", files,
       [&](const iceberg_scan::FileBounds& bounds) { return may_hold(bounds, wanted); });

@@ -201,7 +201,10 @@ TableWriter::Applied TableWriter::apply_delete(const RowChange& change) {
   if (!key && !change.event.row.value.is_null() && !has_plain_key) key = key_in(record.key);
   if (!key && is_optional) return Outcome(false);
   if (change.event.row.value.is_null() && has_plain_key && has_other_keys_)
-    return refusal({"it is a tombstone, but the keys of the records are not the values of the id column", true});
+    return refusal(
+        {"it is a tombstone, and its key does not identify the row to delete, because the keys of earlier records were "
+         "not the values of the id column",
+         true});
   if (!key) return refusal({"the row to delete is unknown: " + key.error().text, key.error().is_general});
   origins::Origin origin = change.origin;
   if (!origin.name.empty() && (record.origin->value || !has_delete_events_)) HW_TRY(note_deleter(record, origin));

@@ -82,7 +82,10 @@ TaskResult<> TableWriter::add_origin_column_for(const origins::Origin& origin) {
   for (int attempt = 0; attempt < max_removal_conflicts && !origin_column_; ++attempt) {
     const Field column = origin_column();
     if (find_field(layout_->schema.root, column.name) != nullptr)
-      return unusable(fmt::format("its column {} was not created by the sink; rename it", column.name));
+      return unusable(
+          fmt::format("its column {} was not created by the sink, which needs that name for the column that records "
+                      "each row's source table; rename the existing column",
+                      column.name));
     TableSchema schema = layout_->schema;
     schema.root.children.push_back(column);
     HW_TRY(change_schema(std::move(schema)));
@@ -172,7 +175,8 @@ TaskResult<TableOrigins> TableWriter::origins_after_commit(const State& state) {
   if (truncates_others || touches_others || drops_values ||
       (lacks_column && (!written_origins_.empty() || origin_column_in(table.schema)))) {
     return retriable(
-        fmt::format("Rows of another source table were written to the table {}; the uncommitted records are read again",
+        fmt::format("Another writer has added rows of a different source table to the table {}, or changed its schema, "
+                    "which conflicts with this task's pending commit; the uncommitted records are read again",
                     options_.name));
   }
   const auto& topics = state.offsets.topics;

@@ -125,11 +125,11 @@ std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partiti
   Marks& marks = task_.marks[{topic.name, partition}][topic.id];
   marks.raise(options_.name, {uuid_, property_key_, next});
   if (marks.tables.size() >= max_tables && !std::exchange(task_.has_full_marks, true)) {
-    task_.context.report_warning(
-        fmt::format("Topic {}, partition {} feeds {} tables or more. If the Iceberg catalog is restored from a backup, "
-                    "the sink detects lost commits only in that number of tables, those written most recently. After "
-                    "such a restore, reset the connector's offsets to write the lost records again",
-                    topic.name, partition, max_tables));
+    task_.context.report_warning(fmt::format(
+        "Topic {}, partition {} feeds {} tables or more. If the Iceberg catalog is restored from a backup, the sink "
+        "may not detect all lost commits, because it tracks no more tables than that (the most recently written ones). "
+        "After such a restore, reset the connector's offsets to write the lost records again",
+        topic.name, partition, max_tables));
   }
   const auto found = marks.tables.find(options_.name);
   return found != marks.tables.end() ? found->second.next : next;
@@ -272,8 +272,9 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
   if (record.offset + 1 == cursor.next && cursor.timestamp >= 0 && record.timestamp != cursor.timestamp) {
     return unusable(
         fmt::format("it has a different record for offset {} of topic {}, partition {} than Kafka has now, so the "
-                    "topic was truncated or restored. Records up to that offset were skipped. Create a connector with "
-                    "a new name, and set its offsets to the first record that the table lacks",
+                    "topic was truncated or restored. The sink has skipped the topic's current records up to that "
+                    "offset as already written. Compare the topic with the table to find the first record that the "
+                    "table lacks, create a connector with a new name, and set its offsets to that record",
                     record.offset, record.topic, record.partition));
   }
   if (record.offset < cursor.base && !cursor.is_skipping) {

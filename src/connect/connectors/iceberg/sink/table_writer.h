@@ -24,7 +24,8 @@
 namespace highwater::connect::iceberg {
 
 inline constexpr std::string_view truncate_remedy =
-    "Copy the source into a new table, through a topic with one partition";
+    "Take a new snapshot of the source table into a topic with one partition, and write that topic to a new Iceberg "
+    "table";
 
 // What the writers of a task share.
 struct TaskState {

@@ -169,8 +169,8 @@ Result<StoredOffsets> StoredOffsets::read(const TableMetadata& table, std::strin
   return failure(
       fmt::format("its branch {} was rolled back or replaced, and has no snapshot of this connector left. Stop the "
                   "connector and remove the table property {}. Then, to write all records again, reset the offsets "
-                  "with DELETE /connectors/NAME/offsets. To continue without those records, confirm the current "
-                  "offsets with PATCH /connectors/NAME/offsets",
+                  "with DELETE /connectors/NAME/offsets. To continue without the records that the branch has lost, "
+                  "send the connector's current offsets unchanged to PATCH /connectors/NAME/offsets",
                   branch, property));
 }
 

@@ -66,8 +66,10 @@ class UrlReader {
     // Confluent's and Debezium's connectors pass their own zone with each value.
     if (is_in("servertimezone,connectiontimezone,timezone", name)) return http::equals_ignoring_case(value, zone_);
     if (is_in(refused_parameters, name))
-      return failure(fmt::format(
-          "the parameter {} is not supported; name the server in the URL, and use user and password", given));
+      return failure(
+          fmt::format("the parameter {} is not supported; remove it, connect directly to the host and port in the URL, "
+                      "and authenticate with connection.user and connection.password",
+                      given));
     return read_security(name, word);
   }
 

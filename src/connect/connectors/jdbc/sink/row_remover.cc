@@ -137,10 +137,13 @@ class RowRemover final : public RemovalTarget {
     for (std::size_t limit = rest.size(); !rest.empty();) {
       const std::size_t count = std::min(limit, rest.size());
       HW_ASSIGN(const auto outcome, database_->attempt(rest.first(count), Database::Ending::stay_open));
-      if (!outcome) return retriable("the tables are being altered");
+      if (!outcome) return retriable("the target tables are being altered concurrently");
       const bool is_split = outcome->refusal && count > 1;
       if (!is_split && outcome->refusal && outcome->refusal->cause == Refusal::Cause::table)
-        problem_ = "a temporary table has refused a key: " + outcome->refusal->reason;
+        problem_ =
+            "the sink cannot insert a record's key into the temporary table that it uses to determine which rows a "
+            "truncate event removes: " +
+            outcome->refusal->reason;
       if (!is_split) rest = rest.subspan(count);
       limit = is_split ? count / 2 : 2 * count;
     }

@@ -223,12 +223,16 @@ TaskResult<bool> TableWriter::store_origins(const Change& change, Table& table, 
   HW_TRY(database_->end(Database::commit_if(is_stored)));
   // The first origin would take these rows for its own.
   if (commented == Database::Commented::busy && !table.origins.first.empty())
-    return retriable(fmt::format("a long transaction or query prevents the sink from setting the comment of {}", name));
+    return retriable(
+        fmt::format("a long transaction or query prevents the sink from setting the comment of {}, where it must "
+                    "record that the table has several source tables before it writes more rows",
+                    name));
   if (!is_stored) table.comment_at_ms = monotonic_ms() + comment_pause_ms;
   if (!is_stored && !table.origins.first.empty()) {
     context_.report_warning(
-        fmt::format("The sink may not set the comment of the table {}, where it records that the table has several "
-                    "source tables, so a truncate event of {} can also remove the rows of {}",
+        fmt::format("The sink is not permitted to set the comment of the table {}, where it records that the table has "
+                    "several source tables. Without that comment, a truncate event of {} can also remove the rows of "
+                    "{}. Give the sink's database user the right to set the table's comment",
                     name, table.origins.first, change.origin.name));
     HW_TRY(gaps_.report_missing_list(name));
   }

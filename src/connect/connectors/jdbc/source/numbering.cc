@@ -28,9 +28,10 @@ std::string IdStorage::to_text() const { return fmt::format("{},{},{}", table_fi
 Result<void> Numbering::follow(const IdRange& ids, std::optional<std::int64_t> offset) {
   // A sequence that has always been behind is not in use: the writers choose the ids.
   if (offset && ids.issued && *ids.issued < *offset && (*ids.issued >= ids.highest || ids.issued < issued_))
-    return failure(fmt::format("its sequence is at {}", *ids.issued));
+    return failure(fmt::format("its sequence is at {}, below that offset", *ids.issued));
   if (offset && ids.lowest <= *offset && is_replaced(storage_, ids.storage))
-    return failure(fmt::format("the table and its sequence are new, with ids from {}", ids.lowest));
+    return failure(
+        fmt::format("the table and its sequence are new (recreated or reset), with ids from {}", ids.lowest));
   storage_ = ids.storage;
   issued_ = ids.issued;
   return {};

@@ -155,7 +155,8 @@ Options read_options(Config& config) {
     config.reject("query", "cannot be combined with query.masked");
   if (!options.query.empty() && options.topic_prefix.empty())
     config.warn("topic.prefix",
-                "is empty, but names the topic for the query's rows; set it, or set the topic with a transform");
+                "is empty, but with a custom query it is used as the whole topic name; set it, or set the topic with a "
+                "transform");
   if (const auto zone = datetime::TimeZone::find(config.text("db.timezone"))) {
     options.zone = *zone;
   } else {

@@ -159,7 +159,8 @@ class PostgresReader final : public TableReader {
     for (const OpenTransaction& transaction : verdict.abandoned) {
       if (is_abandoned(transaction)) continue;
       context_->log().info(
-          "No longer waiting for {}. Rows that this transaction writes to {} later are read when it ends",
+          "No longer waiting for {}. The connector continues with newer rows. If this transaction still writes to {}, "
+          "its rows are read out of order, after it has committed",
           describe_transaction(transaction), title_);
       abandoned_.push_back({transaction.id, delivered_.time_us, seen_us, xids.integer(0, 0)});
     }

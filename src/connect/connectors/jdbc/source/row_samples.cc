@@ -75,35 +75,38 @@ std::optional<std::string> RowSamples::evidence_of_refill(const RowSamples& now,
   const Likeness last = compare(last_row, highest, now);
   const bool is_any_same = first == Likeness::same || last == Likeness::same;
   if (!is_any_same && now.rows.begin()->first < lowest)
-    return fmt::format("its ids restart at {}", now.rows.begin()->first);
+    return fmt::format("its ids restart at {}, below the lowest id seen before", now.rows.begin()->first);
   const bool are_both_new = !is_any_same && first != Likeness::missing;
   if (knows_identity) {
     if (!are_both_new && first != Likeness::replaced && last != Likeness::replaced) return std::nullopt;
-    return "the table is new, with different rows at the same ids";
+    return "the table was recreated or reloaded, with different rows at the same ids";
   }
   // Updates of a table's only row, or of the few rows of a queue, are no evidence.
   if (!are_both_new || lowest > first_id || now.rows.rbegin()->first == lowest) return std::nullopt;
-  return "its first and last rows have changed (if they were only updated, the PROCESS privilege lets the source "
-         "detect that)";
+  return "its first and last rows have changed, as if the table had been reloaded (if they were only updated, grant "
+         "the PROCESS privilege, which lets the connector distinguish updates from a recreated table)";
 }
 
 std::optional<std::string> RowSamples::evidence_of_restore(const RowSamples& now) const {
   if (rows.empty() || compare(rows.rbegin()->second, rows.rbegin()->first, now) < Likeness::half_changed)
     return std::nullopt;
-  return fmt::format("the server has restarted and the row with id {} has changed", rows.rbegin()->first);
+  return fmt::format(
+      "the server has restarted and the row with id {} has changed (it is the last row that the connector read, and "
+      "its id seems to have been reused)",
+      rows.rbegin()->first);
 }
 
 std::optional<std::string> RowSamples::evidence_of_low_ids(const RowSamples& now, std::int64_t offset) const {
   const auto after = now.rows.upper_bound(offset);
   if (rows.empty() || after == now.rows.begin()) return std::nullopt;
   if (const std::int64_t last = std::prev(after)->first; last > rows.rbegin()->first)
-    return fmt::format("a new row has the id {}, which is not above that offset", last);
+    return fmt::format("a new row has the id {}, which is not above that offset and would be skipped", last);
   // The newest rows may only have been deleted.
   if (now.rows.contains(rows.rbegin()->first)) return std::nullopt;
   if (now.rows.begin()->first < rows.begin()->first)
-    return fmt::format("its ids restart at {}", now.rows.begin()->first);
+    return fmt::format("its ids restart at {}, below the lowest id seen before", now.rows.begin()->first);
   if (compare(rows.begin()->second, rows.begin()->first, now) != Likeness::replaced) return std::nullopt;
-  return "its last row is gone and its first row was replaced";
+  return "its last row (by id) is gone and its first row was replaced, as if the table had been emptied and reloaded";
 }
 
 }  // namespace highwater::connect::jdbc_source

@@ -59,11 +59,10 @@ std::unexpected<TaskError> TableReader::cannot_read(TaskError error) const {
 }
 
 std::unexpected<TaskError> TableReader::ids_began_again(std::string_view evidence) const {
-  return cannot_read(
-      {.text = fmt::format(
-           "the offset is {}, but {}, so the table was restarted or restored; reset the connector's offsets, or set "
-           "this table's offset to the last delivered id with PATCH /connectors/NAME/offsets",
-           *delivered_.id, evidence)});
+  return cannot_read({.text = fmt::format("the offset is {}, but {}, so the table's ids were reset or the table was "
+                                          "restored from a backup; reset the connector's offsets, or set this table's "
+                                          "offset to the last delivered id with PATCH /connectors/NAME/offsets",
+                                          *delivered_.id, evidence)});
 }
 
 TaskResult<> TableReader::follow_samples(RowSamples now, std::int64_t server_start, IdIssuer issuer) {

@@ -168,7 +168,10 @@ class Editor {
     for (std::string& label : column.labels) {
       const bool ascii = std::ranges::all_of(label, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
       if (definition.encoded_labels && !column.charset.starts_with("utf8") && (wide || !ascii)) {
-        return failure("the column " + printable(column.name) + " has hexadecimal labels in " + column.charset);
+        return failure("the column " + printable(column.name) +
+                       " has ENUM or SET values written as hexadecimal literals, which the connector cannot decode "
+                       "from the character set " +
+                       column.charset);
       }
       label.erase(label.find_last_not_of(' ') + 1);
     }

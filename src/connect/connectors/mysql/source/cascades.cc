@@ -20,8 +20,10 @@ bool may_overlap(const std::vector<std::string>& left, const std::vector<std::st
 }
 
 std::string unlogged_key(const TableId& child) {
-  return fmt::format("A foreign key of {} changes its rows, and the server does not write those changes to the binlog",
-                     child.to_string());
+  return fmt::format(
+      "A foreign key of {} changes its rows through an ON DELETE or ON UPDATE action (such as CASCADE or SET NULL), "
+      "and the server does not write those changes to the binlog",
+      child.to_string());
 }
 
 bool is_read_again(const TableId& child, const Options& options) {

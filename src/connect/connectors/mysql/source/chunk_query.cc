@@ -59,7 +59,8 @@ std::string signal_table(const Options& options) {
 
 std::unexpected<TaskError> stuck() {
   return fatal(TaskError::Cause::no_row_order,
-               "the server compares and sorts its key values inconsistently; name another surrogate-key");
+               "the server orders the table's key values differently in WHERE and in ORDER BY; name another "
+               "surrogate-key in the signal");
 }
 
 }  // namespace

@@ -124,7 +124,8 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   if (wanted != no_history)
     return failure(selection.numbers.empty()
                        ? "lacks the last record that the connector's offset depends on"
-                       : fmt::format("lacks a record before its offset {}", selection.numbers.back()));
+                       : fmt::format("lacks a record that the schema change at Kafka offset {} depends on",
+                                     selection.numbers.back()));
   std::ranges::reverse(selection.numbers);
   return selection;
 }

@@ -115,8 +115,10 @@ TaskResult<> LogReader::verify(const Position& position) {
   for (const Event* event = nullptr; event == nullptr || !std::holds_alternative<FormatDescription>(event->body);) {
     const auto read = next(heartbeat_interval);
     if (!read && has_gap_ && started_by_gtid_)
-      return gap(fmt::format("The binlog after the GTIDs {:.500} was purged, or the server has other transactions. {}",
-                             position.gtids->text(), read.error().text));
+      return gap(
+          fmt::format("The binlog after the GTIDs {:.500} was purged, or the server's GTID history differs from the "
+                      "connector's offset. {}",
+                      position.gtids->text(), read.error().text));
     HW_ASSIGN(event, read);
   }
   if (started_by_gtid_) return {};

@@ -97,7 +97,8 @@ TaskResult<> LoggedStatements::follow(const Effect& effect, const Coordinates& a
   asked_.clear();
   if (effect.verb != Effect::Verb::drop_program || !last_answer_ || at >= last_answer_->second) return {};
   return report(last_answer_->first, at,
-                "a trigger, a view or a function was dropped before it could be checked for writes to captured tables");
+                "a trigger, a view or a function was dropped before the connector could check whether this statement "
+                "changed captured tables through it, so changes may have been missed");
 }
 
 }  // namespace highwater::connect::mysql_source

@@ -249,8 +249,10 @@ TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
   HW_ASSIGN(const std::string ddl, show_create(connection, id));
   HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
   if (const auto change = changed.find(id); change != changed.end())
-    return fatal(fmt::format("The server's current definition does not apply, because the table was changed at {}; {}",
-                             change->second.text(), capture::reset_remedy));
+    return fatal(
+        fmt::format("The server's current definition of the table cannot be used to decode older binlog events, "
+                    "because the table was changed at {}; {}",
+                    change->second.text(), capture::reset_remedy));
   context_.log().info("Took the definition of {} from the server", id.to_string());
   HW_TRY(add(id, ddl, position));
   if (!catalog_.find(id)) return fatal("The server's current definition cannot be read");

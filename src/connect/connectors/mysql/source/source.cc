@@ -251,8 +251,8 @@ class BinlogSource final : public CaptureTask {
     if (!options_.is_copy) {
       if (!options_.skips('d'))
         HW_TRY(gaps_.report(capture::Gaps::all_tables,
-                            "A new snapshot has replaced a lost part of the binlog, and sends no events for the rows "
-                            "that were deleted in that part"));
+                            "Part of the binlog is no longer available, so the connector takes a new snapshot instead. "
+                            "The snapshot sends no events for the rows that were deleted in that part"));
       return start_anew(connection);
     }
     const TaskResult<> recovered = schemas_->recover(stored);

@@ -180,8 +180,8 @@ Result<Value> Table::substitute(const capture::Column& column, std::optional<std
 
 void Table::report_adjusted_year(std::size_t cell) const {
   gaps_->on_unsent(full_name(),
-                   fmt::format("Events of {} have a year from 1970 to 2069 in place of one below 100 in the "
-                               "column {}; set enable.time.adjuster=false",
+                   fmt::format("Events of {} have a year from 1970 to 2069 where the database has a two-digit year (0 "
+                               "to 99) in the column {}; to send such years unchanged, set enable.time.adjuster=false",
                                full_name(), printable(definition_->columns[cell].name)));
 }
 

@@ -166,7 +166,9 @@ class ViewOpener {
     for (const auto& [xid, start] : doubtful) view.position.at = std::min(view.position.at, start);
     view.sees_later_commits = !doubtful.empty();
     if (last_ddl && *last_ddl >= view.position.at)
-      return retriable("An XA transaction committed and a table changed while the snapshot started");
+      return retriable(
+          "An XA transaction committed and a DDL statement ran while the snapshot was starting, so the snapshot has no "
+          "consistent binlog position and must start again");
     return {};
   }
 

@@ -144,8 +144,8 @@ TaskResult<> ChangeStream::handle(std::vector<Record>& records) {
 std::unexpected<TaskError> ChangeStream::diverged(Lsn lsn) {
   has_diverged_ = true;
   return fatal(
-      fmt::format("this server's log differs at {} from the one that was read up to the connector's offset {}, "
-                  "as after a restore",
+      fmt::format("this server's write-ahead log differs at {} from the one that was read up to the connector's offset "
+                  "{}; the server may have been restored from a backup",
                   format_lsn(lsn), format_lsn(position_.lsn)));
 }
 
@@ -282,8 +282,11 @@ TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, std
   if (table.has_deferrable_key) {
     DeferredRows& waiting = deferred_.try_emplace(table.relation.id, name, DeferredRows()).first->second.second;
     if (const auto taken = waiting.take(records, first); !taken)
-      HW_TRY(gaps_->report(name, fmt::format("The changes of {} at {} cannot be ordered by its DEFERRABLE key: {}",
-                                             name, format_lsn(message_.lsn), taken.error().text)));
+      HW_TRY(gaps_->report(
+          name, fmt::format(
+                    "The changes of {} at {} cannot be ordered safely for its DEFERRABLE key, which lets two rows have "
+                    "the same key within a transaction, so consumers that apply changes by key may lose rows: {}",
+                    name, format_lsn(message_.lsn), taken.error().text)));
   }
   number_events(name, records, first);
   if (appended || is_delivered_) return {};

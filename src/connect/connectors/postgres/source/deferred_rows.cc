@@ -41,8 +41,8 @@ Result<void> DeferredRows::take(std::vector<Record>& records, std::size_t first)
     const std::string_view operation = record.value.value.is_null() ? "" : part(record, field::op).as_string();
     if (has_overflowed_ && (operation == "u" || operation == "d") && !std::exchange(has_failed_, true))
       taken = failure(
-          "one transaction inserts or changes the keys of over 64 MiB of rows, which is more than the connector can "
-          "track, and then updates or deletes rows");
+          "one transaction updates or deletes rows after it has written over 64 MiB of rows with new keys (inserts or "
+          "key updates), which is more than the connector can buffer for reordering");
     if (operation == "t") *this = {};
     std::optional<Record> earlier = operation == "u" || operation == "d" ? extract(record) : std::nullopt;
     if (operation == "d") is_cancelled = earlier.has_value();

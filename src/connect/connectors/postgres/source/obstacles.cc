@@ -94,7 +94,11 @@ class Inspection {
       return true;
     }
     if (table.is_logged && mode == "filtered") {
-      add(name, fmt::format("The user cannot publish {}, which it does not own; let the owner do that", name), true);
+      add(name,
+          fmt::format("The database user cannot add {} to the publication, because the user does not own the table; "
+                      "ask the table's owner to add it",
+                      name),
+          true);
     } else if (is_expected_in_publication(table, options_) && (publication_ || mode != "disabled")) {
       // An empty table can be published later.
       const auto rows = connection_.query(fmt::format("SELECT FROM {} LIMIT 1", table.source()));

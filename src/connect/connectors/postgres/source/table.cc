@@ -240,8 +240,9 @@ Result<void> Table::append_events(const Change& change, const Origin& origin, st
     if (converted && loss_.empty() && change.after != nullptr && (*change.after)[cell].kind == Cell::Kind::text &&
         cells_[cell].type->loses((*change.after)[cell].text))
       loss_ = fmt::format(
-          "Events of {} lack the months, the time zone or the leading zeros of values in the column {}; to send the "
-          "exact values as text, list {} in highwater.text.types",
+          "Events of {} lack part of the values in the column {} (depending on its type: the months of an interval, "
+          "the time zone of a time, or the leading zeros of a bit string); to send the exact values as text, list {} "
+          "in highwater.text.types",
           full_name(), printable(column), cells_[cell].name);
   if (converted || !options_->substitutes_values) return converted;
   const Tuple before = without_bad_values(change.before);

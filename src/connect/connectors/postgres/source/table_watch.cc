@@ -483,7 +483,10 @@ TaskResult<> TableWatch::follow_streamed(Check& check, const CapturedTable& tabl
     known.has_events = true;
     if (!table.is_published) continue;
     if (change.id != table.relation.id) {
-      HW_TRY(on_event(check.connection, table, TableEvent::replaced, "Another table has had the name " + name));
+      HW_TRY(on_event(check.connection, table, TableEvent::replaced,
+                      "The captured table was replaced (dropped and recreated, or swapped by a rename): another table "
+                      "has had the name " +
+                          name));
     } else if (change.partition == StreamedTable::under_other_name) {
       HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
                       name + " was temporarily a partition of another table, and its events had another table's name"));
@@ -607,7 +610,7 @@ TaskResult<> TableWatch::on_created(postgres::Connection& connection, const Capt
   if (!is_used) return {};
   return on_event(
       connection, table, TableEvent::rebuilt,
-      "ALTER TABLE may have changed rows of the new table " + full_name(table.relation) + " without events");
+      "ALTER TABLE may have changed rows of the newly created table " + full_name(table.relation) + " without events");
 }
 
 TaskResult<> TableWatch::on_added_to_filters(Check& check, const CapturedTable& table) {

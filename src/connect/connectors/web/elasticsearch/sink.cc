@@ -185,7 +185,7 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
           "IDENTITY FULL on the source table prevents that",
           printable(action.unavailable.front()),
           is_refused ? "the server does not let the sink read the document"
-                     : "the index did not have the previous value");
+                     : "the index had no earlier version of the document with that value");
       result_.unmatched.emplace_back(action.change,
                                      Refusal{.reason = std::move(text), .cause = Refusal::Cause::missing_row});
     }
