@@ -116,7 +116,8 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
     return failure(fmt::format("The worker at {} cannot take over connectors. {}", workers.new_worker.url,
                                survey.new_cluster.is_highwater()
                                    ? "Upgrade it."
-                                   : "Name Highwater's worker with --url, and Apache's with --from, also for --back."));
+                                   : "Pass the URL of the Highwater worker in --url, and that of the Apache Kafka "
+                                     "Connect worker in --from. Do not swap them with --back."));
   survey.new_cluster.settings = properties_of((*stored)["settings"]);
   HW_ASSIGN(const Instances on_old, read_instances(workers.old_worker));
   HW_ASSIGN(const Instances on_new, read_instances(workers.new_worker));

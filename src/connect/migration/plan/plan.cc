@@ -72,8 +72,9 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   const std::string keys = evidence.on_new ? differing_keys(evidence) : "";
   if (keys.empty() && (has_groups || evidence.on_old->state() == "STOPPED")) return "";
   return fmt::format(
-      "{}, which had the worker {}. The --from cluster does not list that worker. If that worker did belong to the "
-      "--from cluster, {}.",
+      "{}, which had the worker {}. The --from cluster does not list that worker, so it seems to be a different "
+      "cluster. If it is the same cluster, confirm that both connectors are the same one as follows, and repeat the "
+      "command: {}.",
       taken, *origin.workers.begin(),
       keys.empty() ? "stop the old connector" : "give the old and the new connector the same values for " + keys);
 }
@@ -123,7 +124,8 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
     move_from(plan, forward_steps, stop_old);
   } else if (!evidence.on_new) {
     plan.reasons.emplace_back(
-        "It has moved, and was then deleted on the new cluster. To restore it, first run with --back.");
+        "It has moved, and was then deleted on the new cluster. Run this command with --back to restore it on the old "
+        "cluster; it can then be migrated again.");
   } else if (phase == Phase::starting) {
     move_from(plan, forward_steps, start_new);
   } else {
@@ -149,7 +151,8 @@ void plan_return_of_deleted(const Instance& on_old, const Cluster& old_cluster, 
   plan.progress.edited_keys = std::move(translation.edited_keys);
   plan.progress.state = "STOPPED";
   plan.notes.emplace_back(
-      "It was deleted on the new cluster, so the connector on the old cluster gets its offsets but remains stopped.");
+      "It was deleted on the new cluster, so the connector on the old cluster gets the offsets that the deleted "
+      "connector had reached, but remains stopped in case the deletion was meant to end it.");
   move_from(plan, back_steps, Phase::returning);
   plan.steps.insert(plan.steps.begin() + 1, create_new);
 }

@@ -141,7 +141,8 @@ class Translator {
                            is("signal.kafka.consumer.offset.commit.enabled", "true");
     if (!out_.commits_signals && value("signal.enabled.channels").contains("kafka"))
       out_.return_notes.emplace_back(
-          "This release of Debezium ignores the signals that its topic gets during the move.");
+          "This release of Debezium ignores the signals that are written to the Kafka signal topic while the connector "
+          "is being moved back.");
     if (value("signal.enabled.channels").contains("kafka") && !has("signal.kafka.groupId"))
       out_.differences.emplace_back(
           "If another connector reads its signal topic, first give this connector its own signal.kafka.groupId, or it "
@@ -152,8 +153,8 @@ class Translator {
       out_.differences.emplace_back(
           is("provide.transaction.metadata", "true")
               ? "With provide.transaction.metadata, its last transaction arrives again, even with exactly-once support."
-              : "Its last transaction may arrive again if it is compressed or a DDL statement, or ends with a "
-                "heartbeat.");
+              : "Its last transaction may arrive again if that transaction is compressed or is a DDL statement, or if "
+                "the connector's last offset was stored by a heartbeat record.");
     } else if (release < Release{2, 2}) {
       out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
     } else {

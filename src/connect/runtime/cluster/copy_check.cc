@@ -64,8 +64,10 @@ void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed)
         topic);
   if (risks.empty()) return;
   std::string& message = (parsed.errors.contains(copy_key) ? parsed.errors : parsed.warnings)[copy_key];
-  message += fmt::format("{}A copy needs truncate events to stay equal to its source table.{}",
-                         message.empty() ? "" : ". ", parsed.secrets.redact(risks));
+  message += fmt::format(
+      "{}In copy mode, the connector needs truncate events to keep each sink's target table equal to its source "
+      "table.{}",
+      message.empty() ? "" : ". ", parsed.secrets.redact(risks));
 }
 
 }  // namespace highwater::connect

@@ -32,9 +32,10 @@ std::optional<Config> with_inherited_merging(const ConnectorConfig& config, Sour
   const Json offset = context.offset(Json::object({{"server", config.own.text("topic.prefix")}}));
   if (!offset.contains("merged") && !is_offset_of_first_release(offset)) return std::nullopt;
   context.log().warn(
-      "{} is not set and is treated as true, as in earlier runs, because the transforms merge tables. Set it "
-      "explicitly: to false if only Highwater's JDBC and "
-      "Iceberg sinks write these topics to tables, otherwise to true",
+      "{} is not set and is treated as true, as in earlier runs, because the transforms merge tables into one topic. "
+      "With true, the connector sends truncate events only for TRUNCATE statements. Set it explicitly: to false if "
+      "only Highwater's JDBC and Iceberg sinks, which truncate only the rows of the affected source table, write these "
+      "topics to tables, otherwise to true",
       merged_tables_key);
   Properties values = config.own.values();
   values[merged_tables_key] = "true";

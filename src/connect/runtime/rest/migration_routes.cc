@@ -48,7 +48,8 @@ Reply list_migrations(Api& api, const Request& /*request*/) {
 
 Reply store_progress(Api& api, const Request& request) {
   HW_ASSIGN(const Json body, parse_body(request));
-  if (request.body.size() > max_progress_bytes) return api_error(413, "Migration progress is limited to 64 KiB");
+  if (request.body.size() > max_progress_bytes)
+    return api_error(413, "The request body with the migration's state must not exceed 64 KiB");
   const SourceOffset entry{Json::object({{"connector", request.parameter("name")}}), body.size() == 0 ? Json() : body};
   const auto written = api.environment().offsets.write(progress_owner, {&entry, 1});
   return written ? no_body(204) : api_error(503, written.error().text);

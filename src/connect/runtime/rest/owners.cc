@@ -128,7 +128,9 @@ ApiResult<Owners::Topics> Owners::list_topics() {
 ApiResult<> Owners::require_uses(const services::User& user, const ConnectorConfig& parsed) {
   Grants uses = uses_of(parsed);
   if (uses.size() > max_grants)
-    return api_error(400, fmt::format("A restricted connector may name at most {} topics", max_grants));
+    return api_error(400,
+                     fmt::format("A connector that is restricted to its owner's permissions may name at most {} topics",
+                                 max_grants));
   for (const auto& permission : as_permissions(uses)) HW_TRY(require(user, permission));
   HW_ASSIGN(const Topics topics, list_topics());
   // The worker creates the topics that it writes to.

@@ -72,7 +72,8 @@ class ConnectService final : public services::Service {
     out.gauge("highwater_connect_leader", "1 if this worker is the group leader.").add(view->is_leader ? 1 : 0);
     out.gauge("highwater_connect_workers", "Workers in the group.").add(view->workers.size());
     out.gauge("highwater_connect_generation", "Generation of the worker group.").add(view->generation);
-    out.gauge("highwater_connect_unassigned", "Connectors and tasks that wait for a worker that left.")
+    out.gauge("highwater_connect_unassigned",
+              "Connectors and tasks that stay unassigned in case their worker, which left the group, returns.")
         .add(view->waiting.size());
     const TaskEnvironment& environment = worker_->environment();
     for (const auto& [kind, log] :

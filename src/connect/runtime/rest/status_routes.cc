@@ -57,8 +57,9 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
     return services::held_problem(state.pause_cause, state.owner.grants, "connector", name);
   if (const std::string& phase = status["migration"].text();
       !phase.empty() && phase != "preparing" && phase != "moved" && state.target == TargetState::stopped)
-    return services::work_problem("stalled", "Its migration is unfinished, so it may be stopped on both clusters",
-                                  "If the command `connector migrate` has ended, repeat it");
+    return services::work_problem(
+        "stalled", "Its migration is unfinished, so it may be stopped on both clusters",
+        "If the command `connector migrate` is no longer running, repeat it to finish the migration");
   std::vector<const Json*> jobs{&status["connector"]};
   for (const Json& task : status["tasks"].items()) jobs.push_back(&task);
   const std::string word = services::name_in_command(name);
@@ -72,8 +73,9 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
     const std::int64_t idle_ms =
         wall_clock_ms() - std::max(since_ms.value_or(0), (*job)["last_progress_ms"].as_int().value_or(0));
     if (since_ms && idle_ms >= stalled_retry_ms && (*job)["state"].text() == state_name(JobState::running))
-      return services::work_problem("stalled", (*job)["last_error"].text(),
-                                    "Remove the cause, or stop or delete it. See: highwater connector show " + word);
+      return services::work_problem(
+          "stalled", (*job)["last_error"].text(),
+          "Remove the cause, or stop or delete the connector. See: highwater connector show " + word);
   }
   for (const Json* job : jobs)
     if ((*job)["retrying"] == true && (*job)["state"].text() == state_name(JobState::running))

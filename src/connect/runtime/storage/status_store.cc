@@ -170,7 +170,9 @@ Result<void> StatusStore::send_signal(const std::string& connector, const std::s
   std::unique_lock lock(mutex_);
   if (const auto found = signals_.find(connector); found != signals_.end()) {
     if (found->second.size() >= max_signals)
-      return failure(fmt::format("{} signals are waiting for the connector {}", max_signals, connector));
+      return failure(
+          fmt::format("The signal was refused, because the maximum of {} signals are waiting for the connector {}",
+                      max_signals, connector));
     for (const auto& entry : found->second) last = std::max(last, entry.second.sequence);
   }
   lock.unlock();

@@ -167,8 +167,10 @@ class BatchWriter {
     if (pipeline_.transform(record) != Verdict::keep) return;
     const std::string topic = std::exchange(record.topic, record.topic + cdc::empty_table_suffix);
     if (const auto encoded = pipeline_.encode(record); !encoded)
-      runner_.log().warn("SQL cannot infer the columns of {} before its first row: {}", topic,
-                         encoded.error().describe());
+      runner_.log().warn(
+          "Cannot register the schemas of the empty topic {}, so SQL statements cannot infer its columns before its "
+          "first row: {}",
+          topic, encoded.error().describe());
     if (const auto created = topics_.create(topic); !created)
       runner_.log().warn("Cannot create topic {} yet; it will be created when the table's first row is written: {}",
                          topic, created.error().text);

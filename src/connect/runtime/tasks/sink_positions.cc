@@ -178,15 +178,17 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
         "had not written all earlier records, rows may be outdated; if they come from a database source, correct them "
         "with `highwater connector verify --repair`",
         partition.topic,
-        is_recreated ? "was recreated, so changes that the table lacks may be lost"
-                     : "now has more partitions, so a key's new changes could overtake its earlier ones",
+        is_recreated
+            ? "was recreated, so changes in the old topic that were not yet written to the target table may be lost"
+            : "now has more partitions, so a key's new changes could overtake its earlier ones",
         is_recreated ? "reset its offsets with DELETE" : "set the offset of each new partition to 0 with PATCH"));
   }
-  return fatal(fmt::format(
-      "Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, stop the "
-      "connector, give it a new target, and reset its offsets with DELETE /connectors/NAME/offsets",
-      partition.topic, is_recreated ? "was recreated" : "now has more partitions", use.purpose,
-      use.orders_keys ? "be ignored in favour of" : "collide with"));
+  return fatal(
+      fmt::format("Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, "
+                  "stop the connector, configure a new destination for it (such as another table or index), and reset "
+                  "its offsets with DELETE /connectors/NAME/offsets",
+                  partition.topic, is_recreated ? "was recreated" : "now has more partitions", use.purpose,
+                  use.orders_keys ? "be ignored in favour of" : "collide with"));
 }
 
 bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const {
@@ -214,7 +216,7 @@ TaskResult<std::optional<std::int64_t>> SinkPositions::verify(kafka::Consumer& c
     // The group may have an offset of the earlier topic.
     HW_ASSIGN(entry.position.offset, start_of_new_partition(consumer, partition));
     if (entry.position.offset < position.offset) {
-      HW_TRY(task_result("Committing the start of " + describe(partition),
+      HW_TRY(task_result("Committing the log start offset of " + describe(partition),
                          consumer.commit({{partition, entry.position.offset}})));
     } else {
       entry.position.offset = position.offset;
@@ -293,7 +295,8 @@ TaskResult<std::int64_t> SinkPositions::fetch_tag(const kafka::Partition& partit
 }
 
 TaskResult<> SinkPositions::note_table(const kafka::Partition& partition, const std::string& table) {
-  return task_result("Storing the name of a table", tables_.add(partition, table));
+  return task_result("Storing in Kafka which target table the sink writes a partition to",
+                     tables_.add(partition, table));
 }
 
 TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std::string& table,
@@ -305,7 +308,8 @@ TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std
     HW_TRY(load());
     partitions = tables_.partitions_of(table);
   }
-  if (!partitions) return retriable("Reading the names of the tables failed: " + partitions.error().text);
+  if (!partitions)
+    return retriable("Reading from Kafka which target tables the sink has written failed: " + partitions.error().text);
   if (partitions->empty()) return false;
   HW_ASSIGN(const auto reader, context.open_reader());
   HW_ASSIGN(const std::vector<std::string> subscribed, reader->topics());
@@ -327,11 +331,12 @@ TaskResult<bool> SinkPositions::has_written(kafka::Consumer& consumer, const std
 
 // Those that were replaced while the sink did not subscribe to the partition's topic.
 TaskResult<> SinkPositions::report_replaced_tables(const kafka::Partition& partition) {
-  HW_ASSIGN(const auto tables, task_result("Reading the names of the tables", tables_.replaced(partition)));
+  HW_ASSIGN(const auto tables,
+            task_result("Reading from Kafka which target tables the sink has written", tables_.replaced(partition)));
   for (const std::string& table : tables) {
     const std::string reason = fmt::format(
-        "Rows may be missing: the table was dropped or replaced after the sink had stopped reading topic {}. Run "
-        "`highwater connector verify --repair`{}",
+        "Rows may be missing: the target table was dropped or replaced after the sink had stopped reading topic {}, so "
+        "that topic's earlier records were not written to the new table. Run `highwater connector verify --repair`{}",
         partition.topic,
         keeps_copy(offset_use()) ? ""
                                  : ". If the sink only adds rows, stop it, give it a new table, and reset the offsets");
@@ -374,8 +379,8 @@ TaskResult<> SinkPositions::move_in_restored(kafka::Consumer& consumer, const ka
   if (const auto done = consumer.commit({{partition, entry.position.offset}}); !done)
     return kafka_error("Committing the position in " + describe(partition), done.error());
   warn_(
-      fmt::format("The {} was restored up to offset {}; continuing at offset {}. The sink had written the deleted "
-                  "topic up to offset {}",
+      fmt::format("The {} was restored up to offset {}; continuing at offset {}. Before the topic was deleted and "
+                  "restored, the sink had delivered its records up to offset {}",
                   describe(partition), next.restored_end, entry.position.offset, left.position.offset));
   return {};
 }
@@ -449,10 +454,11 @@ TaskResult<std::int64_t> SinkPositions::start_of_new_partition(kafka::Consumer& 
                                                                const kafka::Partition& partition) {
   HW_ASSIGN(const std::int64_t start, first_offset(consumer, partition));
   if (start > 0)
-    HW_TRY(tolerate_gap(partition,
-                        fmt::format("The records of the new {} below offset {} were removed before they were read",
-                                    describe(partition), start),
-                        start));
+    HW_TRY(tolerate_gap(
+        partition,
+        fmt::format("The records of the newly created {} below offset {} were removed before they were read",
+                    describe(partition), start),
+        start));
   return start;
 }
 
