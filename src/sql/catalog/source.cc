@@ -150,7 +150,7 @@ SqlResult<Source> source_from_json(const Json& json) {
                 .is_view = json["view"].as_bool().value_or(false),
                 .has_envelope = json.contains("envelope")};
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
-    return invalid("The stored source is incomplete.");
+    return invalid("The stored definition of a stream or table lacks its name, topic or partition count.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
   for (Column& column : source.columns)
     column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));

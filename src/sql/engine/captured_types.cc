@@ -41,10 +41,12 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
              "results, use ROUND().";
     case interval:
-      return "intervals are stored without months, so they may compare differently from the database. Outside views "
-             "and PostgreSQL's protocol, an interval is a number of microseconds or a string.";
+      return "the months of an interval are converted to a fixed number of days, so intervals may compare differently "
+             "than in the database. Except in materialized views and in queries over PostgreSQL's protocol, an "
+             "interval is a number of microseconds or a string.";
     case opaque:
-      return "the database compares these values by their type, but here they are compared as text.";
+      return "the database compares these values by the rules of their data type, but this server compares them as "
+             "text.";
     case mysql_text:
       return "MySQL's usual collations ignore case, accents and often trailing spaces, and order an ENUM as it was "
              "declared. Comparisons, joins and groups here do not. Use LOWER(RTRIM()) on both sides.";
@@ -115,10 +117,11 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
   if (has_type(TypeKind::timestamp) || has_type(TypeKind::time))
     warnings.emplace_back("Times are rounded down to milliseconds, so those within one millisecond are equal.");
   if (const std::string keys = rounded_keys(table); !keys.empty())
-    warnings.push_back(fmt::format(
-        "A row is skipped if its key has more digits than {} can hold, such as microseconds. To keep such rows, "
-        "declare that column as STRING.",
-        keys));
+    warnings.push_back(
+        fmt::format("A row is skipped if its key has more digits than {} can hold (for example, a timestamp with "
+                    "microseconds). To keep such rows, "
+                    "declare that column as STRING.",
+                    keys));
   return warnings;
 }
 

@@ -429,10 +429,13 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     const std::string text =
         fmt::format("{} {} already exists.", kind_word(existing->kind), quote_identifier(statement.name));
     // ksqlDB's Java client recognizes the warning by its first two words.
-    if (statement.conditional) return Applied{.message = "Cannot add it again. " + text, .changed = false};
+    if (statement.conditional)
+      return Applied{.message = "Cannot add the stream or table again, so nothing was changed. " + text,
+                     .changed = false};
     return invalid(ErrorCause::duplicate_source, text + " Drop it, or use CREATE OR REPLACE.");
   }
-  if (!command.source) return invalid("The command has no definition of its source.");
+  if (!command.source)
+    return invalid("The command lacks the definition of the stream or table that it creates or alters.");
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
   HW_TRY(check_source(*source));

@@ -105,16 +105,18 @@ class LookupChooser {
     }
     if (possible.error().kind == ErrorKind::unavailable) return possible;
     if (gap == VersionGap::skipped && !reads_history_) return {};
-    const std::string remedy =
-        gap == VersionGap::merged
-            ? fmt::format("or recreate the table with '{}'='false'", versions_property)
-            : fmt::format("read the stream from its end, or accept the missing row versions with '{}'='true'",
-                          versions_property);
+    const std::string remedy = gap == VersionGap::merged
+                                   ? fmt::format("or recreate the table with '{}'='false'", versions_property)
+                                   : fmt::format(
+                                         "read only the stream's new records, or accept that earlier values of the "
+                                         "table's rows are missing with '{}'='true'",
+                                         versions_property);
     return invalid(fmt::format(
-        "A stream would join incorrect versions of {}, which {}. The table cannot be recomputed: {} Join the SELECT "
-        "that defines it as a subquery, {}.",
+        "Each stream record must join the row that {} had at the record's time, but that table {}. Its history cannot "
+        "be recomputed from its input either: {} Join the SELECT that defines the table as a subquery, {}.",
         quote_identifier(read->name),
-        gap == VersionGap::merged ? "combines delayed rows out of time order" : "has kept only some versions",
+        gap == VersionGap::merged ? "is not updated in time order, because some of its input rows arrive with a delay"
+                                  : "has kept only some of the earlier values of its rows",
         possible.error().text, remedy));
   }
 
@@ -208,7 +210,8 @@ class LookupChooser {
         return invalid(fmt::format("topic '{}' no longer has all of the table's input records.", source->topic));
     }
     if (!is_persistent_ && !reads_history_ && gap != VersionGap::merged && records > max_pushed_history)
-      return invalid("the table's input topics have too many records to read again for a push query.");
+      return invalid(
+          "the table's input topics have too many records for a push query to rebuild the table's history from them.");
     return {};
   }
 
@@ -255,8 +258,8 @@ SqlResult<void> check_not_recomputed(const std::string& table, const Engine& eng
   for (const auto& [id, query] : engine.queries()) {
     if (!query.plan->recomputed.contains(table)) continue;
     return invalid(
-        fmt::format("Query {} computes its own copy of {} to join earlier versions of the rows, and would not reflect "
-                    "the change. Terminate that query first.",
+        fmt::format("Query {} recomputes {} from its current definition, to join the values that its rows had in the "
+                    "past, and would not reflect the change. Terminate that query first.",
                     id, quote_identifier(table)));
   }
   return {};

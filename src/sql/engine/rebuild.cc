@@ -300,9 +300,10 @@ SqlResult<Applied> Engine::advance(const Command& command) {
     next_sources_.erase(next.target->name);
     query = std::move(next);
   } else {
-    return invalid(fmt::format(
-        "This step of replacing query {} cannot be applied, because the replacement is at a different stage.",
-        query.id));
+    return invalid(
+        fmt::format("The command to advance the replacement of query {} does not match the replacement's current "
+                    "stage, and was not applied. Another server may have advanced it already.",
+                    query.id));
   }
   ++applied_;
   return Applied{.message = fmt::format("Query {} was replaced.", query.id), .topics = query.topics()};

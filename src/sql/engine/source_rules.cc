@@ -100,7 +100,7 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
   if (existing.read_only && !replacement.read_only) return refuse("it is read-only");
   if (existing.has_envelope != replacement.has_envelope) return refuse("its ENVELOPE must stay the same");
   if (existing.is_view != replacement.is_view)
-    return refuse("a materialized view and another source cannot replace each other");
+    return refuse("a materialized view and an ordinary stream or table cannot replace each other");
   if (existing.kind != replacement.kind) return refuse("a stream and a table cannot replace each other");
   if (existing.topic != replacement.topic) return refuse("its topic must stay " + quote_string(existing.topic));
   if (!same_encoding(existing.key_format, replacement.key_format) || existing.window != replacement.window ||
@@ -134,7 +134,8 @@ SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, cons
   if (only_filters_table(running) && only_filters_table(replacement)) {
     if (text_without_filters(running) == text_without_filters(replacement)) return {};
     return refuse(
-        "it stores only the columns that it reads: WHERE may change only if the new query reads the same columns");
+        "the running query's state has only the columns that it reads, so WHERE may change only if the new query reads "
+        "the same columns");
   }
   if ((running.is_relational || replacement.is_relational) && !(running.is_stateless() && replacement.is_stateless()))
     return refuse("it has state, and uses SQL features beyond ksqlDB's dialect");

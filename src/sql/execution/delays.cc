@@ -69,22 +69,25 @@ void add_query_delays(const Plan& plan, QueryUse use, std::vector<Delay>& delays
   const auto needing = std::ranges::max_element(orders, {}, &StepOrder::need);
   std::string_view cause = needing->cause;
   if (cause.empty() && is_persistent && plan.analysis.kind == SourceKind::table && waits_for_writers(plan))
-    cause = plan.is_looked_up ? "a stream in another query looks up the table's versions"
-                              : "the table keeps all versions for streams that may join it";
+    cause = plan.is_looked_up ? "another query joins a stream to this table as of each record's time, which needs the "
+                                "table's updates in time order"
+                              : "the table writes every update of a row in time order, for streams that may join it";
   const auto merges_table = [&](const Step& step) {
     const auto* repartition = std::get_if<RepartitionStep>(&step.operation);
     return repartition != nullptr && repartition->merges_table() && !plan.omits(*repartition);
   };
   if (cause.empty() && is_persistent && std::ranges::any_of(plan.steps, merges_table))
-    cause = "the latest row of a table's key may be in any partition";
+    cause =
+        "producers may have written the same key to several partitions of an input table, and the latest row must be "
+        "found";
   if (!cause.empty()) {
     delays.push_back({Delay::Kind::writers, "", 0,
                       fmt::format("Rows wait for earlier rows from other partitions and queries, because {}.", cause)});
   }
   if (is_persistent && skips_versions(plan)) {
     delays.push_back({Delay::Kind::commit, "", 0,
-                      "Updates of a key are combined until the next commit, and only the latest is written, because no "
-                      "stream joins the table and needs the intermediate values."});
+                      "Updates of a key are combined until the next commit, and only the latest is written. The "
+                      "intermediate values are not needed, because no stream joins the table."});
   }
 }
 

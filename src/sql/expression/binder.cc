@@ -232,10 +232,10 @@ class Binder {
     function.depth = body.depth + called_depth_;
     function.is_deterministic = is_deterministic_;
     if (function.terms <= max_expanded_terms && function.depth <= max_expression_depth) return {};
-    return invalid(
-        fmt::format("Including the functions that it calls, a function may have at most {} terms in {} levels.",
-                    max_expanded_terms, max_expression_depth),
-        body.position);
+    return invalid(fmt::format("Including the functions that it calls, a function may have at most {} terms, and may "
+                               "be nested at most {} levels deep.",
+                               max_expanded_terms, max_expression_depth),
+                   body.position);
   }
 
  private:

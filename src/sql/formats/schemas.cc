@@ -96,8 +96,10 @@ SqlResult<void> check_result_fits(const Source& source, RecordPart part, const s
   HW_ASSIGN(Columns theirs, columns_of_schema(source, part, schema, NameCase::keep));
   if (source.format_of(part).unwrapped) theirs[0].name = own[0].name;
   if ((schema_text(theirs) + ",").starts_with(schema_text(own) + ",")) return {};
-  return invalid(fmt::format("The query's {} columns ({}) must be the first ones of the schema with the given id ({}).",
-                             part_name(part), schema_text(own), schema_text(theirs)));
+  return invalid(
+      fmt::format("The query's {} columns ({}) must match the first columns of the schema with the given id, whose "
+                  "columns are ({}).",
+                  part_name(part), schema_text(own), schema_text(theirs)));
 }
 
 bool has_declared_columns(const Source& source, RecordPart part, const serde::ParsedSchema& schema) {
@@ -188,10 +190,10 @@ SqlResult<void> check_registry(const Source& source, RecordPart part, const Regi
   if (registry->lookup(source.subject(part), schema)) return {};
   HW_ASSIGN(const auto problems, about_schema(source, part, registry->incompatibilities(source.subject(part), schema)));
   if (problems.empty()) return {};
-  return invalid(
-      fmt::format("The result's schema is incompatible with subject '{}': {}. Keep the earlier types with CAST, or "
-                  "write to a new topic: choose another name, or set KAFKA_TOPIC after a DROP.",
-                  source.subject(part), problems[0]));
+  return invalid(fmt::format(
+      "The result's schema is incompatible with subject '{}': {}. Keep the earlier types with CAST, or "
+      "write to a new topic: give the stream or table another name, or DROP it and create it with another KAFKA_TOPIC.",
+      source.subject(part), problems[0]));
 }
 
 SqlResult<void> register_schema(Source& source, RecordPart part, const RegistryPtr& registry) {

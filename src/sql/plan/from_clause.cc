@@ -94,8 +94,8 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
   if (join.using_columns.empty()) return {};
   if (!context_.rules.has_postgres_clauses)
     return invalid(
-        "JOIN ... USING is supported only in a newly created materialized view and in queries that are sent over "
-        "PostgreSQL's protocol. Write ON a.x = b.x.",
+        "JOIN ... USING is supported only in materialized views (except those that were first created by an older "
+        "release) and in queries that are sent over PostgreSQL's protocol. Write ON a.x = b.x.",
         at);
   if (join.using_columns.size() > max_key_terms)
     return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);

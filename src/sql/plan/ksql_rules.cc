@@ -17,7 +17,7 @@ SqlResult<void> check_sources(const Query& query, std::span<const RelationPtr> i
     if (use == QueryUse::persistent && source.window && source.kind == SourceKind::table) {
       return invalid(
           "The windows of a table that is declared over an existing topic never expire, so the query's state would "
-          "keep them all. To accept that, read the table in a subquery.",
+          "keep them all. To accept that, read the table in a subquery, where this check does not apply.",
           at);
     }
   }

@@ -25,7 +25,8 @@ SqlResult<RelationPtr> over_relation(const RelationPtr& input, const Exprs& call
   if (context.needs_stream && !input->changes && !appends) {
     return invalid(
         "In a stream, OVER must be in ascending order of event time, and cannot read later rows. Order by ROWTIME or "
-        "the column that WITH (TIMESTAMP=...) names, or create a table.",
+        "the column that WITH (TIMESTAMP=...) names, or create a table instead of a stream, with CREATE TABLE ... AS "
+        "SELECT.",
         calls[0]->position);
   }
   // A table can correct its rows, so it is right in any order of arrival.

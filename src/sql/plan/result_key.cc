@@ -58,7 +58,8 @@ class ResultKeyChooser {
     }
     if (wanted.empty() && is_persistent())
       return invalid(
-          "The result has one row, but a table needs a key. Add GROUP BY 1, and select 1 as a constant key column.",
+          "The result has one row, but a table needs a key. Select the constant 1 as a key column, and group by that "
+          "constant with GROUP BY 1.",
           position());
     for (const Exprs& column : wanted) {
       const ExprPtr expr = selected(column);
@@ -110,7 +111,7 @@ class ResultKeyChooser {
     if (first_error) return std::unexpected(*first_error);
     return invalid(
         "The result has updates, so it must be a table. To produce a stream, an outer join of streams needs WITHIN, or "
-        "time conditions in ON that are all true when the two rows have equal timestamps.",
+        "a time range in ON that includes a difference of zero between the two rows' timestamps.",
         position());
   }
 

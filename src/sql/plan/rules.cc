@@ -155,7 +155,7 @@ std::string_view standard_syntax(const Query& query, const Catalog& catalog, Pla
   if (has_term(expressions, is_standard_call)) return "it has an aggregate with DISTINCT or FILTER";
   if (has_term(expressions, [](const ExprPtr& it) { return is_over(*it); })) return "it has OVER";
   for (const Join& join : query.joins) {
-    if (has_further_conditions(join)) return "a join has no condition, or several";
+    if (has_further_conditions(join)) return "a join has no ON condition, or one with several terms combined by AND";
     if (!join.within && is_stream(query.from, catalog) && is_stream(join.right, catalog))
       return "it joins streams without WITHIN";
   }
@@ -227,9 +227,9 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   if (!first.keeps_record_keys || (!has_filter && std::ranges::none_of(named_sources(query), is_windowed_result)))
     return std::nullopt;
   const bool is_postgres = !first.session_zone.empty();
-  const std::string_view cause = has_filter
-                                     ? "it has an aggregate with a FILTER clause and is not valid under ksqlDB's rules"
-                                     : "it reads a windowed table in a way that ksqlDB refuses";
+  const std::string_view cause =
+      has_filter ? "it has an aggregate with a FILTER clause, and planning it under ksqlDB's rules failed"
+                 : "it reads a windowed table in a way that ksqlDB refuses";
   Rules rules = rules_of({.extended = true, .standard = true, .postgres = is_postgres}, first.version,
                          is_postgres ? first.cause : cause);
   rules.session_zone = first.session_zone;

@@ -36,9 +36,10 @@ SqlResult<void> check_shared_results(const Plan& plan, const IsResult& is_result
     };
     if (table.source->kind == SourceKind::table && table.source->partitions > 1 &&
         std::ranges::any_of(plan.analysis.sources, is_its_stream) && is_result(table.source->topic)) {
-      return invalid("A query writes topic '" + table.source->topic +
-                     "', so it cannot be read both as a stream and as a table in the order of time. Copy the stream "
-                     "with CREATE STREAM ... AS SELECT, and join the copy.");
+      return invalid(
+          "A query writes topic '" + table.source->topic +
+          "', so its records may be out of time order, and one query cannot sort them both as a stream and as a table. "
+          "Give the stream its own topic with CREATE STREAM ... AS SELECT, and join that stream.");
     }
   }
   return {};

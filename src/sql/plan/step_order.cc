@@ -6,8 +6,10 @@
 namespace highwater::sql {
 namespace {
 
-constexpr StepOrder for_lookup{OrderNeed::time, "a stream looks up the table's versions"};
-constexpr StepOrder for_later_lookups{OrderNeed::time, "the table keeps all versions for streams that may join it"};
+constexpr StepOrder for_lookup{OrderNeed::time,
+                               "each stream record joins the row that the table had at the record's time"};
+constexpr StepOrder for_later_lookups{
+    OrderNeed::time, "the table writes every update of a row in time order, for streams that may join it"};
 constexpr StepOrder for_function{OrderNeed::time, "its result depends on the order of the rows"};
 constexpr StepOrder for_ttl{OrderNeed::time, "its state expires by event time"};
 

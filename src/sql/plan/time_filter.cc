@@ -80,7 +80,10 @@ std::optional<Comparison> isolate_clock(Comparison it, bool takes_dates, const C
 SqlResult<ExprPtr> in_milliseconds(const ExprPtr& time, const RelationNode& input, const RelationContext& context) {
   HW_ASSIGN(const BoundExpr bound, context.bind(time, input));
   if (const Expr* call = varying_call(*time, input, context.catalog))
-    return invalid("The current time cannot be compared with " + call->text + ".", call->position);
+    return invalid(
+        "The current time cannot be compared with a value that varies between evaluations, here the result of " +
+            call->text + ".",
+        call->position);
   if (bound.type().is_numeric()) return time;
   HW_ASSIGN(const ExprPtr timestamp, cast_to(time, TypeKind::timestamp));
   HW_TRY(context.bind(timestamp, input));
@@ -140,8 +143,10 @@ SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catal
   if (const auto* join = std::get_if<RelationNode::Join>(&node.operation)) condition = join->condition;
   if (reads_clock(condition, catalog)) {
     return invalid(
-        "This condition on the current time cannot expire rows from the table. Write terms such as time > NOW() - "
-        "INTERVAL '1' HOUR, joined by AND. To test each row only once, use UNIX_TIMESTAMP().",
+        "A condition on the current time must remove rows as they get older, but in this form it cannot expire rows "
+        "from the table. Write terms such as time > NOW() - "
+        "INTERVAL '1' HOUR, joined by AND. To test each row only once, when it arrives, use UNIX_TIMESTAMP() instead "
+        "of NOW().",
         condition->position);
   }
   for (const RelationPtr& input : node.inputs) HW_TRY(check_clock_terms(*input, catalog));

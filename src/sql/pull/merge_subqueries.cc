@@ -92,8 +92,10 @@ SqlResult<SourcePtr> describe_result(const Analysis& inner, const Catalog& catal
   for (const ResultColumn& column : inner.columns) {
     HW_ASSIGN(const BoundExpr bound, bind_expression(*column.expr, scope));
     if (const Expr* call = varying_call(*column.expr, *input, catalog))
-      return invalid(fmt::format("A pull query on a stream can select {} only outside its subqueries.", call->text),
-                     call->position);
+      return invalid(
+          fmt::format("{} is not allowed in a subquery of a pull query on a stream. Move it to the outer SELECT.",
+                      call->text),
+          call->position);
     if (!is_system_column(column.name)) result->columns.push_back({column.name, bound.type()});
   }
   return result;
@@ -112,7 +114,7 @@ SqlResult<Query> merge_subqueries(const Query& query, const Catalog& catalog) {
     return source && source->kind == SourceKind::table;
   };
   if (repeats_rows(query, catalog) && std::ranges::all_of(named_sources(query), is_table))
-    return invalid("A scan of a table cannot have a table function.", query.from.position);
+    return invalid("A pull query on a table cannot use a table function, such as EXPLODE.", query.from.position);
   if (!query.from.query) return outer;
   HW_TRY(check_mergeable(*query.from.query, catalog));
   Query subquery = *query.from.query;

@@ -44,7 +44,7 @@ TEST_CASE("a pull query looks up keys through subqueries that filter and project
   CHECK(schema_text(plan.columns) == "`A` BIGINT, `KSQL_COL_0` INTEGER");
   CHECK(plan_text("SELECT V FROM (SELECT A FROM T)").error().text.contains("V cannot be resolved"));
   CHECK(plan_text("SELECT * FROM (SELECT A FROM T LIMIT 1)").error().text.contains("only filter and project"));
-  CHECK(plan_text("SELECT * FROM (SELECT RANDOM() FROM T)").error().text.contains("only outside"));
+  CHECK(plan_text("SELECT * FROM (SELECT RANDOM() FROM T)").error().text.contains("not allowed in a subquery"));
   std::string doubling = "T";
   for (int i = 0; i < 30; ++i) doubling = "(SELECT V + V AS V FROM " + doubling + ")";
   CHECK(plan_text("SELECT V FROM " + doubling).error().text.contains("at most 100000 terms"));

@@ -86,7 +86,9 @@ void CommandLog::adopt_key(const CommandKey& key) {
   if (trust_.key) return;
   trust_.key = key;
   if (!key.adopts && state_.sequence >= 0 && unreadable_.empty())
-    unreadable_ = "An unsigned command was applied while another server enabled command signing. Restart this server.";
+    unreadable_ =
+        "This server applied an unsigned command before it learned that another server had enabled command signing, so "
+        "their states may differ. Restart this server.";
 }
 
 // Blocks the log while the cluster is down: without the key, no record can be judged.

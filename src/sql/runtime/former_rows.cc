@@ -91,7 +91,8 @@ class FormerRowDeleter {
       }
       if (bytes_ > max_former_key_bytes)
         return invalid(
-            fmt::format("The earlier records were not deleted, because their keys need more than {} MiB of memory",
+            fmt::format("The rows that a terminated query left in the topic were not deleted, because collecting their "
+                        "keys for tombstones needs more than {} MiB of memory",
                         max_former_key_bytes >> 20));
       std::erase_if(unread, [&](const kafka::Partition& partition) {
         return consumer.position(partition).value_or(-1) >= ends.at(partition);
@@ -127,14 +128,17 @@ class FormerRowDeleter {
       auto producer = kafka::Producer::open(config, settings_.runtime);
       written = producer ? producer->init_transactions() : std::unexpected(producer.error());
       HW_ASSIGN(const TableWriter current, former_writer());
-      if (current.group != writer_.group) return unavailable("Another statement has used the topic in the meantime");
+      if (current.group != writer_.group)
+        return unavailable(
+            "A concurrent statement started another query on the topic before the earlier rows were deleted");
       if (written) written = write_tombstones_with(*producer);
       if (written) return {};
       if (written.error().kind != kafka::Error::Kind::fenced)
         return cluster_error("Cannot write to the topic", written.error());
     }
     return unavailable(
-        "Concurrent SQL statements on the same topic repeatedly interrupted the deletion of the earlier rows");
+        "Concurrent SQL statements on the same topic repeatedly interrupted the deletion of the rows that a terminated "
+        "query left in it");
   }
 
   kafka::Result<void> write_tombstones_with(kafka::Producer& producer) const {
@@ -173,7 +177,10 @@ SqlResult<void> await_stop(const std::string& group, kafka::Admin& admin, Instan
     if (facts ? facts->members.empty() : facts.error().code == api::wire_code(api::ErrorCode::group_id_not_found))
       return {};
     if (!facts) return cluster_error("Cannot describe the earlier query's group", facts.error());
-    if (io::has_passed(deadline)) return unavailable("A server is still a member of the earlier query's group");
+    if (io::has_passed(deadline))
+      return unavailable(
+          "The terminated query that wrote the topic may still be running: a server is still a member of its consumer "
+          "group");
   }
 }
 
@@ -216,8 +223,8 @@ void note_ended_tables(const LogState& before, CommandLog& commands, Clients& cl
     const kafka::BlockingScope blocking;
     if (const auto noted = note_end(topic, writer->second.group, commands, clients, deadline); !noted)
       log.warn(
-          "Cannot record the end offsets of topic '{}', so a table that is created on this topic later will still "
-          "contain the rows that the terminated query {} wrote. {}",
+          "Cannot record the end offsets of topic '{}', which are needed to identify and delete the rows of the "
+          "terminated query {}. A table that is created on this topic later will still contain those rows. {}",
           topic, id, noted.error().text);
   }
 }

@@ -105,7 +105,8 @@ bool Replacements::follow_sources(const PersistentQuery& query, const LogState& 
   SqlResult<void> renewed = has_moved_keys ? follow_partitions(query) : follow_columns(query, state.engine);
   if (renewed || renewed.error().kind == ErrorKind::unavailable) return renewed.has_value();
   std::string& text = renewed.error().text;
-  if (has_moved_keys) text = "The query cannot continue with the new partitions. " + text;
+  if (has_moved_keys)
+    text = "The query cannot continue with the new partitions that were added to a source topic. " + text;
   if (std::exchange(watches_[query.id].refusal, text) != text) queries_.warn(query, text);
   return true;
 }

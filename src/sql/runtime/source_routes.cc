@@ -96,10 +96,11 @@ SqlResult<std::string_view> partitioner_of_state(const PersistentQuery& query, c
   // Keys with windows come from Kafka Streams, unless they show otherwise.
   if (matching.size() == 1 || (!matching.empty() && (reads_state || (source.window && matching[0].name == java))))
     return matching[0].name;
-  return invalid(fmt::format("The query cannot be rebuilt, and the keys of topic '{}' {}", source.topic,
-                             matching.empty()
-                                 ? "do not match the default partitioner of any one client."
-                                 : "are too few to identify their partitioner. RESUME the query when there are more."));
+  return invalid(fmt::format(
+      "The query cannot be rebuilt, and the keys of topic '{}' {}", source.topic,
+      matching.empty()
+          ? "are not all in the partitions that the default partitioner of any one client library would choose."
+          : "are too few to identify their partitioner. RESUME the query when there are more."));
 }
 
 }  // namespace

@@ -48,8 +48,10 @@ SqlResult<Json> assert_topic(Session& session, const Statement& statement) {
     const std::string name = upper_case(property.name);
     const auto number = whole_number<std::int32_t>(property.value->text);
     if (!number || statement.negated || (name != "PARTITIONS" && name != "REPLICAS"))
-      return invalid("ASSERT TOPIC can check the numbers PARTITIONS and REPLICAS of a topic that exists.",
-                     property.position);
+      return invalid(
+          "ASSERT TOPIC accepts only the properties PARTITIONS and REPLICAS, with integer values, and none with NOT "
+          "EXISTS.",
+          property.position);
     wanted[name] = *number;
   }
   ClusterEnvironment environment(*session.clients, nullptr);

@@ -223,9 +223,10 @@ void renew_readers(Session& session, const Statement& statement, Applied& applie
 void await_replacement(Session& session, const PersistentQuery& query, Applied& applied) {
   const std::string name = quote_identifier(query.target->name);
   if (query.target->derived && !session.state->table_writers.contains(query.target->topic))
-    applied.warnings.push_back(fmt::format(
-        "Topic '{}' may have rows from other producers, so rows that {} no longer has are not deleted from the topic.",
-        query.target->topic, name));
+    applied.warnings.push_back(
+        fmt::format("Topic '{}' may have rows from other producers, so no tombstones are written for the rows that the "
+                    "new definition of {} no longer produces.",
+                    query.target->topic, name));
   // `apply` does not wait for each of its views in turn.
   if (session.replaced_query || !session.backend.replacements.await(query.id))
     applied.warnings.push_back(

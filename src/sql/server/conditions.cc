@@ -37,10 +37,11 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
   }
   const auto& noted = session.state->record_errors;
   if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query))))
-    found.push_back({incomplete, &query, "has skipped records or values", "SHOW QUERIES shows the last cause."});
+    found.push_back({incomplete, &query, "has skipped records or values", "SHOW QUERIES shows the most recent error."});
   if (!query.expired.empty())
     found.push_back({incomplete, &query, "lacks input that had expired when it started",
-                     fmt::format("The input was in topic '{}'.", *query.expired.begin())});
+                     fmt::format("Records of topic '{}' had been deleted before the query could read them.",
+                                 *query.expired.begin())});
 }
 
 // Follows topics, because INSERT INTO and a second declaration also connect queries.

@@ -289,8 +289,9 @@ class DefinitionPlanner {
       declared.query_id = candidates[0]->id;
       if (request_["prunes"] != Json(true) || candidates.size() > 1 || !continued.insert(declared.query_id).second)
         return invalid(
-            fmt::format("Query {} has the same source and target, but a different statement. To continue that query "
-                        "with this statement, change one such statement at a time, and apply it with --prune sql. To "
+            fmt::format("Query {} has the same source and target, but a different statement. To replace that query's "
+                        "statement with this one, apply with --prune sql, which allows the old statement to be "
+                        "removed, and change only one statement with this source and target at a time. To "
                         "run both, give this statement a QUERY_ID.",
                         declared.query_id));
     }

@@ -77,7 +77,8 @@ SqlResult<FormerRows> HeadlessMode::empty_table(const FileChange& change, Enviro
   HW_ASSIGN(FormerRows former, delete_former_rows(*command->source, backend_.settings, backend_.commands, *clients_));
   const Logger& log = backend_.context.log();
   if (former.deleted > 0)
-    log.info("{}: Deleted {} rows of the earlier query of {}", path_, former.deleted, change.statement.name);
+    log.info("{}: Deleted {} rows that an earlier query had written to the topic of {}", path_, former.deleted,
+             change.statement.name);
   if (!former.warning.empty()) log.warn("{}: {}", path_, former.warning);
   return former;
 }

@@ -119,7 +119,10 @@ class QueryRequest {
       HW_ASSIGN(sort_, plan_sort(query_, catalog()));
     }
     if (open_->is_pull && source->kind == SourceKind::table) return pull();
-    if (is_forwarded()) return invalid("Only pull queries on tables are forwarded.");
+    if (is_forwarded())
+      return invalid(
+          "This request is marked as forwarded by another SQL server, but only pull queries on tables can be "
+          "forwarded.");
     return push();
   }
 

@@ -137,11 +137,11 @@ class FilePlanner {
       const auto candidates = candidates_for(*statement);
       if (candidates.empty() || !chosen_query_id(*statement).empty()) continue;
       if (candidates.size() == 1 && successors.emplace(candidates[0]->id, statement).second) continue;
-      return invalid(
-          fmt::format("It is unclear whether this statement continues query {0}, because several statements with this "
-                      "source and target were changed. Change one at a time, or add TERMINATE {0};",
-                      candidates[0]->id),
-          statement->position);
+      return invalid(fmt::format("It is unclear whether this statement is the new definition of query {0}, because "
+                                 "several statements with this "
+                                 "source and target were changed. Change one at a time, or add TERMINATE {0};",
+                                 candidates[0]->id),
+                     statement->position);
     }
     for (const auto& [id, statement] : successors) match(*statement, id);
     return {};
@@ -231,8 +231,9 @@ class FilePlanner {
       SqlResult<void> replaced = add(std::move(change));
       if (!replaced && replaced.error().kind == ErrorKind::invalid)
         replaced.error().text = fmt::format(
-            "This statement cannot continue query {0}. {1} To start it without its state, add TERMINATE {0};", id,
-            replaced.error().text);
+            "This statement cannot replace query {0} and keep its state. {1} To start a new query with empty state, "
+            "add TERMINATE {0};",
+            id, replaced.error().text);
       HW_TRY(replaced);
     }
     return engine_.queries().at(id).paused ? add_text("RESUME", id) : SqlResult<void>();

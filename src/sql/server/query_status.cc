@@ -52,7 +52,11 @@ Json wait_json(const Session& session, const streams::Wait& wait) {
       queries, wait.writer, [&](const auto& entry) { return application_id(session.backend.settings, entry.second); });
   if (writer == queries.end()) {
     if (!session.user->is_anonymous())
-      json.set("text", fmt::format("It is waiting for a transaction or a broker upstream of topic '{}'", wait.input));
+      json.set(
+          "text",
+          fmt::format(
+              "It is waiting for an open transaction or an unavailable broker that delays the writing of topic '{}'",
+              wait.input));
   } else if (session.rights().to_describe(writer->second)) {
     std::string text = wait.text;
     const std::string name = fmt::format("application '{}'", wait.writer);
@@ -316,7 +320,8 @@ void add_counts(const QueryStatus& status, Json& json) {
   std::uint64_t rows = status.waiting;
   for (const streams::Held& each : status.held) rows += each.rows;
   if (status.waiting > 0) {
-    const std::string text = fmt::format("{} input records are waiting for other input", status.waiting);
+    const std::string text = fmt::format(
+        "{} input records are waiting for other input partitions to catch up in event time", status.waiting);
     held.push(Json::object({{"cause", "WAIT"}, {"rows", status.waiting}, {"until", Json()}, {"message", text}}));
   }
   add("heldRows", rows);

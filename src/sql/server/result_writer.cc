@@ -48,7 +48,7 @@ void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFor
   add(drops.invalid_time, "record", " without a valid time");
   add(drops.null_value, "record", " without a value");
   add(drops.late, "late record", "");
-  add(drops.expired, "record", " whose state had expired");
+  add(drops.expired, "record", " for which the query's state had already expired");
   if (text.empty()) return;
   text += errors.last_text.empty() ? "." : ". The last error: " + errors.last_text;
   if (format.encoder) return pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, text});

@@ -73,7 +73,8 @@ class SqlService final : public services::Service {
     backend_.stalls.write_metrics(out);
     backend_.open_queries.write_metrics(out);
     backend_.processing_log.write_metrics(out);
-    out.counter("highwater_sql_stray_records_total", "Records in the command topic that no server wrote.")
+    out.counter("highwater_sql_stray_records_total",
+                "Records in the command topic that were not written by a SQL server.")
         .add(backend_.commands.stray_records());
     out.gauge("highwater_sql_push_state_bytes", "Memory used by the state of all push queries.")
         .add(backend_.push_state.used.load());

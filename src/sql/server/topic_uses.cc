@@ -73,7 +73,8 @@ std::optional<usage::Trouble> missing_right_of(const Backend& backend, const std
   const auto missing = services::find_missing_own_right(backend.context, needed);
   if (!missing) return std::nullopt;
   return usage::Trouble{"incomplete", *missing,
-                        "The server needs to write its processing log, and to delete its queries' topics and groups, "
+                        "The server's Kafka user needs permissions to write its processing log, and to delete its "
+                        "queries' topics and groups, "
                         "whose names begin with " +
                             of_queries + "."};
 }

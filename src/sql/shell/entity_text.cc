@@ -135,7 +135,7 @@ std::string queries_text(const Json& list) {
     for (const Json& held : query["held"].items())
       notes += fmt::format("{}: {}\n", plain(query["id"]), plain(held["message"]));
     if (const std::int64_t count = query["missedLookups"].as_int().value_or(0); count > 0)
-      notes += fmt::format("{} has join lookups without a match: {}\n", plain(query["id"]), count);
+      notes += fmt::format("{} found no matching row in the joined table for {} records\n", plain(query["id"]), count);
     if (const std::string drops = drops_text(query); !drops.empty())
       notes += fmt::format("{} has dropped records: {}\n", plain(query["id"]), drops);
     if (const std::int64_t count = query["failedValues"].as_int().value_or(0); count > 0)

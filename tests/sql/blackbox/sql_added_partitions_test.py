@@ -186,7 +186,7 @@ class AddedPartitions(GrowthTest):
         self.assert_rows("SELECT k, v FROM custom_s;", each(1))
         self.remove_records("custom", 1)
         self.grow("custom")
-        self.await_warning(query, "do not match the default partitioner")
+        self.await_warning(query, "are not all in the partitions that the default partitioner")
         self.await_error(query, "Keys map to different partitions", "FAILED")
 
 

@@ -85,7 +85,7 @@ class Capture(ResultsTest):
         self.ksql(INFERRED.splitlines()[0].replace("CREATE", "CREATE OR REPLACE") + view.format("", "ROUND(AVG(price), 2)"))
         self.assert_rows("SELECT mean FROM means;", [[2]])
         self.ksql("DROP MATERIALIZED VIEW means;")
-        self.assertIn("set KAFKA_TOPIC", self.refusal(view.format("", "COUNT(*)")))
+        self.assertIn("another KAFKA_TOPIC", self.refusal(view.format("", "COUNT(*)")))
         self.ksql(view.format("WITH (kafka_topic='means2')", "COUNT(*)"))
 
 

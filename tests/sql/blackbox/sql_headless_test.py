@@ -79,7 +79,7 @@ class Headless(SqlTest):
         self.await_last("B_N", {"N": 3})
         commands = self.commands()
         edited = source.format(0) + count.format("SUM(CAST(v AS BIGINT))")
-        hint = re.search(r"line 2:\d+: This statement cannot continue query .*aggregate functions differ.*(TERMINATE \w+;)", self.refused(edited))
+        hint = re.search(r"line 2:\d+: This statement cannot replace query .*aggregate functions differ.*(TERMINATE \w+;)", self.refused(edited))
         self.assertEqual(self.commands(), commands)
         for expected in (100, 200):
             self.run_file(hint[1] + edited)

@@ -81,7 +81,8 @@ template <Oid type>
 Value object_if_known(const sql::Call& call) {
   const SqlResult<Value> oid = catalog_of(call).find_object(type, call.text(0));
   if (oid || oid.error().kind != ErrorKind::syntax)
-    return whole_number<Oid>(call.text(0)) ? call.fail("The argument must be a name") : oid.value_or(Value());
+    return whole_number<Oid>(call.text(0)) ? call.fail("The object must be given by its name, not by its OID")
+                                           : oid.value_or(Value());
   return fail_with(call, oid.error().text);
 }
 
@@ -218,7 +219,8 @@ constexpr auto relation_table = std::to_array<ScalarFunction>({
     {"PG_GET_RULEDEF(BIGINT, [BOOLEAN]) STRING", no_value},
     {"PG_GET_SERIAL_SEQUENCE(STRING, STRING) STRING",
      [](const sql::Call& call) {
-       return whole_number<Oid>(call.text(0)) ? call.fail("The argument must be a name") : no_value_of_relation(call);
+       return whole_number<Oid>(call.text(0)) ? call.fail("The table must be given by its name, not by its OID")
+                                              : no_value_of_relation(call);
      }},
     {"PG_GET_STATISTICSOBJDEF_COLUMNS(BIGINT) STRING", no_value},
     {"PG_GET_TRIGGERDEF(BIGINT, [BOOLEAN]) STRING", no_value},
