@@ -38,8 +38,8 @@ constexpr ArgumentRule shared_creation_rules[] = {
      "localhost:8081)."},
     {"--set", "", Takes::text, Need::none, "A connector setting, as KEY=VALUE; can be repeated."},
     {"--owner", "", Takes::text, Need::none,
-     "The mirror's owner, such as Group:NAME, who needs ALTER on the cluster (default: you, unless a group owns the "
-     "mirror)."},
+     "The mirror's owner, such as Group:NAME, who needs ALTER on the target cluster (default: you; an existing mirror "
+     "that a group owns keeps its owner)."},
     {"--allow-empty", "", Takes::nothing, Need::none, "Create the mirror even if no topic matches yet."},
     {"--set-aside", "", Takes::nothing, Need::none,
      "Move target records that the source lacks into a file, and continue from the last common offset."},

@@ -84,7 +84,8 @@ Result<void> add_registries(const Arguments& arguments, const SourceFile& source
       return failure("--target-registry needs schema.registry.url in the --source file.");
     if (is_known)
       print_warnings(
-          {"Schemas are not copied back: the original mirror used a registry address local to its worker. Add "
+          {"Schemas are not copied back: the original mirror's Schema Registry address is a loopback address on its "
+           "worker's host. Add "
            "schema.registry.url to the --source file, and repeat the command with --replace."});
     return {};
   }

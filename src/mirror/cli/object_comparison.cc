@@ -83,10 +83,10 @@ void compare_connector(const std::string& name, const mirroring::ConnectorOffset
   if ((source == target && (ending != Ending::promoted || item == nullptr)) || ending == Ending::reversed) return;
   if (ending == Ending::none ? is_current : target.empty())
     return part.add(Verdict::different,
-                    fmt::format("{} has {} offsets on the target", name, target.empty() ? "no" : "other"));
+                    fmt::format("{} has {} offsets on the target", name, target.empty() ? "no" : "different"));
   if (is_current) return;
   if (ending != Ending::promoted) return add_lag(part, 1);
-  part.add(Verdict::different, fmt::format("{} has stored offsets on the source since the promotion", name));
+  part.add(Verdict::different, fmt::format("{} has committed new offsets on the source since the promotion", name));
 }
 
 bool compare_version(const mirroring::VersionKey& key, const mirroring::SchemaVersion* source,

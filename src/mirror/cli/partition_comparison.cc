@@ -207,8 +207,10 @@ class PartitionComparison {
       }
     }
     for (const auto& [tombstone, kept] : kept_by_tombstone)
-      part_.add(Verdict::different, fmt::format("offset {}: the {} lacks this tombstone, and has its key at offset {}",
-                                                tombstone, side.name, kept));
+      part_.add(Verdict::different,
+                fmt::format(
+                    "offset {}: the {} lacks this tombstone, and still has a record with the deleted key at offset {}",
+                    tombstone, side.name, kept));
     return {};
   }
 

@@ -118,7 +118,7 @@ TEST_CASE("compaction does not explain a lost value or a missed deletion") {
   CHECK(compare(facts, {value(2, 2)}, {value(0, 1), value(2, 2)}).findings ==
         Findings{"offset 0: 1 record only in the copy; the source has no later record with the key"});
   CHECK(compare(facts, {value(0, 1), tombstone(1, 1)}, {value(0, 1)}).findings ==
-        Findings{"offset 1: the copy lacks this tombstone, and has its key at offset 0"});
+        Findings{"offset 1: the copy lacks this tombstone, and still has a record with the deleted key at offset 0"});
 }
 
 TEST_CASE("what cannot be read or remembered is unknown, and earlier differences remain") {

@@ -218,9 +218,11 @@ class Admission {
                       name, index_of(used), used->copy_end));
     const auto apart = std::ranges::find_if(prefixes, [](const Prefix& one) { return !one.prefix.end; });
     if (apart != prefixes.end())
-      return refuse(name, fmt::format("The target topic {0} cannot be continued: {0}-{1} diverged from the source "
-                                      "before its log start offset. Save its records and delete it, or exclude it",
-                                      name, index_of(apart)));
+      return refuse(
+          name,
+          fmt::format("Mirroring into the target topic {0} cannot resume: {0}-{1} diverged from the source at an "
+                      "offset below its log start offset. Save the target topic's records and delete it, or exclude it",
+                      name, index_of(apart)));
     const auto own = std::ranges::find_if(prefixes, &Prefix::has_own_records);
     if (own == prefixes.end() || candidates_.may_set_aside) return {};
     const auto others = std::ranges::count_if(prefixes, &Prefix::has_own_records) - 1;

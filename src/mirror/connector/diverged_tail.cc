@@ -81,7 +81,9 @@ Result<bool> take_cut_step(kafka::Admin& target, mirror::CopierThread& copier, c
       return false;
     }
     if (!found.prefix.end)
-      return cannot_be_cut(topic, fmt::format("{}-{} diverged before its log start offset", topic, index));
+      return cannot_be_cut(
+          topic, fmt::format("{}-{} on the target diverged from the source at an offset below its log start offset",
+                             topic, index));
     tail.ends[{topic, index}] = found.copy_end;
     if (found.has_tail()) {
       truncations[{topic, index}] = {tail.topic_id, truncation_at(*found.prefix.end)};

@@ -22,8 +22,8 @@
    "Seconds before expiry to refresh a token."},                                                                       \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
-  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."},    \
-  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "The token is sent without reading its claims."}
+  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The mirror does not read a token's claims."},       \
+  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "The mirror does not read a token's claims."}
 // clang-format on
 
 namespace highwater::connect::offset_mirror {
@@ -108,7 +108,8 @@ std::vector<ConfigKey> mirror_keys() {
       {"mirror.restart", KeyType::string, unset,
        "An arbitrary value. Changing it makes a promoted or failed-over mirror resume copying."},
       {"mirror.set.aside", KeyType::string, unset,
-       "An arbitrary value. Changing it moves target records that diverge from the source into a file."},
+       "A trigger with an arbitrary value. Each time it changes, the target records that differ from the source are "
+       "moved into a file on the target's brokers."},
       {"mirror.promote.quiet.ms",
        KeyType::int64,
        "3000",

@@ -116,7 +116,9 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
                         partition.source_end - partition.point->position,
                         schema_job_.error.empty() ? "may be unreadable until an open transaction on the source ends"
                                                   : "wait for the schemas to be copied. " + schema_job_.error);
-      if (partition.needs_audit) obstacle = fmt::format("Checking {}-{} for missed tombstones", name, index);
+      if (partition.needs_audit)
+        obstacle =
+            fmt::format("Checking {}-{} for tombstones that the source removed before they were copied", name, index);
     }
   }
   const Instant now = io::read_monotonic();

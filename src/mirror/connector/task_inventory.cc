@@ -321,10 +321,13 @@ void MirrorTask::update_inventory() {
     return Items{{mirroring::all_items, {ItemState::left_out, reason}}};
   };
   if (groups_) {
-    const std::string waiting = fmt::format("Its offsets are waiting for the mirror to copy {}",
-                                            cut_obstacle_.empty() ? "the records" : cut_obstacle_);
+    const std::string waiting =
+        fmt::format("Its offsets cannot be written to the target until the mirror has copied {}",
+                    cut_obstacle_.empty() ? "the records" : cut_obstacle_);
     const std::string overdue =
-        is_cut_overdue_ ? "Its latest offsets are waiting for the mirror to copy " + cut_obstacle_ : "";
+        is_cut_overdue_
+            ? "Its latest offsets cannot be written to the target until the mirror has copied more of " + cut_obstacle_
+            : "";
     evidence.plans[ItemKind::group] = groups_->items(waiting, overdue);
     evidence.plans[ItemKind::connector] = connectors_->items(waiting, overdue);
     evidence.plans[ItemKind::group_setting] = group_setting_items_;

@@ -318,8 +318,8 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
     const auto deleted = clusters_.target.delete_topic(name);
     if (!deleted) return failure(cluster_error(Side::target, deleted.error()).error().text);
     context_.log().info(
-        "The repartition topic {} was purged on the target beyond the records that it shares with the source, so it is "
-        "created again",
+        "The repartition topic {} is recreated on the target, because the last record that it had in common with the "
+        "source has been purged there",
         name);
     admitted.exists = false;
     return false;
@@ -327,9 +327,10 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   const auto left = rewind_groups(clusters_.target, admitted.tail->ends);
   if (!left) return failure(cluster_error(Side::target, left.error()).error().text);
   for (const std::string& group : *left)
-    context_.report_error(fmt::format(
-        "Group {} has members on the target or cannot be altered, so its offsets may be beyond the end of topic {}",
-        group, name));
+    context_.report_error(
+        fmt::format("The offsets of group {} on the target could not be lowered, because it has members or cannot be "
+                    "altered. They may be beyond the end of the truncated topic {}",
+                    group, name));
   return false;
 }
 

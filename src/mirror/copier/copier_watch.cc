@@ -243,7 +243,9 @@ io::Task<Result<std::optional<Offset>>> Copier::audit(PartitionPtr partition) {
     const client::ListedOffsets starts =
         co_await client::list_offsets(*cluster, names, client::earliest_timestamp, client::Isolation::read_uncommitted);
     const auto& start = starts.at(partition->name);
-    if (!start) co_return failure(kafka::failed(start.error(), "Looking for missed tombstones").text);
+    if (!start)
+      co_return failure(
+          kafka::failed(start.error(), "Checking for tombstones that the source removed before they were copied").text);
     from = std::max(from, *start);
   }
   const Offset to = partition->point().end;

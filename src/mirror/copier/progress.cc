@@ -12,8 +12,8 @@ namespace {
 constexpr std::int64_t source_end_age_max_ms = 5000;
 constexpr std::string_view purge_hint =
     "If a streams application has purged these records, give the mirror's user the DESCRIBE permission on that "
-    "application's "
-    "group, and resume the mirror. ";
+    "application's group, whose offsets show the mirror that the records were already processed, and resume the "
+    "mirror. ";
 
 }  // namespace
 

@@ -67,10 +67,12 @@ ConnectorPlan plan_connector(const ConnectorEvidence& connector, const TopicScop
                                                                         may_write_to(connector.source, scope.continued))
                                        : may_write_to(connector.target, scope.mirrored);
     if (!is_as_given && !target.empty() && (source.empty() || !is_same_connector))
-      return refuse(connector.is_of_sink ? "The sink has also run on the target, and has its own stored state (reports "
-                                           "of missed changes, and key schemas) there"
-                                         : "The target has offsets of its own for a connector of this name. Reset "
-                                           "them, or add the connector to connectors.exclude");
+      return refuse(
+          connector.is_of_sink
+              ? "The sink has also run on the target, so the state that it stored there (which source changes it has "
+                "missed, and the schemas of the record keys) is not overwritten with its state from the source"
+              : "The target has offsets of its own for a connector of this name. Reset "
+                "them, or add the connector to connectors.exclude");
   }
   plan.changes = offset_changes(source, target);
   // A gap that the sink has found on the target must stay listed.

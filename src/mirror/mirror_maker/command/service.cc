@@ -36,7 +36,8 @@ AllowedPaths files_of(const MirrorFile& file) {
       directories.push_back(absolute.parent_path());
       directories.push_back(std::filesystem::weakly_canonical(absolute, ignored).parent_path());
     }
-  return {std::move(directories), "of a key store in this node's file"};
+  return {std::move(directories),
+          "for files, which is derived from the key store paths in this node's MirrorMaker properties file,"};
 }
 
 Result<WorkerConfig> read_flow_worker(services::Context& context, const MirrorFile& file, const Flow& flow,

@@ -129,7 +129,7 @@ class CheckpointTask final : public SourceTask {
     if (!is_drained && !mirroring::is_denied(is_drained.error()))
       return mirroring::cluster_error(Side::target, is_drained.error());
     if (!is_drained)
-      context_.report_error("New checkpoints may have lower offsets than earlier ones, which cannot be read: " +
+      context_.report_error("The earlier checkpoints cannot be read, so new checkpoints may have lower offsets: " +
                             is_drained.error().text);
     if (is_drained && !checkpoints_->is_loaded()) return Milliseconds(*is_drained ? step_ms : 0);
     checkpoints_.reset();

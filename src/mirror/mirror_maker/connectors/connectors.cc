@@ -63,7 +63,9 @@ Keys source_keys() {
             replicas_key("offset-syncs.topic.replication.factor", "3"),
             {"offset.lag.max", KeyType::int64, "100", "The maximum number of records between two offset syncs."},
             {missing_records_key, KeyType::string, "none",
-             "Whether a partition stops (none) or continues (all) when records were removed or replaced.", "none,all"}};
+             "Whether the copying of a partition stops (none) or continues (all) when the source has removed records "
+             "before they were copied, or has other records at offsets that were already copied.",
+             "none,all"}};
   add_sync_keys(keys);
   mirroring::add_setting_keys(keys);
   return keys;

@@ -138,8 +138,8 @@ TaskResult<> Copies::list_topics() {
   for (const std::string& topic : std::exchange(hidden_, std::move(*hidden))) problems_.erase(topic);
   for (const std::string& topic : hidden_)
     problems_[topic] = fmt::format(
-        "The source no longer lists topic {}: the connector's user needs the READ permission on it. If it was deleted, "
-        "exclude it or delete its copy",
+        "The source no longer lists topic {}. If the topic still exists, give the connector's user the READ permission "
+        "on it. If it was deleted, exclude it or delete its copy",
         topic);
   for (const auto& [name, original] : originals_) {
     const auto copy = copies_.find(policy_.copy_of(name));
@@ -255,7 +255,8 @@ bool Copies::judge_unsynced(const std::string& topic, const mirroring::LossySett
         name, loss.text);
     return false;
   }
-  warn_once(topic, fmt::format("Topic {} removes records that the source keeps: {}", name, loss.text));
+  warn_once(topic, fmt::format("The settings of the target topic {} let it remove records that the source keeps: {}",
+                               name, loss.text));
   return true;
 }
 

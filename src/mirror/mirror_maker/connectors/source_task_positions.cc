@@ -233,7 +233,8 @@ bool MirrorSourceTask::may_advance(Stream& stream, mirror::Content content, std:
   return machine.on_fetched({content == mirror::Content::records, lacks_records}, time_ms) ||
          tolerate(stream,
                   fmt::format("The source has compacted {} after offset {} and may have removed tombstones before they "
-                              "were copied. With transforms or converters, the copy cannot be checked",
+                              "were copied. Because transforms or converters are configured, the connector cannot "
+                              "check whether the target still has the deleted keys",
                               stream.name(), next));
 }
 
