@@ -32,9 +32,9 @@ class FirstRowCodec final : public Codec {
   void* create() const override { return rows_->create(); }
   void destroy(void* object) const override { rows_->destroy(object); }
   Result<bool> encode(const void*, std::string&) override {
-    return failure(
-        Error::Kind::config,
-        "cannot serialize with this internal serde, which only reads the first row of a stored list of rows");
+    return failure(Error::Kind::config,
+                   "cannot serialize with this serde: it is internal to a state store that keeps several rows per key, "
+                   "and can only deserialize");
   }
   Result<bool> decode(std::string_view bytes, void* object) override {
     FieldReader reader(bytes);

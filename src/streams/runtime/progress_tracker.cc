@@ -239,12 +239,13 @@ void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const Topi
     own.has_outliers = own.has_outliers || task.has_outliers || input.frontier.has_outliers;
     const bool may_be_in_transaction = feed.application == options_.application && input.feeds.empty();
     if (!has_read_all && !node.obstacle)
-      node.obstacle = {feed.application,
-                       end ? fmt::format("application '{}' has committed {}-{} up to offset {} of {}{}",
-                                         feed.application, feed.topic, index, std::max<std::int64_t>(offset, 0), *end,
-                                         may_be_in_transaction ? "; a transaction may be open there" : "")
-                           : fmt::format("application '{}' cannot be observed: {}", feed.application, end.error().text),
-                       offset};
+      node.obstacle = {
+          feed.application,
+          end ? fmt::format("application '{}' has committed {}-{} up to offset {} of {}{}", feed.application,
+                            feed.topic, index, std::max<std::int64_t>(offset, 0), *end,
+                            may_be_in_transaction ? "; a transaction may be open there" : "")
+              : fmt::format("the progress of application '{}' cannot be read: {}", feed.application, end.error().text),
+          offset};
     const std::int64_t released = std::max(upstream.followers[partition].held.update(listed, offset), time);
     if (released < std::min(own.held, input.frontier.held)) {
       own.held = released;

@@ -274,7 +274,9 @@ void Worker::report_wait(const Part& part, OwnedTask& owned, std::int64_t now) {
   if (left > 0) return;
   block.input->is_overdue = true;
   if (settings_.order_timeout_ms == 0) return;  // it was not meant to wait
-  instance_.warn(text + ". The task continues after highwater.time.order.timeout.ms, and records may now be late");
+  instance_.warn(text +
+                 ". The wait has exceeded highwater.time.order.timeout.ms, so the task continues, and may process "
+                 "records out of timestamp order or drop them as late");
 }
 
 // The longer nothing happens, the less often it looks.

@@ -83,7 +83,9 @@ Result<void> Worker::check_topics() {
   for (std::size_t i = 0; now && i < now->topics.size(); ++i) {
     ClusterTopic& known = topics_.topics[i];
     if (known == now->topics[i] || is_source(instance_.plan, i)) continue;
-    if (!known.id.empty()) return failure(Error::Kind::closed, fmt::format("Sink topic '{}' has changed", known.name));
+    if (!known.id.empty())
+      return failure(Error::Kind::closed,
+                     fmt::format("Sink topic '{}' was recreated, or its partition count has changed", known.name));
     known = now->topics[i];
     (void)instance_.history->note_topics(instance_.plan, topics_);
   }

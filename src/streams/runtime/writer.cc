@@ -88,8 +88,9 @@ void Writer::check_partition(std::size_t topic, std::string_view key, std::int32
   guess.note(key, partition, count);
   if (is_expected()) return;
   instance_.warn("A producer now partitions topic '" + instance_.layout.topics[topic].name + "' differently from " +
-                 (accepts_others ? "the others" : "Java's") +
-                 ", so a key may have several results, or miss join matches. Use the murmur2 partitioner in all "
+                 (accepts_others ? "the other producers" : "the Java client") +
+                 ", so one key may be in several partitions, where it is aggregated separately or misses join matches. "
+                 "Use the murmur2 partitioner in all "
                  "producers; in SQL, you can instead recreate the query, which then repartitions the topic");
 }
 
@@ -136,7 +137,8 @@ Error Writer::reconsider(Error error) {
     return {.kind = Error::Kind::closed, .text = error.text};
   if (!unknown.empty())
     error.text +=
-        ". The rejected record cannot be identified or skipped without the topic's configuration: allow "
+        ". The rejected record cannot be identified or skipped without knowing the topic's limits, such as "
+        "max.message.bytes: allow "
         "DescribeConfigs on topic '" +
         unknown + "'";
   return error;
