@@ -77,7 +77,8 @@ Result<ImportedField> read_formatted_field(const Json& field, std::string_view n
   if (format == "schema" || format == "AVRO" || format == "PROTOBUF" || format == "JSON")
     return ImportedField{Kind::needs_schema, text};
   if ((format == "integer" || format == "double") && field["bytes"].as_int().value_or(8) != 8)
-    return failure(fmt::format("the {} is a number of {} bytes; write it as hex", name, field["bytes"].text()));
+    return failure(fmt::format("the {} is a {}-byte number, but only 8-byte numbers can be imported; write it as hex",
+                               name, field["bytes"].text()));
   auto bytes = encode_plain(format, text);
   if (!bytes) return failure(fmt::format("invalid {}: {}", name, bytes.error().text));
   return ImportedField{Kind::bytes, std::move(*bytes)};
@@ -158,7 +159,8 @@ Result<void> read_json_record(std::string_view line, ImportedRecord& record) {
   if (!json) return failure(json.error().text + ". Each line must be one JSON object");
   if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
   if (const Json::Member* member = unknown_member(*json, record_members))
-    return failure(fmt::format("a record has no member {}. {}", quoted_excerpt(member->key), other_format));
+    return failure(
+        fmt::format("the field {} is not allowed in a record. {}", quoted_excerpt(member->key), other_format));
   if (!json->contains("value"))
     return failure(fmt::format("\"value\" is missing; null is a tombstone. {}", other_format));
   const auto scalar = [&](std::string_view name) {
@@ -230,12 +232,16 @@ class CsvColumns {
     record.has_offset = indexes_.contains("offset");
     HW_TRY(read_place(trimmed(cell(row, "partition")), trimmed(cell(row, "timestamp")), record));
     HW_ASSIGN(const Json exact, json_cell(row, "exact"));
-    if (!exact.is_null() && !exact.is_object()) return failure("the cell 'exact' must be a JSON object");
+    if (!exact.is_null() && !exact.is_object())
+      return failure(
+          "the column 'exact', in which an export describes the original bytes, must be empty or a JSON object");
     HW_ASSIGN(record.key, read_cell(row, "key", exact["key"]));
     HW_ASSIGN(record.value, read_cell(row, "value", exact["value"]));
     // A footer or a row that is cut off must not delete a key.
     if (!record.value && !indexes_.contains("exact"))
-      return failure("the row has no value. To write a tombstone, add a column 'exact', which may be empty");
+      return failure(
+          "the row has no value. To confirm that empty values are tombstones, add a column named 'exact', which may be "
+          "empty");
     HW_TRY(check_unedited(exact["headers"], cell(row, "headers"), "cell 'headers'"));
     HW_ASSIGN(const Json headers, exact.contains("headers") ? exact["headers"]["list"] : json_cell(row, "headers"));
     return read_headers(headers, record);
@@ -268,8 +274,9 @@ class CsvColumns {
     const bool is_escaped = text.starts_with('\'') && csv_cell(text.substr(1)) == csv_cell(text);
     if (indexes_.contains("offset") && (is_hex || is_escaped))
       return failure(
-          fmt::format("without the column 'exact', the {} {} is ambiguous: it may be literal text or an encoded form "
-                      "of other bytes. Export again, or delete the column 'offset' to import it as text",
+          fmt::format("without the column 'exact', in which an export describes the original bytes, the {} {} may be "
+                      "literal text or an encoded form of other bytes. Export again, or, to import it as text, delete "
+                      "the column 'offset', which marks the file as an export",
                       name, quoted_excerpt(text)));
     return ImportedField{Kind::text, std::string(text)};
   }

@@ -280,11 +280,11 @@ TEST_CASE("a file that is malformed or ambiguous is refused with the line") {
   using enum ImportFormat;
   const std::tuple<ImportFormat, std::string_view, std::string_view> cases[] = {
       {jsonl, "{\"value\": 1}\n{\"value\": ", "Line 2: invalid JSON at column"},
-      {jsonl, R"({"id": 1, "value": 2})", "Line 1: a record has no member 'id'"},
+      {jsonl, R"({"id": 1, "value": 2})", "Line 1: the field 'id' is not allowed in a record"},
       {jsonl, R"({"key": "a"})", "Line 1: \"value\" is missing"},
       {jsonl, R"([{"value": 1}])", "Line 1: expected one JSON object"},
       {jsonl, R"({"value": {"format": "text", "text": "a", "truncated": true}})", "Line 1: the value is a truncated"},
-      {jsonl, R"({"value": {"format": "integer", "text": "1", "bytes": 4}})", "Line 1: the value is a number of 4"},
+      {jsonl, R"({"value": {"format": "integer", "text": "1", "bytes": 4}})", "Line 1: the value is a 4-byte number"},
       {jsonl, R"({"value": 1, "partition": 1.5})", "Line 1: the partition"},
       {jsonl, R"({"value": 1, "headers": ["a"]})", "Line 1: the headers"},
       {jsonl, R"({"value": {"format": "hex", "text": "ff", "note": 1}})", "Line 1: the value has \"format\""},

@@ -162,7 +162,7 @@ class RecordViews(BrowserTest):
         self.page.goto("/topics/imported")
         self.click("Import")
         self.choose_file("values.jsonl", b'{"id": 1}')
-        expect(self.dialog.get_by_role("alert")).to_contain_text("Line 1: a record has no member 'id'")
+        expect(self.dialog.get_by_role("alert")).to_contain_text("Line 1: the field 'id' is not allowed in a record")
         self.choose_file("exported.csv", download.value.path().read_bytes())
         expect(self.dialog.get_by_role("listitem").first).to_contain_text("order-0")
         self.shot("records-import")
