@@ -54,7 +54,7 @@ void SchemaScan::check(const State& state, const Version& version) {
   if (parsed || ++invalid_ > max_logged_schemas) return;
   log_.warn("Schema {} (version {} of subject {}) {}. {}", version.id, last_.version, printable(last_.subject),
             parse_stored_schema(state, context, *version.schema)
-                ? "is used without its missing imports"
+                ? "imports schemas that cannot be found, but remains in use without them"
                 : "can be read and looked up, but not compared with new versions or used to decode records",
             printable(parsed.error().message));
 }

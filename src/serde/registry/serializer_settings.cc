@@ -60,7 +60,7 @@ constexpr std::array fixed_keys{
     FixedKey{"key.schema.id.deserializer", "DualSchemaIdDeserializer", reads_both},
     FixedKey{"value.schema.id.deserializer", "DualSchemaIdDeserializer", reads_both},
     FixedKey{"enhanced.protobuf.schema.support", "false",
-             "message names in converted schemas do not include the package"},
+             "the converter never includes the Protobuf package in the names of Connect schemas"},
 };
 
 // These change no record in Confluent's converters either, and most configurations of Connect have one.

@@ -110,8 +110,8 @@ Result<UserPtr, LoginFailure> ClusterLogin::verify(const Credentials& credential
                                                    const UserPtr& earlier) {
   if (const auto password = earlier ? earlier->password() : nullptr; password && password->is_refused()) {
     remember_refusal(id, password);
-    return std::unexpected(
-        LoginFailure::refused("A broker has rejected the password on one of the user's client connections"));
+    return std::unexpected(LoginFailure::refused(
+        "A broker has rejected the password on a connection that this service opened on the user's behalf"));
   }
   const std::string known = earlier ? earlier->client_config({})["sasl.mechanism"] : "";
   std::deque<Attempt> attempts;

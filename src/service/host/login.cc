@@ -61,8 +61,9 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
     if (const auto loaded = login.password_file->load(); !loaded) settings.reject("password file", loaded.error().text);
     if (method == "BEARER" || login.cluster != own)
       settings.reject(method_key,
-                      "a password file cannot be combined with authentication.method=BEARER, or with highwater.login.* "
-                      "settings that check logins on a separate listener of the cluster");
+                      "a password file cannot be combined with authentication.method=BEARER, or with Kafka client "
+                      "settings that have the prefix highwater.login. (such as highwater.login.security.protocol), "
+                      "because both make the brokers check the logins instead");
   } else if (security_protocol(login.cluster).contains("sasl")) {
     if (const std::string roles = settings.text("authentication.roles", "**"); roles != "**" && method != "BASIC")
       settings.reject("authentication.roles",
@@ -76,7 +77,8 @@ LoginSettings LoginSettings::read(Settings& settings, const kafka::Config& own) 
   } else {
     if (method == "BEARER" || login.cluster != own)
       settings.reject(method_key,
-                      "the cluster checks the logins, so security.protocol must be SASL_SSL or SASL_PLAINTEXT");
+                      "the credentials of HTTP users are checked by logging in to the brokers, so security.protocol "
+                      "must be SASL_SSL or SASL_PLAINTEXT");
     return {};
   }
   login.is_required = true;

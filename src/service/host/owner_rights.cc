@@ -109,8 +109,8 @@ std::string grant_text(const OwnerGrants::Grant& grant) {
 }
 
 std::string departure_text(const std::string& principal) {
-  return principal +
-         (is_group(principal) ? " was removed from the directory." : " has left: the account was removed or disabled.");
+  return principal + (is_group(principal) ? " was removed from the LDAP directory."
+                                          : " has left the organization: the account was removed or disabled.");
 }
 
 std::unexpected<OwnerRefusal> refused(OwnerRefusal::Kind kind, std::string text) {
@@ -165,8 +165,10 @@ struct OwnerRights::State {
     // Otherwise each caller would wait for its own timeout while the cluster is down.
     if (!rules) listed_at = io::read_monotonic();
     if (!rules && hides_acls(rules.error()) && !std::exchange(has_warned, true))
-      context.log().warn("Connectors and queries keep running when their owner loses a permission: {}",
-                         rules.error().text);
+      context.log().warn(
+          "This service cannot read the ACLs, so it will not pause connectors and queries whose owner loses a "
+          "permission: {}",
+          rules.error().text);
     return rules;
   }
 
@@ -302,7 +304,8 @@ Json OwnerRights::work_warning(const OwnerGrants& owner, Needs needs, std::strin
       fmt::format("No ACL gives {} {}. The permission may come from {}, which this service cannot check",
                   owner.principal, grant_text(*late.unexplained),
                   rules->policy ? "a group in a token" : "super.users or another authorizer"),
-      fmt::format("To check and record the owner's permissions again, run as the new or current owner: highwater {} "
+      fmt::format("A hand-over, even to the same owner, tests the permissions with that user's login and saves the "
+                  "result. Log in as the new or current owner, and run: highwater {} "
                   "hand-over {}",
                   command, name_in_command(name)));
 }

@@ -116,9 +116,10 @@ std::optional<PasswordFileSettings> PasswordFileSettings::read(Settings& setting
     return std::nullopt;
   }
   if (!found) {
-    const std::string_view other = has_cluster_login ? "the cluster's users have ACLs instead of roles"
-                                                     : "the cluster can check logins only if security.protocol is "
-                                                       "SASL_SSL or SASL_PLAINTEXT";
+    const std::string_view other =
+        has_cluster_login ? "roles need a password file, so use ACLs for users who log in with Kafka credentials"
+                          : "the cluster can check logins only if security.protocol is "
+                            "SASL_SSL or SASL_PLAINTEXT";
     settings.reject(key, fmt::format("there is no password file (highwater.login.password.file): {}; {}",
                                      found.error().text, other));
     return std::nullopt;

@@ -23,7 +23,8 @@ void write_runtime_metrics(const kafka::RuntimeCounters& counters, metrics::Text
   out.gauge("highwater_runtime_tasks", "Background tasks of this process.").add(counters.tasks);
   out.gauge("highwater_runtime_queued_tasks", "Tasks that wait for a thread.").add(counters.queued_tasks);
   out.gauge("highwater_runtime_threads", "Threads that run tasks.").add(counters.threads);
-  out.gauge("highwater_runtime_blocked_threads", "Threads whose task is waiting.").add(counters.blocked_threads);
+  out.gauge("highwater_runtime_blocked_threads", "Threads whose background task is in a blocking call.")
+      .add(counters.blocked_threads);
 }
 
 class RunningService final : public ServiceHost, private Context {

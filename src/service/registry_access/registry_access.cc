@@ -148,8 +148,8 @@ class UserRegistry final : public serde::Registry {
     HW_ASSIGN(const auto current, fetch());
     HW_ASSIGN(own, readable(current));
     if (own.empty())
-      return registry_denial(
-          fmt::format("{} needs DESCRIBE on the topic of a subject with schema {}.", user_->principal(), schema));
+      return registry_denial(fmt::format("{} needs DESCRIBE on at least one topic whose subject uses schema {}.",
+                                         user_->principal(), schema));
     subjects_->store(schema, own.front());
     return {};
   }

@@ -153,7 +153,7 @@ class GroupOwners(unittest.TestCase):
         self.write("short.in", 2)
         wait_for_lines(f"{company.files}/short.sink/out", 2)
         company.remove_group("short")
-        self.wait_for_hold(query, "short.sink", "Group:short was removed from the directory")
+        self.wait_for_hold(query, "short.sink", "Group:short was removed from the LDAP directory")
         eventually("the lists", lambda: self.query(query)["orphaned"] and status(self.connect, "short.sink").get("orphaned"))
         self.assert_refused(self.connect.put("/connectors/short.sink/config", self.sink("short.sink", "short.in")), 400, "Change the owner first")
         self.write("short.in", 3)
