@@ -508,8 +508,8 @@ std::optional<std::string> why_tiering_key_is_unused(std::string_view name, cons
   const std::string_view other = is_size ? "fetch.indexes.cache.size" : "fetch.indexes.cache.retention.ms";
   if (plugin.is_set(other) && used.contains(plugin.name(other))) return fmt::format("{} is set", plugin.name(other));
   if (!is_size || parse_integer(trim(set->second)) == settings.format.index_cache_bytes) return std::nullopt;
-  return fmt::format("the cache is in memory, and only {} makes it larger than {} bytes", plugin.name(other),
-                     settings.format.index_cache_bytes);
+  return fmt::format("the index cache is kept in memory, and unless {} is set, its size is limited to {} bytes",
+                     plugin.name(other), settings.format.index_cache_bytes);
 }
 
 }  // namespace highwater::configs
