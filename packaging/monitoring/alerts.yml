@@ -128,8 +128,8 @@ groups:
           summary: "A disk of {{ $labels.instance }} has only its reserve left."
           description: >-
             Producers are refused there. To keep all data, enlarge the volume, move partitions, or repair failing uploads.
-            Otherwise delete a topic, lower retention or delete records; the last two free
-            whole segments only. Writes then resume without a restart. Do not delete segment files by hand.
+            Otherwise delete a topic, lower retention or delete records. Retention and the deletion of records
+            free only whole segments. Writes then resume without a restart. Do not delete segment files by hand.
       - alert: HighwaterSlowFsync
         expr: histogram_quantile(0.99, rate(highwater_log_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m
