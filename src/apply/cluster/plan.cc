@@ -18,11 +18,11 @@ void check_sections(Planner& planner) {
     if (section == "settings" || wanted.sections.contains(section)) continue;
     const auto* const found = std::ranges::find(strimzi_sections, section);
     planner.findings.error(
-        "", fmt::format(
-                "--prune {0} needs the section '{0}' in the file, even if it is empty{1}", section,
-                found == std::end(strimzi_sections)
-                    ? ""
-                    : ". Strimzi's files need a --scope instead, and at least one resource or an empty KafkaUserList"));
+        "",
+        fmt::format("--prune {0} needs the section '{0}' in the file, even if it is empty{1}", section,
+                    found == std::end(strimzi_sections) ? ""
+                                                        : ". Strimzi's files need a --scope instead, and must contain "
+                                                          "at least one resource or an empty KafkaUserList"));
   }
 }
 
@@ -59,7 +59,7 @@ bool Planner::drops_keys(const Place& place, const std::string& object, const st
 std::string Planner::owner_for(const std::string& own, Login login) {
   const std::string& owner = own.empty() ? wanted.owner.text : own;
   if (login == Login::required || owner.empty()) return owner;
-  const std::string note = "owners have no effect, because the service has no login";
+  const std::string note = "owners have no effect, because the service does not require authentication";
   if (std::ranges::count(findings.notes, note) == 0) findings.note("", note);
   return "";
 }
@@ -99,7 +99,7 @@ Result<void> plan(Planner& planner) {
   std::ranges::move(earlier, std::back_inserter(planner.removals));
   if (const auto& missing = planner.missing_secrets; !missing.empty() && planner.findings.errors.empty())
     planner.findings.note(missing.begin()->first,
-                          fmt::format("the cluster keeps this secret{}, because it is not supplied: {}",
+                          fmt::format("the cluster keeps this secret{} unchanged, because no value is supplied: {}",
                                       missing.size() > 1 ? fmt::format(" and {} others", missing.size() - 1) : "",
                                       missing.begin()->second));
   // ACLs go last, and of them those on the cluster, because the caller may need one for the other removals.

@@ -19,7 +19,8 @@ Result<Json> ask_sql(const Service& sql, std::string_view method, const std::str
   HW_ASSIGN(std::optional<Json> found, sql.find(method, target, body));
   if (found) return std::move(*found);
   return failure(Failure::Cause::not_found,
-                 fmt::format("{} lists no definitions: it is no SQL server, runs a queries file, or must be upgraded.",
+                 fmt::format("{} lists no definitions of streams, tables and queries: the server is not a SQL server, "
+                             "runs with --queries-file, or must be upgraded.",
                              sql.endpoint.url));
 }
 
@@ -119,9 +120,10 @@ class SqlPlanner {
                                                              (action == "none" || action == "replace") &&
                                                              definition["queryId"].text().empty())
       planner_.findings.note(
-          place, fmt::format(
-                     "{} stays with {}: only the owner of a query can be changed, and this object has no running query",
-                     object, old));
+          place,
+          fmt::format(
+              "{} keeps its owner {}: only the owner of a query can be changed, and this object has no running query",
+              object, old));
     if (action != "none") return plan_statement(definition, object, place, owner);
     for (const Json& warning : definition["warnings"].items()) planner_.findings.note(place, warning.text());
     const auto query = queries_.find(definition["queryId"].text());
@@ -138,7 +140,7 @@ class SqlPlanner {
     } else if (!status["problem"].is_null()) {
       planner_.report(object, status["problem"]);
     } else if (status["state"].text() == "PAUSED") {
-      planner_.findings.note(place, fmt::format("{} is paused; RESUME {}; continues it", object, query->first));
+      planner_.findings.note(place, fmt::format("{} is paused; to continue it, run RESUME {};", object, query->first));
     }
   }
 
@@ -160,7 +162,7 @@ class SqlPlanner {
       end_uses(definition);
     }
     if (definition["checked"] == Json(false))
-      details.emplace_back("(checked only when it runs, after its schemas exist)");
+      details.emplace_back("(this statement is validated only when it runs, after its schemas are registered)");
     const Json body = Json::object(
         {{"sql", definition["statement"]}, {"queryId", definition["queryId"]}, {"streamsProperties", properties}});
     planner_.changes.push_back({action == "create" ? Change::Kind::create : Change::Kind::update, object, details,
@@ -183,7 +185,7 @@ class SqlPlanner {
           removed.push_back(&definition);
           continue;
         }
-        planner_.findings.note("", fmt::format("{} stays, because {} needs it", object, user->second));
+        planner_.findings.note("", fmt::format("{} is not dropped, because {} needs it", object, user->second));
       }
       for (const Json& needed : definition["needs"].items()) needed_by_.emplace(needed.text(), object);
     }
@@ -257,7 +259,7 @@ Result<void> export_sql(Exporter& exporter) {
   }
   for (const auto& [reason, objects] : omitted)
     exporter.leave_out("these SQL statements", "for each, " + reason, objects);
-  exporter.leave_out("the pauses of these queries", "files cannot declare them", paused);
+  exporter.leave_out("the paused states of these queries", "files for `highwater apply` cannot declare them", paused);
   exporter.leave_out("the owners of these queries", user_owners_reason, of_users);
   return {};
 }

@@ -39,7 +39,7 @@ Result<std::string> reason_to_keep_lifetime(Planner& planner, const std::string&
   for (const usage::Use& use : map->uses_of(name))
     if (use.dependent->kind == usage::Kind::table) return text_of(use);
   for (const usage::Gap& gap : map->gaps())
-    if (gap.prevents_deletion && gap.concerns(name)) return "its use is unknown: " + gap.text;
+    if (gap.prevents_deletion && gap.concerns(name)) return "it is unknown whether the topic is in use: " + gap.text;
   return "";
 }
 
@@ -66,8 +66,10 @@ Result<void> check_declared_lifetime(Planner& planner, const std::string& name, 
     if (reason.empty()) return {};
     HW_ASSIGN(auto effective, checked(planner.targets.admin.describe_settings(kafka::Owner::topic, name)));
     if (deletes_more(key, *text, effective))
-      planner.findings.error(value.place, fmt::format("this {} may delete records of topic {}, but {}: remove the key",
-                                                      key, name, reason));
+      planner.findings.error(
+          value.place,
+          fmt::format("this value of {} may delete records of topic {}, but {}: remove the key from the file", key,
+                      name, reason));
   }
   return {};
 }
@@ -80,7 +82,8 @@ Result<std::string> reason_to_stay(Planner& planner, const std::string& name, ka
   const bool may_be_state = name.starts_with('_') || name.ends_with("-repartition") ||
                             name.ends_with("ksql_processing_log") || settings[cleanup_key].value != "delete";
   if (!use.empty() || !may_be_state) return use;
-  return fmt::format("it may hold an application's state; highwater topic delete {} --if-unused deletes it", name);
+  return fmt::format(
+      "it may hold an application's state; to delete it anyway, run: highwater topic delete {} --if-unused", name);
 }
 
 }  // namespace
@@ -91,7 +94,7 @@ bool is_user_topic(const kafka::TopicFacts& topic) {
 
 Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
   for (const auto& [object, will_use] : planner.effects.topic_users)
-    if (will_use(topic)) return fmt::format("the files' {} uses it", object);
+    if (will_use(topic)) return fmt::format("{}, which the files declare, uses it", object);
   HW_ASSIGN(const usage::UseMap* map, planner.uses());
   const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
     if (dependent.kind == usage::Kind::producer) return true;  // the plan only warns of it
@@ -106,7 +109,8 @@ Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
             effects.ends_use.at(dependent.name)(topic));
   });
   if (verdict.is_unused()) return "";
-  if (verdict.state == usage::Verdict::State::unknown) return "its use is unknown: " + verdict.reason;
+  if (verdict.state == usage::Verdict::State::unknown)
+    return "it is unknown whether the topic is in use: " + verdict.reason;
   return verdict.remedy.empty() ? verdict.reason : verdict.reason + ". " + verdict.remedy;
 }
 

@@ -92,10 +92,11 @@ class FileSetReader {
     for (const std::string& file : state_.included_files) seen_.insert(identity_of(file));
     for (const std::string& file : found_sql)
       if (seen_.insert(identity_of(file)).second)
-        findings_.note(file, "this is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
+        findings_.note(file, "this SQL file is skipped. To apply it, list it in a YAML file as sql: [{file: NAME}]");
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : context_.skipped_kinds) kinds.push_back(fmt::format("{} ({})", kind, count));
-    if (!kinds.empty()) findings_.note("", fmt::format("these kinds are skipped: {}", fmt::join(kinds, ", ")));
+    if (!kinds.empty())
+      findings_.note("", fmt::format("resources of these kinds are skipped: {}", fmt::join(kinds, ", ")));
     // Such as the empty output of a failed `helm template`, beside a file with the scope.
     if (state_.sections.empty() && !state_.has_strimzi_resources && findings_.errors.empty())
       findings_.error("", fmt::format("{} declares nothing", fmt::join(paths, " with ")));
@@ -110,7 +111,8 @@ class FileSetReader {
     if (file == "-" && documents->empty()) return findings_.error("", "standard input declares nothing");
     for (const Node& document : *documents) {
       if (may_be_other && !is_declaration(document)) {
-        reader_.note(document, "this is skipped, because it has neither a 'kind' nor a section such as 'topics'");
+        reader_.note(document,
+                     "this document is skipped, because it has neither a 'kind' nor a section such as 'topics'");
       } else if (is_resource(document)) {
         read_kubernetes_document(reader_, document, context_, state_);
       } else {
@@ -132,11 +134,14 @@ std::string acl_refusal(const Scope& scope, const kafka::Acl& acl) {
   if (is_shared_resource(acl))
     return scope.refusal(object,
                          scope.covers_principal(acl.principal) ? cluster_entry : std::string_view(acl.principal));
-  const std::string text = fmt::format("{} is outside the scope ({}): move it to the files whose scope has that {}",
+  const std::string text = fmt::format("{} is outside the scope ({}): move it to the set of files that manages that {}",
                                        object, fmt::join(scope.entries(), ", "), word_of(acl.resource));
-  return allows
-             ? fmt::format("{}. If no files prune its ACLs, you can instead add {} to the scope", text, acl.principal)
-             : text;
+  return allows ? fmt::format(
+                      "{}. You can instead add {} to the scope of these files. Do not do so if another set of files "
+                      "manages the ACL's resource and is applied with --prune acls, because applying that set would "
+                      "remove this ACL",
+                      text, acl.principal)
+                : text;
 }
 
 }  // namespace
@@ -174,7 +179,8 @@ State read_state(std::span<const std::string> paths, const Scope& limit, Finding
   State state = FileSetReader(findings).read(paths);
   for (const std::string& entry : state.scope.entries())
     if (!limit.includes(entry))
-      findings.error("", fmt::format("the files' scope has {}, which --scope does not include", entry));
+      findings.error("",
+                     fmt::format("the 'scope' section of the files lists {}, which --scope does not include", entry));
   if (!state.scope.is_given()) state.scope = limit;
   // Such files have no way to say that the last resource of a kind is gone.
   if (state.has_strimzi_resources && state.scope.is_given())

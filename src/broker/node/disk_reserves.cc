@@ -16,7 +16,8 @@ constexpr Duration space_interval = Duration::from_seconds(1);
 constexpr Duration low_space_interval = Duration::from_ms(250);
 constexpr std::string_view full_disk_remedy =
     "To keep all data, add space, move partitions, or fix the uploads of tiered topics. Otherwise delete a topic, "
-    "lower retention or delete records; the last two free whole segments only";
+    "lower retention or delete records. Lowering retention or deleting records frees space only when a whole segment "
+    "can be removed";
 
 std::int64_t signed_bytes(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 4));
@@ -161,8 +162,8 @@ io::Task<bool> DiskReserves::resize(Directory& directory) {
   if (wanted < held) {
     done = co_await shrink_reserve(reactor_.files(), directory.path, static_cast<std::uint64_t>(wanted));
     if (done && directory.reserve.is_full())
-      log_.warn("Released {:.1f} MiB of {}, which now holds {:.1f} MiB", in_mebibytes(held - wanted),
-                reserve_path(directory.path), in_mebibytes(wanted));
+      log_.warn("Released {:.1f} MiB of the disk reserve file {}, which now holds {:.1f} MiB",
+                in_mebibytes(held - wanted), reserve_path(directory.path), in_mebibytes(wanted));
   } else if (may_grow_ && (wanted > held || may_be_sparse)) {
     directory.budget.begin_growth(wanted - held);
     done = co_await grow_reserve(reactor_, calls_, directory.path, static_cast<std::uint64_t>(wanted));
@@ -171,8 +172,10 @@ io::Task<bool> DiskReserves::resize(Directory& directory) {
     co_return false;
   }
   if (!done && !directory.has_failed && done.error() != io::IoError::too_many_files)
-    log_.warn("{} cannot be resized to {} bytes: {}. Until it can, it may not help if another program fills the disk",
-              reserve_path(directory.path), wanted, io::io_error_text(done.error()));
+    log_.warn(
+        "{} cannot be resized to {} bytes: {}. Until it is resized, this disk reserve may not protect the node if "
+        "another program fills the disk",
+        reserve_path(directory.path), wanted, io::io_error_text(done.error()));
   directory.has_failed = !done;
   co_return true;
 }
@@ -194,11 +197,14 @@ void DiskReserves::report(const Directory& directory, replica::DiskReserve::Repo
       if (holds_logs) {
         log_.error("The disk of {} is full. Producers are refused until more than {:.1f} MiB are free. {}",
                    directory.path, in_mebibytes(reserve.floors().producers), full_disk_remedy);
-        log_.info("For now, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
-                  directory.path);
+        log_.info(
+            "While the disk is full, deletions in {} ignore file.delete.delay.ms and log.retention.check.interval.ms",
+            directory.path);
       } else {
-        log_.error("The disk of {} is full, and the metadata log is using the reserve. Free some space",
-                   directory.path);
+        log_.error(
+            "The disk of {} is full, and the metadata log is using the disk space that the node reserved for "
+            "emergencies. Free some space",
+            directory.path);
       }
       break;
     case Report::writable:

@@ -54,7 +54,7 @@ Outcome<ResetPlan> new_offsets(Session& session, const Arguments& arguments, con
   const std::string to = arguments.text("--to").value_or("");
   std::string scenario;
   if (const auto shift = arguments.long_integer("--shift-by")) {
-    if (group.type == "Share") return terse("A share group takes --to or --since.");
+    if (group.type == "Share") return terse("A share group can be reset only with --to or --since.");
     scenario = fmt::format("--shift-by={}", std::min<std::int64_t>(*shift, INT64_MAX / 2));  // the sum must fit
   } else if (to == "earliest" || to == "latest") {
     scenario = "--to-" + to;
@@ -104,8 +104,8 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
   if (executes && group.state.empty())
     HW_TRY(ask_or_warn(arguments, fmt::format("There is no group '{}' yet; this creates a consumer group.", group.id)));
   if (executes && (skipped > 0 || repeated > 0))
-    HW_TRY(ask_or_warn(arguments,
-                       fmt::format("Group '{}' will skip {} and repeat {} offsets.", group.id, skipped, repeated)));
+    HW_TRY(ask_or_warn(arguments, fmt::format("Group '{}' will skip {} offsets and consume {} offsets again.", group.id,
+                                              skipped, repeated)));
   if (executes) HW_TRY(store_offsets(session, group, plan));
   if (target.output == Output::json) {
     write_out(json_line(Json{{"group", group.id}, {"reset", executes}, {"partitions", rows}}) + '\n');

@@ -107,8 +107,8 @@ Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind
                                  std::string_view option) {
   const std::string where =
       choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'";
-  const std::string remedy =
-      fmt::format("Name the cluster's {} with {}, or with {} in {}.", service.title, option, service.key, where);
+  const std::string remedy = fmt::format("Specify the URL of the cluster's {} with {}, or with {} in {}.",
+                                         service.title, option, service.key, where);
   const auto unknown = [&](std::string_view why) {
     return failure(fmt::format("Cannot tell whether the {} at {} serves {}: {}\n{}", service.title, local.url,
                                choice.servers, why, remedy));
@@ -147,7 +147,7 @@ Result<void> check_variable(const Endpoint& named, const tools::ServiceKind& ser
                             const tools::ClusterChoice& choice, const tools::Arguments& arguments) {
   const std::string served = served_cluster_id(named, service).value_or("");
   if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
-  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} of {} serves another cluster than {}.",
+  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} named by {} serves another cluster than {}.",
                                                                 service.title, service.variable, choice.servers));
   if (!agreed) return failure(agreed.error().text);
   return {};

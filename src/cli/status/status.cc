@@ -144,7 +144,7 @@ std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const 
   return std::nullopt;
 }
 
-// Only a note, since a worker is also not ready during a rebalance. The survey reports other services that are down.
+// The survey reports other services that are down.
 std::optional<std::string> ask_readiness(const usage::ServiceAddress& address) {
   if (!address.is_configured) return std::nullopt;
   const auto response = address.send({.url = "/readyz", .timeout = Duration::from_seconds(2)});
@@ -172,9 +172,22 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
     if (auto stopped = ask_mirror(services, work.name)) work.trouble = std::move(stopped);
   }
   std::vector<std::string> notes = add_work_problems(dependents, map.gaps(), cluster);
-  if (std::ranges::any_of(map.gaps(), &usage::Gap::is_failure)) return notes;
-  for (const usage::ServiceAddress& address : all)
-    if (auto note = ask_readiness(address)) notes.push_back(std::move(*note));
+  const bool has_failed_survey = std::ranges::any_of(map.gaps(), &usage::Gap::is_failure);
+  for (const usage::ServiceAddress& address : all) {
+    if (has_failed_survey && address.service != usage::Service::registry) continue;
+    auto text = ask_readiness(address);
+    if (!text) continue;
+    // A worker is also not ready during a rebalance, which passes. A denial does not.
+    if (!text->contains("_AUTHORIZATION_FAILED")) {
+      notes.push_back(std::move(*text));
+      continue;
+    }
+    cluster.problems.push_back({.code = "service_denied",
+                                .summary = std::move(*text),
+                                .count = 1,
+                                .remedy = "Add an ACL that grants this permission to the service's user"});
+    if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
+  }
   return notes;
 }
 
@@ -204,7 +217,9 @@ Outcome<std::unique_ptr<Session>> open_controllers(const Arguments& arguments, c
   if (!servers) return std::unique_ptr<Session>();
   if (servers->empty()) return terse("--controllers is empty: it takes HOST:PORT, such as localhost:9093");
   if (!path && !target.profile.empty() && is_secured(*target.session))
-    return terse("--controllers needs --controller-config, because a profile's login is sent only to its own servers");
+    return terse(
+        "--controllers needs --controller-config, because the credentials of a connection profile are sent only to the "
+        "servers that the profile lists");
   if (path && ::access(path->c_str(), R_OK) != 0)
     return terse(printable(fmt::format("'{}' cannot be read: {}", *path, std::strerror(errno))));
   const Outcome<Properties> properties = path ? read_command_config(path) : Outcome<Properties>(target.properties);

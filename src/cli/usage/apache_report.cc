@@ -53,7 +53,7 @@ Result<void> add_tracked_topics(const services::ConnectWorker& worker, Role role
   if (tracked.error().code != 403 && tracked.error().code != 404) return std::unexpected(tracked.error());
   for (const std::string& topic : topics)
     if (!connector.topics.contains({topic, role}))
-      connector.topics.insert({topic, role, "possibly: topic tracking is off"});
+      connector.topics.insert({topic, role, "unconfirmed, because Connect's topic tracking is off"});
   return {};
 }
 
@@ -90,7 +90,7 @@ Dependent guess_worker_topics(const TopicNames& topics) {
     for (const auto& [word, names] : by_word)
       for (const std::string& topic : names)
         if (by_word.size() == 3 || lower_case(topic).contains("connect"))
-          worker.topics.insert({topic, Role::needs, "possibly its state topic, judging by the name"});
+          worker.topics.insert({topic, Role::needs, "possibly an internal topic of Connect, judging by the name"});
   return worker;
 }
 

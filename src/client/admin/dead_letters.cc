@@ -38,13 +38,15 @@ std::string DeadLetterSetup::problem() const {
                        api::topic_name_length_max);
   if (share_version && *share_version < share_version_with_dead_letters)
     return fmt::format(
-        "share.version is {}; when all nodes have Kafka 4.4's features, run kafka-features upgrade --feature "
+        "share.version is {}; once all nodes support the features of Kafka 4.4, run kafka-features upgrade --feature "
         "share.version={}",
         *share_version, share_version_with_dead_letters);
   if (prefix && !topic.starts_with(*prefix))
-    return fmt::format("the name {} does not begin with '{}', the brokers' {}", topic, *prefix, dead_letter_prefix_key);
+    return fmt::format("the name {} does not begin with '{}', the prefix required by the broker setting {}", topic,
+                       *prefix, dead_letter_prefix_key);
   if (topic_exists == false && creates_topics == false)
-    return fmt::format("topic {} does not exist; create it with {}=true", topic, dead_letter_enable_key);
+    return fmt::format("topic {} does not exist; create the topic, and set its topic config {}=true", topic,
+                       dead_letter_enable_key);
   if (topic_exists == true && topic_is_enabled == false)
     return fmt::format("topic {} needs {}=true", topic, dead_letter_enable_key);
   return {};

@@ -34,13 +34,13 @@ constexpr SettingKey setting_keys[] = {
     {"batch.size"},
     {"bootstrap.controllers"},
     {"bootstrap.resolve.timeout.ms",
-     "clients resolve names at each attempt to connect, and the tools at their start",
+     "clients resolve host names at each connection attempt, and the command-line tools resolve them at startup",
      {"0"}},
     {"bootstrap.servers"},
     {"buffer.memory"},
     {"buffer.memory.allocation.strategy", "this client supports only one strategy"},
     {"check.crcs"},
-    {"client.dns.lookup", "all addresses of a name are tried", {"use_all_dns_ips"}},
+    {"client.dns.lookup", "all addresses of a host name are tried", {"use_all_dns_ips"}},
     {"client.id"},
     {"client.rack"},
     {"compression.gzip.level"},
@@ -104,7 +104,7 @@ constexpr SettingKey setting_keys[] = {
     {"session.timeout.ms"},
     {"share.acknowledgement.mode"},
     {"share.acquire.mode"},
-    {"socket.connection.setup.timeout.max.ms", "every attempt gets socket.connection.setup.timeout.ms"},
+    {"socket.connection.setup.timeout.max.ms", "every connection attempt uses socket.connection.setup.timeout.ms"},
     {"socket.connection.setup.timeout.ms"},
     {"transaction.timeout.ms"},
     {"transaction.two.phase.commit.enable", "two-phase commit is not supported", {"false"}},
@@ -170,7 +170,10 @@ std::vector<std::string> setting_warnings(const Properties& settings) {
     } else if (const std::string_view why = why_no_effect(settings, key); !why.empty()) {
       warnings.push_back(fmt::format("The setting {} has no effect: {}", key, why));
     } else if ((key.ends_with(".id") || key == "client.rack") && reader.word(key, "") != reader.text(key, "")) {
-      warnings.push_back(fmt::format("The quotes or the semicolon in {} are part of its value, as in Java", key));
+      warnings.push_back(
+          fmt::format("The quotes or the semicolon in {} are part of its value, as in Java properties files; remove "
+                      "them unless they are intended",
+                      key));
     }
   }
   return warnings;

@@ -24,21 +24,22 @@ CauseText text_of(Cause cause) {
       return {"log_dir_offline", "The log directory has failed", "Repair or replace the disk, and restart the broker."};
     case Cause::suspect_log:
       return {"suspect_log", "The log is damaged or has lost records",
-              "If another replica has the records, it recovers from that one. Otherwise stop the broker and run, "
-              "with --backup DIR if you have one: highwater accept-loss -c CONFIG TOPIC-N (or --all)"};
+              "If another replica has the records, the log is recovered from that replica. Otherwise stop the broker "
+              "and run this command, adding --backup DIR if you have a backup: highwater accept-loss -c CONFIG TOPIC-N "
+              "(or --all)"};
     case Cause::disk_stalled:
       return {"disk_stalled", "Writes to the disk are stalled", "Check the disk. Writes resume when it responds."};
     case Cause::disk_full:
-      return {"disk_full", "The disk is full, or has only its reserve left",
+      return {"disk_full", "The disk is full, or has only the reserved space left, which producers may not use",
               "To keep all records, remove other files such as backups from the disk, add space, move partitions, or "
-              "fix the uploads of tiered topics. Otherwise delete a topic, lower retention or delete records; the last "
-              "two free whole segments only."};
+              "fix the uploads of tiered topics. Otherwise delete a topic, lower retention or delete records; lowering "
+              "retention and deleting records free space only when a whole segment can be deleted."};
     case Cause::log_offline:
       return {"log_offline", "The broker cannot use the log", "Search the broker's log for the partition's name."};
     case Cause::no_good_copy:
       return {"no_good_copy", "A segment is damaged, and no running replica has an intact copy",
-              "Start the other replicas, or stop the broker and run, with --backup DIR if you have one: highwater "
-              "accept-loss -c CONFIG TOPIC-N"};
+              "Start the other replicas, or stop the broker and run this command, adding --backup DIR if you have a "
+              "backup: highwater accept-loss -c CONFIG TOPIC-N"};
     case Cause::under_repair:
       return {"under_repair", "A segment is damaged and is being repaired",
               "If this persists, the broker's log says why the repair is postponed."};
@@ -54,11 +55,12 @@ CauseText text_of(Cause cause) {
               "The active controller's log says what it waits for. To accept a possible loss, run: "
               "kafka-leader-election --election-type unclean"};
     case Cause::remote_records_missing:
-      return {"remote_records_missing", "Records are missing from the remote store, or from the leader's view of it",
-              "The leader's log names the missing records. Check its remote storage settings and mounts, and restore "
-              "lost objects. If the topic was deleted after the backup that you have restored, its objects were "
-              "deleted too: restore them from the bucket's older versions, or delete the topic again. For lost "
-              "metadata or a lost disk, run: highwater tiered restore --take-over, and after a restore add --all"};
+      return {
+          "remote_records_missing", "Records are missing from the remote store, or the leader cannot find them there",
+          "The leader's log names the missing records. Check its remote storage settings and mounts, and restore lost "
+          "objects. If the topic was deleted after the backup that you have restored, its objects were deleted too: "
+          "restore them from the bucket's older versions, or delete the topic again. If metadata or a disk was lost, "
+          "run: highwater tiered restore --take-over (add --all if the cluster was restored from a backup)"};
     case Cause::remote_read_fails:
       return {"remote_read_fails", "The leader cannot read records in the remote store",
               "The leader's log names the object and the cause. Copy archived objects back to a readable storage "
@@ -73,16 +75,19 @@ CauseText text_of(Cause cause) {
               "Give all brokers the same store and prefix, and check that network shares are mounted. The broker's log "
               "names a missing object."};
     case Cause::objects_missing:
-      return {
-          "objects_missing", "Remote objects are missing or damaged, so the broker may have the last copy",
-          "The broker's log names the objects. Restore them, or make that broker the leader, which uploads them again. "
-          "If it is no longer a replica, save the directory that its log names before you remove the broker."};
+      return {"objects_missing",
+              "Remote objects are missing or damaged, so the broker may have the last copy of their records",
+              "The broker's log messages name the objects. Restore them, or make that broker the leader, which uploads "
+              "them again. If the broker no longer hosts a replica of the partition, back up the directory named in "
+              "its log messages before you remove the broker."};
     case Cause::second_writer:
-      return {"second_writer",
-              "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
-              "Stop the copy of this cluster that uses the store, and remove the claims and segments that the broker's "
-              "log names. After a loss of metadata or a restore, run instead: highwater tiered restore --take-over, "
-              "and after a restore add --all"};
+      return {
+          "second_writer",
+          "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
+          "If a clone of this cluster also writes to the store, stop the clone. Then remove its segments and the "
+          "objects with which it marked the store as in use; the broker's log messages name them. If instead this "
+          "cluster has lost metadata or was restored from a backup, declare it the only user of the store: highwater "
+          "tiered restore --take-over (after a restore from a backup, add --all to include all topics in the store)"};
     case Cause::store_failing:
       return {"store_failing",
               "Requests to the remote store keep failing: disks fill up, or data that a restore needs is not saved",

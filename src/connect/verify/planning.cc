@@ -127,8 +127,10 @@ class Planner {
           return;
         }
     if (sample.probe.removal.empty()) keep_first(plan_.keeps_deleted, "a transform drops deletes");
-    keep_first(plan_.deletes_missing, target.deletes_missing.empty() ? "the sink does not treat the records as deletes"
-                                                                     : target.deletes_missing);
+    keep_first(plan_.deletes_missing,
+               target.deletes_missing.empty()
+                   ? "the sink does not treat the source's delete events and tombstones as deletes"
+                   : target.deletes_missing);
   }
 
   std::optional<std::size_t> copy_column(const std::string& name) const {
@@ -164,7 +166,7 @@ class Planner {
     }
     const comparison::ComparedColumn& column = plan_.columns.back();
     if (is_key && !column.doubt.empty())
-      keep_first(plan_.doubt, fmt::format("its key has the column {}, and {}", column.name, column.doubt));
+      keep_first(plan_.doubt, fmt::format("its key column {} cannot be compared: {}", column.name, column.doubt));
   }
 
   // For the last of the plan's columns.
@@ -189,7 +191,7 @@ class Planner {
       keep_first(column.doubt, "its type differs between the tables");
     if (!rules.is_certain)
       keep_first(column.doubt,
-                 fmt::format("it is {}{} in the source and {}{} in the copy", source.type.name,
+                 fmt::format("its type is {}{} in the source and {}{} in the copy", source.type.name,
                              source.type.is_array ? "[]" : "", copy_type.name, copy_type.is_array ? "[]" : ""));
     part.rule = rules.source;
     const bool is_key = plan_.columns.size() <= plan_.key_count;
@@ -217,7 +219,8 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
                                    const Target& target) {
   const comparison::End& end = plan.sources[source];
   const Table& copy = *plan.copy.table;
-  if (!target.refuses_repeats.empty()) return {target.refuses_repeats + ", so it cannot accept a resent row"};
+  if (!target.refuses_repeats.empty())
+    return {target.refuses_repeats + ", so it cannot accept the rows that a repair sends again"};
   if (!target.appends.empty()) return {target.appends + ", so it would add each row again"};
   if (layout.event_key.empty()) return {end.table->name + " has no key"};
   if (copy.columns.empty() && !target.creates_tables) return {"the sink does not create tables; create " + copy.name};
@@ -233,7 +236,7 @@ repair::Obstacles repair_obstacles(const Plan& plan, std::size_t source, const R
   const auto keeps_value = [](const comparison::Field& field) { return field.rule.keeps_value(); };
   if (comparison::key_columns(plan, end) != layout.event_key ||
       !std::ranges::all_of(std::span(end.fields).first(plan.key_count), keeps_value))
-    return {.to_keys = fmt::format("the copy does not store the key of {} unchanged", end.table->name)};
+    return {.to_keys = fmt::format("the target table does not store the key of {} unchanged", end.table->name)};
   return {};
 }
 

@@ -59,10 +59,10 @@ Result<std::string> from_base64(const Json& text) {
 
 Result<void> check_unedited(const Json& exact, std::string_view text, std::string_view name) {
   if (!exact.contains("text_crc32c") || exact["text_crc32c"].text() == text_checksum(text)) return {};
-  return failure(fmt::format(
-      "the {} was edited, but its original bytes are still there. To import the text, delete \"base64\" (in CSV, the "
-      "column \"exact\")",
-      name));
+  return failure(
+      fmt::format("the {} was edited, but the file also still contains its original bytes. To import the text, delete "
+                  "\"base64\" (in CSV, the column \"exact\")",
+                  name));
 }
 
 Result<ImportedField> read_formatted_field(const Json& field, std::string_view name) {
@@ -77,7 +77,8 @@ Result<ImportedField> read_formatted_field(const Json& field, std::string_view n
   if (format == "schema" || format == "AVRO" || format == "PROTOBUF" || format == "JSON")
     return ImportedField{Kind::needs_schema, text};
   if ((format == "integer" || format == "double") && field["bytes"].as_int().value_or(8) != 8)
-    return failure(fmt::format("the {} is a number of {} bytes; write it as hex", name, field["bytes"].text()));
+    return failure(fmt::format("the {} is a {}-byte number, but only 8-byte numbers can be imported; write it as hex",
+                               name, field["bytes"].text()));
   auto bytes = encode_plain(format, text);
   if (!bytes) return failure(fmt::format("invalid {}: {}", name, bytes.error().text));
   return ImportedField{Kind::bytes, std::move(*bytes)};
@@ -91,8 +92,8 @@ Result<OptionalImport> read_field(const Json& field, std::string_view name) {
   if (std::ranges::find(field_formats, field["format"].text()) != field_formats.end() &&
       (field.contains("text") || field.contains("bytes")))
     return failure(
-        fmt::format("the {} has \"format\", so it needs a string \"text\" and no members but those of an export. "
-                    "To import it as JSON, write it as a string",
+        fmt::format("the {} has \"format\", so it is read as an exported field, which must have a string \"text\" and "
+                    "no unknown members. To import it as JSON, write it as a string",
                     name));
   return ImportedField{Kind::text, field.is_string() ? field.text() : field.dump()};
 }
@@ -152,12 +153,14 @@ Result<void> read_place(std::string_view partition, std::string_view timestamp, 
 }
 
 Result<void> read_json_record(std::string_view line, ImportedRecord& record) {
-  constexpr std::string_view other_format = "If each line is a value, import the file as lines";
+  constexpr std::string_view other_format =
+      "If each line is a record value, import the file as lines (\"One value per line\")";
   const auto json = parse_json_line(line, line_limits);
   if (!json) return failure(json.error().text + ". Each line must be one JSON object");
   if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
   if (const Json::Member* member = unknown_member(*json, record_members))
-    return failure(fmt::format("a record has no member {}. {}", quoted_excerpt(member->key), other_format));
+    return failure(
+        fmt::format("the field {} is not allowed in a record. {}", quoted_excerpt(member->key), other_format));
   if (!json->contains("value"))
     return failure(fmt::format("\"value\" is missing; null is a tombstone. {}", other_format));
   const auto scalar = [&](std::string_view name) {
@@ -229,12 +232,16 @@ class CsvColumns {
     record.has_offset = indexes_.contains("offset");
     HW_TRY(read_place(trimmed(cell(row, "partition")), trimmed(cell(row, "timestamp")), record));
     HW_ASSIGN(const Json exact, json_cell(row, "exact"));
-    if (!exact.is_null() && !exact.is_object()) return failure("the cell 'exact' must be a JSON object");
+    if (!exact.is_null() && !exact.is_object())
+      return failure(
+          "the column 'exact', in which an export describes the original bytes, must be empty or a JSON object");
     HW_ASSIGN(record.key, read_cell(row, "key", exact["key"]));
     HW_ASSIGN(record.value, read_cell(row, "value", exact["value"]));
     // A footer or a row that is cut off must not delete a key.
     if (!record.value && !indexes_.contains("exact"))
-      return failure("the row has no value. To write a tombstone, add a column 'exact', which may be empty");
+      return failure(
+          "the row has no value. To confirm that empty values are tombstones, add a column named 'exact', which may be "
+          "empty");
     HW_TRY(check_unedited(exact["headers"], cell(row, "headers"), "cell 'headers'"));
     HW_ASSIGN(const Json headers, exact.contains("headers") ? exact["headers"]["list"] : json_cell(row, "headers"));
     return read_headers(headers, record);
@@ -266,10 +273,11 @@ class CsvColumns {
     const bool is_hex = text.starts_with("0x") && encode_plain("hex", text.substr(2));
     const bool is_escaped = text.starts_with('\'') && csv_cell(text.substr(1)) == csv_cell(text);
     if (indexes_.contains("offset") && (is_hex || is_escaped))
-      return failure(fmt::format(
-          "without the column 'exact', the {} {} may be text or stand for other bytes. Export again, or delete the "
-          "column 'offset' to import it as text",
-          name, quoted_excerpt(text)));
+      return failure(
+          fmt::format("without the column 'exact', in which an export describes the original bytes, the {} {} may be "
+                      "literal text or an encoded form of other bytes. Export again, or, to import it as text, delete "
+                      "the column 'offset', which marks the file as an export",
+                      name, quoted_excerpt(text)));
     return ImportedField{Kind::text, std::string(text)};
   }
 

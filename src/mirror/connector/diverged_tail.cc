@@ -26,10 +26,11 @@ Slice truncation_at(Offset end) {
 }
 
 std::unexpected<Failure> cannot_be_cut(const std::string& topic, std::string_view reason) {
-  return failure(fmt::format(
-      "The diverged records of target topic {} cannot be set aside. {}. Save its records and delete it, so that it is "
-      "copied from the start. To keep it instead, exclude it and remove its highwater.mirror setting",
-      topic, reason));
+  return failure(
+      fmt::format("The diverged records of target topic {} cannot be set aside (moved to a file). {}. Save the topic's "
+                  "records and delete the topic, so that it is copied from the start. To keep the topic instead, "
+                  "exclude it and remove its highwater.mirror setting",
+                  topic, reason));
 }
 
 // Returns whether all leaders have done it, with their followers.
@@ -48,7 +49,7 @@ Result<bool> send_truncations(kafka::Admin& target, const std::string& value, Mi
       if (!tail.has_consent)
         return failure(
             fmt::format("The diverged records of {} are already compacted. Repeat the command with --set-aside, which "
-                        "then saves the whole partition and copies it again",
+                        "then saves the whole partition to a file and copies it again",
                         partition.text()));
       tail.query.whole.insert(partition.index);
     }
@@ -80,7 +81,9 @@ Result<bool> take_cut_step(kafka::Admin& target, mirror::CopierThread& copier, c
       return false;
     }
     if (!found.prefix.end)
-      return cannot_be_cut(topic, fmt::format("{}-{} diverged before its log start offset", topic, index));
+      return cannot_be_cut(
+          topic, fmt::format("{}-{} on the target diverged from the source at an offset below its log start offset",
+                             topic, index));
     tail.ends[{topic, index}] = found.copy_end;
     if (found.has_tail()) {
       truncations[{topic, index}] = {tail.topic_id, truncation_at(*found.prefix.end)};
@@ -110,8 +113,8 @@ Result<bool> cut_tail(kafka::Admin& target, mirror::CopierThread& copier, const 
   HW_ASSIGN(const bool is_done,
             take_cut_step(target, copier, owner + std::string(api::mirror_truncating_suffix), topic, tail));
   if (is_done || tail.obstacle.empty() || io::read_monotonic() < tail.give_up_at) return is_done;
-  return failure(
-      fmt::format("The diverged records of target topic {} are not set aside yet. {}", topic, tail.obstacle));
+  return failure(fmt::format("The diverged records of target topic {} are not set aside (moved to a file) yet. {}",
+                             topic, tail.obstacle));
 }
 
 kafka::Result<std::set<std::string>> rewind_groups(kafka::Admin& target, const kafka::Offsets& ends) {

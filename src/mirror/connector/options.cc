@@ -22,8 +22,8 @@
    "Seconds before expiry to refresh a token."},                                                                       \
   {prefix "bearer.auth.logical.cluster", KeyType::string, unset, "The id of a registry in Confluent Cloud."},          \
   {prefix "bearer.auth.identity.pool.id", KeyType::string, unset, "The identity pool in Confluent Cloud."},            \
-  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."},      \
-  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "Only the registry reads the token's claims."}
+  {prefix "bearer.auth.scope.claim.name", KeyType::unused, unset, "The mirror does not read a token's claims."},       \
+  {prefix "bearer.auth.sub.claim.name", KeyType::unused, unset, "The mirror does not read a token's claims."}
 // clang-format on
 
 namespace highwater::connect::offset_mirror {
@@ -99,15 +99,17 @@ std::vector<ConfigKey> mirror_keys() {
       {"mirror.follow.deletions", KeyType::boolean, "false",
        "Also delete on the target the records that the source has deleted."},
       {"mirror.accept.loss", KeyType::list, unset,
-       "Record losses to accept so that copying continues, as TOPIC-PARTITION@OFFSET."},
+       "Missing source records to skip so that copying continues, as TOPIC-PARTITION@OFFSET."},
       {"mirror.continue.at", KeyType::string, unset,
-       "The end offsets, in JSON, of existing target topics that this mirror continues."},
+       "The end offsets, in JSON, of existing target topics to which this mirror appends instead of copying from the "
+       "start."},
       {"mirror.continue.acls", KeyType::string, unset,
        "The target ACLs, in JSON, that an earlier mirror copied and this mirror keeps in sync."},
       {"mirror.restart", KeyType::string, unset,
        "An arbitrary value. Changing it makes a promoted or failed-over mirror resume copying."},
       {"mirror.set.aside", KeyType::string, unset,
-       "An arbitrary value. Changing it moves target records that diverge from the source into a file."},
+       "A trigger with an arbitrary value. Each time it changes, the target records that differ from the source are "
+       "moved into a file on the target's brokers."},
       {"mirror.promote.quiet.ms",
        KeyType::int64,
        "3000",

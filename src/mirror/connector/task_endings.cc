@@ -89,7 +89,8 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
   std::int64_t end_sum = 0;
   for (const std::string& name : topics) {
     if (is_paused(name))
-      return failure(fmt::format("The 'topics' setting no longer matches {}; fail that topic over", name));
+      return failure(fmt::format(
+          "The 'topics' setting no longer matches {}; use a failover instead of a promotion for that topic", name));
     if (!notes_.at(name).error.empty()) return failure(notes_.at(name).error);
     if (!notes_.at(name).is_in_copier) {
       obstacle = "Waiting for topic " + name;
@@ -110,11 +111,14 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
             index, first_end, partition.source_end));
       end_sum += partition.source_end;
       if (partition.point->position < partition.source_end)
-        obstacle = fmt::format("{}-{} has {} offsets left, which {}", name, index,
-                               partition.source_end - partition.point->position,
-                               schema_job_.error.empty() ? "may be behind an open transaction"
-                                                         : "wait for the schemas. " + schema_job_.error);
-      if (partition.needs_audit) obstacle = fmt::format("Checking {}-{} for missed tombstones", name, index);
+        obstacle =
+            fmt::format("{}-{} has {} offsets left to copy, which {}", name, index,
+                        partition.source_end - partition.point->position,
+                        schema_job_.error.empty() ? "may be unreadable until an open transaction on the source ends"
+                                                  : "wait for the schemas to be copied. " + schema_job_.error);
+      if (partition.needs_audit)
+        obstacle =
+            fmt::format("Checking {}-{} for tombstones that the source removed before they were copied", name, index);
     }
   }
   const Instant now = io::read_monotonic();
@@ -382,7 +386,8 @@ void MirrorTask::take_back_promotion(const std::string& name, const std::string&
   if (!changed) return;
   topic.phase = state().phase = Phase::mirroring;
   refuse_promotion(
-      fmt::format("The target has just lost {}, which will be copied again. Repeat the promotion; other topics may be "
+      fmt::format("During the promotion, the target has lost {}, which will be copied again. Repeat the promotion; "
+                  "other topics may be "
                   "promoted already",
                   loss));
 }

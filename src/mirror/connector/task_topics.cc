@@ -311,22 +311,26 @@ Result<bool> MirrorTask::advance_cut(const std::string& name, Admitted& admitted
   HW_ASSIGN(admitted.is_cut, cut_tail(clusters_.target, *copier_, owner(), name, *admitted.tail));
   if (!admitted.is_cut) return true;
   for (const auto& [index, range] : admitted.tail->set_aside)
-    context_.log().warn("Offsets {} to {} of {}-{} differed from the source, and are set aside on the target's brokers",
-                        range.first, range.second - 1, name, index);
+    context_.log().warn(
+        "Offsets {} to {} of {}-{} differed from the source, and are set aside in a file on the target's brokers",
+        range.first, range.second - 1, name, index);
   if (admitted.tail->replaces_topic) {
     const auto deleted = clusters_.target.delete_topic(name);
     if (!deleted) return failure(cluster_error(Side::target, deleted.error()).error().text);
-    context_.log().info("The repartition topic {} was purged beyond the source's records, so it is created again",
-                        name);
+    context_.log().info(
+        "The repartition topic {} is recreated on the target, because the last record that it had in common with the "
+        "source has been purged there",
+        name);
     admitted.exists = false;
     return false;
   }
   const auto left = rewind_groups(clusters_.target, admitted.tail->ends);
   if (!left) return failure(cluster_error(Side::target, left.error()).error().text);
   for (const std::string& group : *left)
-    context_.report_error(fmt::format(
-        "Group {} has members on the target or cannot be altered, so its offsets may be beyond the end of topic {}",
-        group, name));
+    context_.report_error(
+        fmt::format("The offsets of group {} on the target could not be lowered, because it has members or cannot be "
+                    "altered. They may be beyond the end of the truncated topic {}",
+                    group, name));
   return false;
 }
 

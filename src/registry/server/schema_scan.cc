@@ -24,8 +24,9 @@ kafka::Milliseconds SchemaScan::step() {
     if (invalid_ > max_logged_schemas) log_.warn("{} more stored schemas are not valid", invalid_ - max_logged_schemas);
     if (const std::size_t count = store_.view()->encrypted_count(); count > 0)
       log_.warn(
-          "The sensitive metadata of {} version(s) cannot be decrypted and is left out of responses. Set "
-          "metadata.encoder.secret as in the registry that stored it, and keep that registry's topic _schema_encoders",
+          "The sensitive metadata of {} version(s) cannot be decrypted and is left out of responses. To decrypt it, "
+          "set metadata.encoder.secret to the value used by the registry that stored it, and keep that registry's "
+          "topic _schema_encoders",
           count);
     return kafka::Task::until_woken;
   }
@@ -53,7 +54,7 @@ void SchemaScan::check(const State& state, const Version& version) {
   if (parsed || ++invalid_ > max_logged_schemas) return;
   log_.warn("Schema {} (version {} of subject {}) {}. {}", version.id, last_.version, printable(last_.subject),
             parse_stored_schema(state, context, *version.schema)
-                ? "is used without its missing imports"
+                ? "imports schemas that cannot be found, but remains in use without them"
                 : "can be read and looked up, but not compared with new versions or used to decode records",
             printable(parsed.error().message));
 }

@@ -116,9 +116,10 @@ std::optional<PasswordFileSettings> PasswordFileSettings::read(Settings& setting
     return std::nullopt;
   }
   if (!found) {
-    const std::string_view other = has_cluster_login ? "the cluster's users have ACLs instead of roles"
-                                                     : "the cluster can check logins only if security.protocol is "
-                                                       "SASL_SSL or SASL_PLAINTEXT";
+    const std::string_view other =
+        has_cluster_login ? "roles need a password file, so use ACLs for users who log in with Kafka credentials"
+                          : "the cluster can check logins only if security.protocol is "
+                            "SASL_SSL or SASL_PLAINTEXT";
     settings.reject(key, fmt::format("there is no password file (highwater.login.password.file): {}; {}",
                                      found.error().text, other));
     return std::nullopt;
@@ -148,7 +149,7 @@ Result<PasswordFile::Account> PasswordFile::Account::parse(std::string_view valu
     account.secret = text;
     const int salt = crypt_checksalt(account.secret.c_str());
     if (salt == CRYPT_SALT_INVALID || salt == CRYPT_SALT_METHOD_DISABLED)
-      return failure("the hash is not one of crypt(3); create it with openssl passwd -6 or htpasswd -B");
+      return failure("the hash is not in a crypt(3) format; create it with openssl passwd -6 or htpasswd -B");
   } else {
     account.secret = text;
   }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/internal/runtime_body.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -22,7 +23,8 @@ void write_runtime_metrics(const kafka::RuntimeCounters& counters, metrics::Text
   out.gauge("highwater_runtime_tasks", "Background tasks of this process.").add(counters.tasks);
   out.gauge("highwater_runtime_queued_tasks", "Tasks that wait for a thread.").add(counters.queued_tasks);
   out.gauge("highwater_runtime_threads", "Threads that run tasks.").add(counters.threads);
-  out.gauge("highwater_runtime_blocked_threads", "Threads whose task is waiting.").add(counters.blocked_threads);
+  out.gauge("highwater_runtime_blocked_threads", "Threads whose background task is in a blocking call.")
+      .add(counters.blocked_threads);
 }
 
 class RunningService final : public ServiceHost, private Context {
@@ -94,9 +96,9 @@ class RunningService final : public ServiceHost, private Context {
     if (exposes_client_certificate())
       settings_.reject(
           "authentication.method",
-          "every HTTP client would act with the service's Kafka certificate; set highwater.login.bootstrap.servers "
-          "and highwater.login.security.protocol to a SASL listener, set highwater.login.password.file, require client "
-          "certificates, or set NONE");
+          "every HTTP client would act with the service's Kafka certificate; set highwater.login.bootstrap.servers and "
+          "highwater.login.security.protocol to a SASL listener, set highwater.login.password.file, require client "
+          "certificates, or set authentication.method=NONE");
   }
 
   bool exposes_client_certificate() {
@@ -117,7 +119,7 @@ class RunningService final : public ServiceHost, private Context {
     options_.on_response = std::bind_front(&RequestMetrics::record, &request_metrics_);
     options_.on_outcome = std::bind_front(&AuditLog::record_outcome, &audit_);
     auto listening = http::Server::listen(options_);
-    if (!listening) return failure(listening.error().text + "; check the setting listeners");
+    if (!listening) return failure(listening.error().text + "; check the setting 'listeners'");
     server_ = std::move(*listening);
     login_->set_server(*server_);
     for (http::Url url : listeners_) {
@@ -165,7 +167,7 @@ class RunningService final : public ServiceHost, private Context {
     metrics::write_process_metrics(out);
     request_metrics_.write(out);
     out.gauge("highwater_http_connections", "Open HTTP connections.").add(server_->open_connections());
-    out.gauge("highwater_http_buffered_bytes", "Memory of requests, their results and unsent responses.")
+    out.gauge("highwater_http_buffered_bytes", "Memory used by HTTP requests, their results and unsent responses.")
         .add(server_->buffered_bytes());
     write_runtime_metrics(runtime().counters(), out);
     if (tls_) {
@@ -258,6 +260,7 @@ class RunningService final : public ServiceHost, private Context {
 Result<std::unique_ptr<ServiceHost>, StartError> ServiceHost::start(const ServiceSpec& spec, Launch launch) {
   auto runtime = launch.runtime ? *launch.runtime : kafka::Runtime::open();
   if (!runtime) return std::unexpected(StartError{false, {runtime.error().text}});
+  kafka::RuntimeBody::of(*runtime)->names_clients = true;
   auto host = std::make_unique<RunningService>(spec, std::move(launch), std::move(*runtime));
   if (const auto running = host->run(); !running) return std::unexpected(running.error());
   return host;

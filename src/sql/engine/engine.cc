@@ -429,10 +429,13 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     const std::string text =
         fmt::format("{} {} already exists.", kind_word(existing->kind), quote_identifier(statement.name));
     // ksqlDB's Java client recognizes the warning by its first two words.
-    if (statement.conditional) return Applied{.message = "Cannot add it again. " + text, .changed = false};
+    if (statement.conditional)
+      return Applied{.message = "Cannot add the stream or table again, so nothing was changed. " + text,
+                     .changed = false};
     return invalid(ErrorCause::duplicate_source, text + " Drop it, or use CREATE OR REPLACE.");
   }
-  if (!command.source) return invalid("The command has no definition of its source.");
+  if (!command.source)
+    return invalid("The command lacks the definition of the stream or table that it creates or alters.");
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
   HW_TRY(check_source(*source));
@@ -611,8 +614,9 @@ SqlResult<Applied> Engine::change_owner(const Command& command) {
   if (found == queries_.end()) return invalid(fmt::format("Unknown query id {}.", command.query_id));
   PersistentQuery& query = found->second;
   if (query.successor && command.user != query.creator)
-    return invalid(
-        fmt::format("Query {} is being replaced. Change its owner afterwards, or replace it again.", query.id));
+    return invalid(fmt::format(
+        "Query {} is being replaced. Change its owner after the replacement has finished, or replace the query again.",
+        query.id));
   if (query.kind == PersistentQuery::Kind::create_as_select && source_owner(query.target->name) == query.creator)
     source_owners_[query.target->name] = command.user;
   query.creator = command.user;

@@ -105,15 +105,18 @@ class LookupChooser {
     }
     if (possible.error().kind == ErrorKind::unavailable) return possible;
     if (gap == VersionGap::skipped && !reads_history_) return {};
-    const std::string remedy =
-        gap == VersionGap::merged
-            ? fmt::format("or create it again with '{}'='false'", versions_property)
-            : fmt::format("read the stream from its end, or accept the gaps with '{}'='true'", versions_property);
+    const std::string remedy = gap == VersionGap::merged
+                                   ? fmt::format("or recreate the table with '{}'='false'", versions_property)
+                                   : fmt::format(
+                                         "read only the stream's new records, or accept that earlier values of the "
+                                         "table's rows are missing with '{}'='true'",
+                                         versions_property);
     return invalid(fmt::format(
-        "A stream would join incorrect versions of {}, which {}. The table cannot be recomputed: {} Join the SELECT "
-        "that defines it as a subquery, {}.",
+        "Each stream record must join the row that {} had at the record's time, but that table {}. Its history cannot "
+        "be recomputed from its input either: {} Join the SELECT that defines the table as a subquery, {}.",
         quote_identifier(read->name),
-        gap == VersionGap::merged ? "combines delayed rows out of time order" : "has kept only some versions",
+        gap == VersionGap::merged ? "is not updated in time order, because some of its input rows arrive with a delay"
+                                  : "has kept only some of the earlier values of its rows",
         possible.error().text, remedy));
   }
 
@@ -174,7 +177,8 @@ class LookupChooser {
     if (writer == nullptr || writer->kind != PersistentQuery::Kind::create_as_select)
       return invalid(fmt::format("no running query defines {}.", name));
     if (writer->is_replaced || writer->successor || !writer->plan->rules.waits_for_delayed_rows)
-      return invalid(fmt::format("the query of {} was replaced, or created by an early release.", name));
+      return invalid(fmt::format(
+          "the query that writes {} has been replaced, or was created by an older Highwater release.", name));
     if (!is_reproducible(*writer))
       return invalid(fmt::format("{} depends on the wall clock or on random values.", name));
     modes[table->name] = LookupMode::recomputed;
@@ -206,7 +210,8 @@ class LookupChooser {
         return invalid(fmt::format("topic '{}' no longer has all of the table's input records.", source->topic));
     }
     if (!is_persistent_ && !reads_history_ && gap != VersionGap::merged && records > max_pushed_history)
-      return invalid("it has too many records.");
+      return invalid(
+          "the table's input topics have too many records for a push query to rebuild the table's history from them.");
     return {};
   }
 
@@ -252,9 +257,10 @@ SqlResult<void> add_recomputed_tables(Plan& plan, const LookupModes& modes, cons
 SqlResult<void> check_not_recomputed(const std::string& table, const Engine& engine) {
   for (const auto& [id, query] : engine.queries()) {
     if (!query.plan->recomputed.contains(table)) continue;
-    return invalid(fmt::format(
-        "Query {} recomputes {} to look up its versions, and would not reflect the change. Terminate that query first.",
-        id, quote_identifier(table)));
+    return invalid(
+        fmt::format("Query {} recomputes {} from its current definition, to join the values that its rows had in the "
+                    "past, and would not reflect the change. Terminate that query first.",
+                    id, quote_identifier(table)));
   }
   return {};
 }

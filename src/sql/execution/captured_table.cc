@@ -89,7 +89,8 @@ class ChangeReader {
     const auto offsets = cdc::truncate_boundary(ends, place);
     if (!offsets) {
       report(
-          "A truncate event lacks the end offsets of the other partitions, so timestamps decide which rows it removes",
+          "A change event for a TRUNCATE lacks the end offsets of the topic's other partitions, so timestamps decide "
+          "which rows were written before the TRUNCATE and are removed",
           *event.origin);
       return {};
     }
@@ -144,10 +145,9 @@ class TableCopy {
     if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
       change.data = with_earlier_values(change.data, stored->data);
     if (has_unavailable(change.data)) {
-      log_({.text =
-                fmt::format("An update omits a large value, which is NULL until the query reads an event that has it "
-                            "(input {}-{}, offset {})",
-                            table_.source->topic, change.partition, change.offset),
+      log_({.text = fmt::format("An update event omits a large value that did not change; the column is NULL until the "
+                                "query reads an event that contains the value (input {}-{}, offset {})",
+                                table_.source->topic, change.partition, change.offset),
             .is_of_value = true});
     }
     write(name, &change, event.timestamp);

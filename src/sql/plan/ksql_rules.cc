@@ -16,8 +16,8 @@ SqlResult<void> check_sources(const Query& query, std::span<const RelationPtr> i
       return invalid("A source may appear only once in a query without subqueries.", at);
     if (use == QueryUse::persistent && source.window && source.kind == SourceKind::table) {
       return invalid(
-          "The windows of a declared table never expire, so a query would keep them all. To accept that, read "
-          "it in a subquery.",
+          "The windows of a table that is declared over an existing topic never expire, so the query's state would "
+          "keep them all. To accept that, read the table in a subquery, where this check does not apply.",
           at);
     }
   }
@@ -44,7 +44,9 @@ SqlResult<void> mark_key_column(const Exprs& candidates, std::size_t index, Quer
       if (!same_expr(*column.expr, *candidate)) continue;
       if (found && use == QueryUse::persistent) {
         return invalid(
-            fmt::format("The key {0} is selected more than once. Use AS_VALUE({0}) for a copy.", to_sql(*candidate)),
+            fmt::format(
+                "The key {0} is selected more than once. Use AS_VALUE({0}) to copy the key into a value column.",
+                to_sql(*candidate)),
             column.expr->position);
       }
       column.key_index = index;
@@ -145,8 +147,9 @@ std::vector<std::string> Plan::warnings() const {
         "put ORDER BY into a pull query.");
   if (rules.is_view && compares_clock_with_months(analysis.query))
     texts.emplace_back(
-        "Months are added to the row's time instead of the current time, so near the end of a month, a row may enter "
-        "or leave up to three days earlier or later than in PostgreSQL. For an exact bound, use days.");
+        "In a comparison with the current time, an interval of months is applied to the row's time instead of the "
+        "current time, so near the end of a month, a row may enter or leave the view up to three days earlier or later "
+        "than in PostgreSQL. For an exact bound, use days.");
   return texts;
 }
 

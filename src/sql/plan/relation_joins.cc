@@ -185,7 +185,8 @@ class JoinBuilder {
     join_.is_current = true;
     right_ = without_times(right_);
     if (right_) return {};
-    return refuse("AS OF PROCTIME() needs a table without windows. Create one from the subquery, and join that.");
+    return refuse(
+        "AS OF PROCTIME() needs a table without windows. Create a table from the subquery, and join that table.");
   }
 
   // Rows that have a unique key, such as final windows, are also a table.
@@ -224,7 +225,7 @@ class JoinBuilder {
     if (join_.within) {
       if (left_->changes || right_->changes) return refuse("WITHIN applies only to a join of two streams.");
       if (join_.condition && join_.kind != JoinKind::inner)
-        return refuse("The condition of an outer join with WITHIN can have only equalities between its sides.");
+        return refuse("The condition of an outer join with WITHIN may compare the two sides only for equality.");
       // Without a grace period, it would emit each row that has no partner yet.
       if (join_.kind != JoinKind::inner && !join_.within->grace && context_.rules.joins_any_inputs)
         join_.within->grace = 0;
@@ -239,9 +240,11 @@ class JoinBuilder {
     if (keeps_right()) return refuse("A stream-table join must be an INNER or a LEFT join.");
     const RowKey* key = right_->key_within(join_.right);
     if (key == nullptr) {
-      return refuse(fmt::format("A stream must join the table {} on its whole key{}.",
-                                quote_identifier(written_.right.alias),
-                                right_->window ? " and window. A subquery with EMIT FINAL has no such limit" : ""));
+      return refuse(fmt::format(
+          "A stream must join the table {} on its whole key{}.", quote_identifier(written_.right.alias),
+          right_->window
+              ? " and window. To join on other columns, join a subquery that computes the windows with EMIT FINAL"
+              : ""));
     }
     join_.is_stable = key->is_stable;
     return {};

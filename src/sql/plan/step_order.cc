@@ -6,8 +6,10 @@
 namespace highwater::sql {
 namespace {
 
-constexpr StepOrder for_lookup{OrderNeed::time, "a stream looks up the table's versions"};
-constexpr StepOrder for_later_lookups{OrderNeed::time, "the table keeps all versions for streams that may join it"};
+constexpr StepOrder for_lookup{OrderNeed::time,
+                               "each stream record joins the row that the table had at the record's time"};
+constexpr StepOrder for_later_lookups{
+    OrderNeed::time, "the table writes every update of a row in time order, for streams that may join it"};
 constexpr StepOrder for_function{OrderNeed::time, "its result depends on the order of the rows"};
 constexpr StepOrder for_ttl{OrderNeed::time, "its state expires by event time"};
 
@@ -61,13 +63,15 @@ struct OwnNeed {
   }
   StepOrder of_join(bool combines_tables) const {
     if (is_lookup(step)) return {OrderNeed::time, "each row is joined with the table as of the row's time"};
-    return combines_tables ? StepOrder() : StepOrder{OrderNeed::time, "it joins streams by their time"};
+    return combines_tables ? StepOrder() : StepOrder{OrderNeed::time, "the query joins streams by event time"};
   }
 
   StepOrder operator()(const TableStep&) const { return {}; }
   StepOrder operator()(const JoinStep&) const { return of_join(is_table(step)); }
   StepOrder operator()(const RowJoinStep& join) const {
-    if (join.is_current) return {OrderNeed::time, "it reads the table to its end before each row of the stream"};
+    if (join.is_current)
+      return {OrderNeed::time,
+              "each row of the stream is joined only after the table's topic has been read to its end"};
     if (join.ttl) return for_ttl;
     return step.changes && !join.within && !join.is_lookup ? until_expiry(join.expiry) : of_join(false);
   }

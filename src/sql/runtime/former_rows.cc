@@ -50,7 +50,9 @@ class FormerRowDeleter {
 
  private:
   static std::unexpected<Error> not_own() {
-    return invalid("The records may not all come from the table's earlier query");
+    return invalid(
+        "The records were not deleted, because producers other than the table's earlier query may have written some of "
+        "them");
   }
 
   // Without a group if there is none, or if a query still writes the topic.
@@ -88,7 +90,10 @@ class FormerRowDeleter {
         visit(record);
       }
       if (bytes_ > max_former_key_bytes)
-        return invalid(fmt::format("The keys of the records need over {} MiB", max_former_key_bytes >> 20));
+        return invalid(
+            fmt::format("The rows that a terminated query left in the topic were not deleted, because collecting their "
+                        "keys for tombstones needs more than {} MiB of memory",
+                        max_former_key_bytes >> 20));
       std::erase_if(unread, [&](const kafka::Partition& partition) {
         return consumer.position(partition).value_or(-1) >= ends.at(partition);
       });
@@ -123,13 +128,17 @@ class FormerRowDeleter {
       auto producer = kafka::Producer::open(config, settings_.runtime);
       written = producer ? producer->init_transactions() : std::unexpected(producer.error());
       HW_ASSIGN(const TableWriter current, former_writer());
-      if (current.group != writer_.group) return unavailable("Another statement has used the topic in the meantime");
+      if (current.group != writer_.group)
+        return unavailable(
+            "A concurrent statement started another query on the topic before the earlier rows were deleted");
       if (written) written = write_tombstones_with(*producer);
       if (written) return {};
       if (written.error().kind != kafka::Error::Kind::fenced)
         return cluster_error("Cannot write to the topic", written.error());
     }
-    return unavailable("Other statements kept interrupting the deletion");
+    return unavailable(
+        "Concurrent SQL statements on the same topic repeatedly interrupted the deletion of the rows that a terminated "
+        "query left in it");
   }
 
   kafka::Result<void> write_tombstones_with(kafka::Producer& producer) const {
@@ -168,7 +177,10 @@ SqlResult<void> await_stop(const std::string& group, kafka::Admin& admin, Instan
     if (facts ? facts->members.empty() : facts.error().code == api::wire_code(api::ErrorCode::group_id_not_found))
       return {};
     if (!facts) return cluster_error("Cannot describe the earlier query's group", facts.error());
-    if (io::has_passed(deadline)) return unavailable("A server is still a member of the earlier query's group");
+    if (io::has_passed(deadline))
+      return unavailable(
+          "The terminated query that wrote the topic may still be running: a server is still a member of its consumer "
+          "group");
   }
 }
 
@@ -210,7 +222,10 @@ void note_ended_tables(const LogState& before, CommandLog& commands, Clients& cl
       continue;
     const kafka::BlockingScope blocking;
     if (const auto noted = note_end(topic, writer->second.group, commands, clients, deadline); !noted)
-      log.warn("A later table in topic '{}' will keep the rows of query {}. {}", topic, id, noted.error().text);
+      log.warn(
+          "Cannot record the end offsets of topic '{}', which are needed to identify and delete the rows of the "
+          "terminated query {}. A table that is created on this topic later will still contain those rows. {}",
+          topic, id, noted.error().text);
   }
 }
 

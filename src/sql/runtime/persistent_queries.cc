@@ -257,7 +257,8 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
         .add(labels, found.counts.out_of_order);
     out.counter("highwater_sql_query_missed_lookups_total", "Records of a stream that found no row in a joined table.")
         .add(labels, found.counts.missed_lookups);
-    out.counter("highwater_sql_query_outliers_total", "Records whose timestamp was too far ahead to close windows.")
+    out.counter("highwater_sql_query_outliers_total",
+                "Records whose timestamp was so far in the future that it was not used to close windows.")
         .add(labels, found.counts.outliers);
     std::uint64_t held = status.waiting;
     for (const streams::Held& each : status.held) held += each.rows;
@@ -268,8 +269,9 @@ void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
     out.counter("highwater_sql_query_restored_total", "Changelog records that were replayed.")
         .add(labels, status.restored);
     out.counter("highwater_sql_query_restarts_total", "Restarts after a failure.").add(labels, found.life.retries);
-    out.counter("highwater_sql_query_warnings_total",
-                "Unexpected topic or offset changes after which a query continued with a warning.")
+    out.counter(
+           "highwater_sql_query_warnings_total",
+           "Times that a query logged a warning and continued after an unexpected change to its topics or offsets.")
         .add(labels, found.warning_count);
     out.gauge("highwater_sql_query_lag", "Input records that this server has yet to process.").add(labels, status.lag);
     out.gauge("highwater_sql_query_tasks", "Tasks on this server, including standby tasks.")

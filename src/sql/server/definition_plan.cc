@@ -181,8 +181,9 @@ class DefinitionComparer {
     auto change = validated("replace", {replacing(statement, statement.kind == Kind::insert_select ? id : "")});
     if (change || !is_unedited || change.error().kind != ErrorKind::invalid) return change;
     // Somebody else may have changed its source, which must not block these files.
-    return DefinitionChange{.warnings = {fmt::format("Query {} keeps its earlier columns, types and functions. {}", id,
-                                                     change.error().text)}};
+    return DefinitionChange{.warnings = {fmt::format("Query {} keeps its earlier columns, types and functions, because "
+                                                     "it cannot be updated to their current definitions. {}",
+                                                     id, change.error().text)}};
   }
 
   Session session_;
@@ -288,9 +289,10 @@ class DefinitionPlanner {
       declared.query_id = candidates[0]->id;
       if (request_["prunes"] != Json(true) || candidates.size() > 1 || !continued.insert(declared.query_id).second)
         return invalid(
-            fmt::format("Query {} has the same source and target, but a different statement. To continue that query "
-                        "with this statement, change one such statement at a time, with --prune sql. To run both, give "
-                        "this statement a QUERY_ID.",
+            fmt::format("Query {} has the same source and target, but a different statement. To replace that query's "
+                        "statement with this one, apply with --prune sql, which allows the old statement to be "
+                        "removed, and change only one statement with this source and target at a time. To "
+                        "run both, give this statement a QUERY_ID.",
                         declared.query_id));
     }
     return {};

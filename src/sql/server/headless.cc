@@ -77,7 +77,8 @@ SqlResult<FormerRows> HeadlessMode::empty_table(const FileChange& change, Enviro
   HW_ASSIGN(FormerRows former, delete_former_rows(*command->source, backend_.settings, backend_.commands, *clients_));
   const Logger& log = backend_.context.log();
   if (former.deleted > 0)
-    log.info("{}: Deleted {} rows of the earlier query of {}", path_, former.deleted, change.statement.name);
+    log.info("{}: Deleted {} rows that an earlier query had written to the topic of {}", path_, former.deleted,
+             change.statement.name);
   if (!former.warning.empty()) log.warn("{}: {}", path_, former.warning);
   return former;
 }
@@ -92,7 +93,8 @@ SqlResult<bool> HeadlessMode::apply(const LogState& state) {
     if (before->sequence != sequence) return false;
     HW_ASSIGN(const FormerRows former, empty_table(change, environment));
     const auto prepare = [&](const Engine& engine) -> SqlResult<Submission> {
-      if (backend_.commands.state()->sequence != sequence) return unavailable("The plan is outdated.");
+      if (backend_.commands.state()->sequence != sequence)
+        return unavailable("Another server changed the queries while the queries file was being applied.");
       Submission submission{command_id(change.statement)};
       HW_ASSIGN(submission.command, change.prepare(engine, environment, Effects::perform));
       HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));

@@ -177,7 +177,7 @@ SqlResult<void> Owners::store(const PersistentQuery& seen, const services::Owner
     const auto found = engine.queries().find(seen.id);
     if (found == engine.queries().end() || found->second.grants != seen.grants ||
         found->second.creator != seen.creator || found->second.plan != seen.plan)
-      return invalid("The query has changed.");
+      return invalid("The query or its owner changed while the owner's permissions were being checked.");
     return owner_change(seen.id, seen.creator,
                         review.updated(OwnerGrants::from_json(seen.grants, seen.creator)).to_json());
   }));
@@ -225,7 +225,8 @@ kafka::Milliseconds Owners::check(PersistentQueries& queries) {
   for (const auto& [query, found] : changed) {
     const SqlResult<void> stored = store(*query, found);
     if (stored || stored.error().kind != ErrorKind::unavailable) continue;
-    context_.log().warn("Cannot store the state of the owner of query {}: {}", query->id, stored.error().text);
+    context_.log().warn("Cannot store the result of the permission check for the owner of query {}: {}", query->id,
+                        stored.error().text);
     break;
   }
   if (!has_owners) return kafka::Task::until_woken;

@@ -119,7 +119,10 @@ class QueryRequest {
       HW_ASSIGN(sort_, plan_sort(query_, catalog()));
     }
     if (open_->is_pull && source->kind == SourceKind::table) return pull();
-    if (is_forwarded()) return invalid("Only pull queries on tables are forwarded.");
+    if (is_forwarded())
+      return invalid(
+          "This request is marked as forwarded by another SQL server, but only pull queries on tables can be "
+          "forwarded.");
     return push();
   }
 
@@ -364,7 +367,7 @@ class QueryRequest {
 
   SqlResult<void> read_table(const PullQuery& query, RowSink& sink, std::optional<std::size_t> scan = {}) const {
     if (is_forwarded() && body_.contains("scan") != scan.has_value())
-      return unavailable("This server has a different plan for the query.");
+      return unavailable("The SQL server to which the pull query was forwarded has a different plan for the query.");
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
@@ -400,7 +403,7 @@ class QueryRequest {
   SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
     if (body_["application"].text() != application_id(backend_.settings, query.source) ||
         body_["schema"].text() != forwarded_schema(query))
-      return unavailable("This server has another definition of the table.");
+      return unavailable("The SQL server to which the pull query was forwarded has another definition of the table.");
     using enum Search;
     const Search search = body_.contains(partitions_member(other_partitions)) ? other_partitions : expected_partition;
     PartitionSet partitions;
@@ -445,7 +448,8 @@ void run_query(Backend& backend, const http::ExchangePtr& exchange) {
   if (const std::string& zone = (*body)["sessionZone"].text();
       statement && !zone.empty() && request.path() == forwarded_pull_path) {
     if (!find_session_zone(zone))
-      return exchange->respond(generic_error(400, "A server lacks the session's time zone. Install tzdata there."));
+      return exchange->respond(generic_error(
+          400, "One of the SQL servers does not know the session's time zone. Install tzdata on every server."));
     set_session_zone(*statement, zone);
   }
   SqlResult<void> result = statement ? SqlResult<void>() : std::unexpected(statement.error());

@@ -137,7 +137,8 @@ class FilePlanner {
       const auto candidates = candidates_for(*statement);
       if (candidates.empty() || !chosen_query_id(*statement).empty()) continue;
       if (candidates.size() == 1 && successors.emplace(candidates[0]->id, statement).second) continue;
-      return invalid(fmt::format("It is unclear whether this statement continues query {0}, because several with this "
+      return invalid(fmt::format("It is unclear whether this statement is the new definition of query {0}, because "
+                                 "several statements with this "
                                  "source and target were changed. Change one at a time, or add TERMINATE {0};",
                                  candidates[0]->id),
                      statement->position);
@@ -152,8 +153,8 @@ class FilePlanner {
       if (matched_.contains(id) || query.kind == PersistentQuery::Kind::source_table) continue;
       if (query.creator != queries_file_user)
         return invalid(
-            fmt::format("Query {0} was not created by a queries file, and this one does not define it. Choose another "
-                        "ksql.service.id, or add its statement or TERMINATE {0}; to the file.",
+            fmt::format("Query {0} was not created by a queries file, and the current file does not define it. Choose "
+                        "another ksql.service.id, or add its statement or TERMINATE {0}; to the file.",
                         id));
       if (!query.paused) HW_TRY(add_text("PAUSE", id));
       plan_.warnings.push_back(fmt::format(
@@ -193,7 +194,10 @@ class FilePlanner {
     const SourcePtr existing = creates_source(statement.kind) ? engine_.latest_source(statement.name) : nullptr;
     if (existing && !statement.query && is_declared_as(*existing, statement, catalog())) {
       if (id != query_ids_.end() && engine_.queries().at(id->second).properties != change.properties)
-        plan_.warnings.push_back(fmt::format("Query {} of a source table keeps its earlier properties.", id->second));
+        plan_.warnings.push_back(
+            fmt::format("Query {} of a source table keeps its earlier properties: changed SET values in the queries "
+                        "file do not apply to an existing SOURCE TABLE.",
+                        id->second));
       return {};
     }
     if (existing && is_unused(existing->name, engine_)) HW_TRY(drop(*existing));
@@ -227,8 +231,9 @@ class FilePlanner {
       SqlResult<void> replaced = add(std::move(change));
       if (!replaced && replaced.error().kind == ErrorKind::invalid)
         replaced.error().text = fmt::format(
-            "This statement cannot continue query {0}. {1} To start it without its state, add TERMINATE {0};", id,
-            replaced.error().text);
+            "This statement cannot replace query {0} and keep its state. {1} To start a new query with empty state, "
+            "add TERMINATE {0};",
+            id, replaced.error().text);
       HW_TRY(replaced);
     }
     return engine_.queries().at(id).paused ? add_text("RESUME", id) : SqlResult<void>();

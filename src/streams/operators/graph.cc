@@ -49,7 +49,7 @@ Milliseconds GraphBody::checked(Milliseconds duration) {
 }
 
 NodeId GraphBody::add(NodeSpec node) {
-  if (nodes.size() == max_nodes) refuse(fmt::format("A topology has at most {} operators", max_nodes));
+  if (nodes.size() == max_nodes) refuse(fmt::format("A topology may have at most {} operators", max_nodes));
   for (const NodeId parent : node.parents) {
     if (std::to_underlying(parent) >= nodes.size()) {
       refuse("An operator's input belongs to another topology");
@@ -170,7 +170,8 @@ NodeId Graph::name(NodeId node, std::string text) {
 void Graph::ignore_outliers() { body_->ignores_outliers = true; }
 
 void Graph::set_scope(GraphScope scope) {
-  if (scope.max_lead && scope.max_lead->count() < 0) body_->refuse("A scope's max_lead cannot be negative");
+  if (scope.max_lead && scope.max_lead->count() < 0)
+    body_->refuse("The max_lead that is passed to set_scope() must not be negative");
   body_->scope = std::move(scope);
 }
 

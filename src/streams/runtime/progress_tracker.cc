@@ -122,7 +122,9 @@ std::optional<std::size_t> ProgressTracker::add_node(const std::string& topic, c
   if (!is_new) return entry->second;
   TopicNode node{.topic = topic, .is_internal = route.is_internal, .is_known = writers.has_value()};
   if (!writers)
-    node.obstacle = Obstacle{"", fmt::format("the writers of '{0}' are unknown: set highwater.writers.{0}", topic)};
+    node.obstacle = Obstacle{"", fmt::format("the writers of '{0}' are unknown: set highwater.writers.{0} to the ids "
+                                             "of the applications that write to this topic",
+                                             topic)};
   for (const std::string& writer : writers.value_or(std::set<std::string>())) add_feeds(node, writer, index);
   nodes_.push_back(std::move(node));
   return entry->second = nodes_.size() - 1;
@@ -237,12 +239,13 @@ void ProgressTracker::follow_tasks(TopicNode& node, const Feed& feed, const Topi
     own.has_outliers = own.has_outliers || task.has_outliers || input.frontier.has_outliers;
     const bool may_be_in_transaction = feed.application == options_.application && input.feeds.empty();
     if (!has_read_all && !node.obstacle)
-      node.obstacle = {feed.application,
-                       end ? fmt::format("application '{}' has committed {}-{} up to offset {} of {}{}",
-                                         feed.application, feed.topic, index, std::max<std::int64_t>(offset, 0), *end,
-                                         may_be_in_transaction ? "; a transaction may be open there" : "")
-                           : fmt::format("application '{}' cannot be observed: {}", feed.application, end.error().text),
-                       offset};
+      node.obstacle = {
+          feed.application,
+          end ? fmt::format("application '{}' has committed {}-{} up to offset {} of {}{}", feed.application,
+                            feed.topic, index, std::max<std::int64_t>(offset, 0), *end,
+                            may_be_in_transaction ? "; a transaction may be open there" : "")
+              : fmt::format("the progress of application '{}' cannot be read: {}", feed.application, end.error().text),
+          offset};
     const std::int64_t released = std::max(upstream.followers[partition].held.update(listed, offset), time);
     if (released < std::min(own.held, input.frontier.held)) {
       own.held = released;

@@ -13,7 +13,9 @@ constexpr std::int64_t min_idle_check_ms = 50;
 constexpr std::int64_t max_idle_check_ms = 5'000;
 constexpr std::int64_t clock_step_ms = 5'000;
 constexpr std::int64_t max_ordered_lead_ms = 3'600'000;  // the brokers' default limit
-constexpr std::string_view late_hint = "Its records may now be late: see highwater.time.order.timeout.ms";
+constexpr std::string_view late_hint =
+    "Records may now be processed out of timestamp order and be treated as late. To wait longer, raise "
+    "highwater.time.order.timeout.ms";
 
 }  // namespace
 
@@ -57,8 +59,9 @@ void Worker::process_aligned(std::int32_t subtopology, std::span<OwnedTask* cons
   if (outcome.has_more) run_again_in(0);
   if (outcome.deadline) run_again_in(*outcome.deadline - now);
   for (const std::int32_t partition : outcome.overdue)
-    instance_.warn(fmt::format("Task {}_{} gets no records from the brokers, and the others continue without it. {}",
-                               subtopology, partition, late_hint));
+    instance_.warn(
+        fmt::format("Task {}_{} gets no records from the brokers, and the other tasks continue without it. {}",
+                    subtopology, partition, late_hint));
 }
 
 // A record that is too far ahead for the repartition topics is filtered, skipped or fails the task. If it waited for

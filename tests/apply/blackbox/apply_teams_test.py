@@ -107,7 +107,7 @@ acls:
                    " lines-shop.Line: {versions: [{schema: '\"int\"'}]}}")
         # The plan alone: these connectors do not exist yet.
         planned = site.apply(json.dumps({"topics": {}, "connectors": {"files": connectors["files"]}}), "--prune", "topics", "--dry-run")
-        self.assertIn("topic lines stays, because the files' connector files uses it", planned)
+        self.assertIn("topic lines stays, because connector files, which the files declare, uses it", planned)
         self.assertEqual(site.services["connect"].post("/connectors", {"name": "capture", "initial_state": "STOPPED",
                                                                        "config": connectors["capture"]["config"]}).status, 201)
         site.apply(json.dumps({"connectors": connectors}))
@@ -122,7 +122,7 @@ acls:
         unnamed = site.platform.command("apply", "-", "-b", site.platform.bootstrap, "--command-config", site.platform.client_file,
                                         "--prune", "topics", "--yes", input="topics: {}")
         self.assertEqual(unnamed.stdout, "No changes.\n", unnamed.stderr)
-        self.assertRegex(unnamed.stderr, "topic idle stays, because its use is unknown: .*--connect")
+        self.assertRegex(unnamed.stderr, "topic idle stays, because it is unknown whether the topic is in use: .*--connect")
         site.platform.tool("produce", "idle", input="one\n")
         printed = site.apply("topics: {}\nschemas: {}", "--prune", "topics,schemas", "--yes")
         self.assertRegex(printed, r"- topic idle and its records\n +warning: producer \S+ writes it")
@@ -151,7 +151,7 @@ acls:
         self.assertIn("standard input declares nothing", run(text="").stderr)
         done = run()
         self.assertEqual(signs(done.stdout), ["- topic t.old and its records", "+ topic t.a", "+ schema 1 of subject t.s", "+ connector t.sink"], done.stderr)
-        self.assertRegex(done.stderr, r"^Note: \S*package.json, line 1: this is skipped")
+        self.assertRegex(done.stderr, r"^Note: \S*package.json, line 1: this document is skipped")
         site.platform.tool("produce", "t.a", input="no JSON\n")
         self.assertIn("warning: it reads topic t.a from the start", site.apply(rendered.replace("t.sink", "t.renamed"), "--dry-run"))
         wait_for_states(site.services["connect"], "t.sink", "RUNNING", "FAILED")
@@ -192,7 +192,7 @@ acls:
         printed = site.apply("scope: [a.*]\ntopics: {}\nsql: []", "--prune", "sql,topics", "--yes")
         self.assertRegex("\n".join(signs(printed)), r"^- query \S+ into A_OUT and its state\n- stream A_OUT, its query and its state\n"
                                                     r"- function A_TWICE\n- type A_MONEY\n- topic a.out and its records$")
-        self.assertIn("stream A_IN stays, because stream B_COPY needs it", printed)
+        self.assertIn("stream A_IN is not dropped, because stream B_COPY needs it", printed)
         site.apply(exported)
         self.assertEqual(site.export("--scope", "a.*").count("statements:"), 5)
 
@@ -230,7 +230,7 @@ acls:
             self.assertEqual(created.status, 201, created)
         printed = site.apply("topics: {}\nconnectors: {}", "--connect", f"{first.url},{second.url}", "--prune", "topics,connectors", "--yes")
         self.assertEqual(signs(printed), ["- connector sink"])
-        self.assertIn("the files have none on cluster second: sink", printed)
+        self.assertIn("the files declare no connector on Connect cluster second: sink", printed)
         self.assertIn("topic theirs stays, because connector sink", printed)
 
 
@@ -258,15 +258,15 @@ sql: |
         self.assertEqual(site.export().count("owner: Group:pay"), 3)
         handed = site.apply("owner: User:admin\n" + work)
         self.assertEqual(handed.count("owner: Group:pay -> User:admin"), 2)
-        self.assertIn("stream PAY_IN stays with Group:pay", handed)
-        self.assertIn("- user admin (SCRAM-SHA-512)\n    you need it to apply files\n    connector pay.sink of User:admin is held (paused) if", site.apply("users: {}", "--prune", "users", "--dry-run"))
+        self.assertIn("stream PAY_IN keeps its owner Group:pay", handed)
+        self.assertIn("- user admin (SCRAM-SHA-512)\n    you need it to apply files\n    connector pay.sink of User:admin will be paused (state 'held') if", site.apply("users: {}", "--prune", "users", "--dry-run"))
         self.assertEqual(site.apply(owned).count("owner: User:admin -> Group:pay"), 2)
         site.apply("owner: Group:pay\nsql: CREATE TYPE pay_code AS INT;")
         site.apply("sql: CREATE TYPE pay_code AS STRING;")
         self.assertRegex(site.export(), r"PAY_CODE`? AS STRING;\n +owner: Group:pay")
         self.assertIn("Group:paymnts", site.apply("owner: Group:paymnts\n" + work.replace("pay_out", "pay_more"), "--dry-run", status=1))
         revoking = site.apply(owned.replace("pay.sink", "pay.new") + "acls: []", "--prune", "acls", "--dry-run")
-        self.assertRegex(revoking, r"on group prefix connect-pay.\n    connector pay.new of Group:pay is held \(paused\) if .*\n    connector pay.sink of")
+        self.assertRegex(revoking, r"on group prefix connect-pay.\n    connector pay.new of Group:pay will be paused \(state 'held'\) if .*\n    connector pay.sink of")
         self.assertRegex(site.apply(owned + "acls: []", "--prune", "acls", "--yes"), r"on topic prefix pay.\n    connector pay.sink .*\n    query CSAS_PAY_OUT")
         until(PATIENCE, "the holds", lambda: signs(site.apply(owned)) == ["! connector pay.sink is held", "! stream PAY_OUT is held"])
 

@@ -96,8 +96,8 @@ class Verify(VerifyTest):
         self.capture("spans")
         self.lab.create("spans-copy", self.postgres.change_event_sink("spans_copy") | {"topics": "spans.public.spans"})
         self.assertEqual(self.result("spans-copy"), (
-            "different", "the records of the column span lack its number of months; to keep that, add interval to the source's highwater.text.types",
-            "the records of the column at lack its time zone; to keep that, add timetz to the source's highwater.text.types", "id=1: differs in span, at"))
+            "different", "the values of the column span may differ in the copy, because the change events lack the number of months; to send the full value, add interval to the source's highwater.text.types",
+            "the values of the column at may differ in the copy, because the change events lack the time zone; to send the full value, add timetz to the source's highwater.text.types", "id=1: differs in span, at"))
         self.lab.remove("spans")
         self.capture("spans", **{"highwater.text.types": "interval,timetz"})
         wait_for_states(self.lab.worker, "spans", "RUNNING", "RUNNING")
@@ -181,7 +181,7 @@ class Verify(VerifyTest):
             try:
                 self.lab.wait("the row in the copy", lambda: len(self.postgres.rows("TABLE waiting_copy")) == 2)
                 process = self.command("waiting-copy")
-                self.lab.wait("the wait", lambda: process.poll() is not None or "do not see yet" in self.lab.worker.get("/connectors/waiting-copy/verification").text)
+                self.lab.wait("the wait", lambda: process.poll() is not None or "not yet visible" in self.lab.worker.get("/connectors/waiting-copy/verification").text)
             finally:
                 self.postgres.run("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
         self.assertEqual(self.verify("waiting-copy", process=process), {"public.waiting -> waiting_copy": ("equal",)})
@@ -220,7 +220,7 @@ class Verify(VerifyTest):
         self.mysql.sql("DELETE FROM polled WHERE id = 21000; INSERT INTO polled (region) VALUES ('z')")
         self.postgres.run("UPDATE polled SET at = NULL WHERE id = 2")
         self.assertEqual(self.result("poll-copy", "--repair"),
-                         ("different", "deletions do not reach the copy, because the JDBC source does not see them",
+                         ("different", "deletions do not reach the copy, because the JDBC source cannot detect deletes",
                           "cannot be repaired, because the JDBC source has no incremental snapshots; reset its offsets to send all rows again",
                           "region=a, id=21000: only in the copy", "region=c, id=2: differs in at"))
         self.assertEqual(self.lab.worker.get("/connectors/poll-copy/verification").json()["tables"][0]["checked"], 21000)

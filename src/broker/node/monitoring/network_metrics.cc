@@ -18,7 +18,8 @@ void write_request_times(std::string_view request, const server::RequestTimes& t
                     labels, times.local);
   out.add_quantiles(prefix + "remotetimems", "Time waiting for disks, replicas or new records; sampled.", labels,
                     times.remote);
-  out.add_quantiles(prefix + "responsequeuetimems", "Time waiting for earlier responses; sampled.", labels,
+  out.add_quantiles(prefix + "responsequeuetimems",
+                    "Time that a response waits for earlier responses to be sent; sampled.", labels,
                     times.response_queue);
   out.add_quantiles(prefix + "responsesendtimems", "Time to write the response to the socket; sampled.", labels,
                     times.send);
@@ -89,7 +90,8 @@ void write_network_metrics(const Snapshot& node, Report& out) {
   write_requests(node, out);
   for (const auto& [name, listener] : node.listeners) write_listener(name, listener, out);
   write_event_loops(node.core_cpu_seconds, out);
-  out.counter("highwater_core_messages_total", "Messages between the event loops.").add(node.core_messages);
+  out.counter("highwater_core_messages_total", "Messages passed between the node's event loops (one per core).")
+      .add(node.core_messages);
 }
 
 }  // namespace highwater::node::monitoring

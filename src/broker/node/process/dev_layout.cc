@@ -80,13 +80,15 @@ Result<void> DevLayout::choose_ports(const std::optional<DevClusterFile>& stored
     return failure(fmt::format("--nodes {} uses consecutive ports: --port must be at most {}", options_->nodes, last));
   if (stored && file_.port != 0 && file_.port != stored->port)
     return failure(
-        fmt::format("the voters in {} are registered with fixed ports: start with --port {}, or with another --data",
+        fmt::format("the controllers of the cluster in {} are registered with fixed ports: start with --port {}, or "
+                    "with another --data",
                     options_->data, stored->port));
   if (file_.port != 0) return {};
   if (stored) {
     if (reserve_ports(stored->port)) return {};
     return failure(
-        fmt::format("the cluster in {} needs its ports from {} on, and one is in use", options_->data, stored->port));
+        fmt::format("the cluster in {} must reuse its range of ports, which starts at {}, but one of them is in use",
+                    options_->data, stored->port));
   }
   const auto start = static_cast<int>(UuidHash()(fixed_directory_id(file_.cluster_id, 1)) % free_port_ranges);
   for (int range = start; range < start + free_port_ranges; ++range)

@@ -82,7 +82,7 @@ CopyResult<void> NodeBackup::check_not_moving(const Key& key) const {
     if (other == key.directory) continue;
     HW_ASSIGN(const auto facts, copier_.host.status(source_of(other, key.log)));
     if (facts.has_value() || logs_.contains({other, key.log}))
-      return changed(fmt::format("{} moves between log directories", folder_name(key.log)));
+      return changed(fmt::format("{} is being moved between log directories", folder_name(key.log)));
   }
   return {};
 }
@@ -158,8 +158,10 @@ CopyResult<NodeBackup::Ends> NodeBackup::choose_ends(WallTime moment) const {
   for (const auto& [key, cut] : cuts) {
     const auto end = cut.decide(transactions);
     if (!end.has_value())
-      return changed(fmt::format("the transactions of {} follow each other too closely for a consistent cut-off",
-                                 folder_name(key.log)));
+      return changed(
+          fmt::format("the transactions of {} follow each other too closely: the backup found no end offset that is "
+                      "consistent with the transaction state",
+                      folder_name(key.log)));
     ends[key] = *end;
   }
   return ends;
@@ -211,8 +213,8 @@ Result<std::vector<StoredFile>> NodeBackup::run() {
     if (ends.has_value()) return finish(*ends);
     if (!ends.error().may_pass) return failure(std::move(ends.error().text));
     if (number == attempts_max)
-      return failure(
-          fmt::format("none of {} attempts gave a consistent copy; in the last, {}", attempts_max, ends.error().text));
+      return failure(fmt::format("none of {} attempts gave a consistent copy; the last attempt failed because {}",
+                                 attempts_max, ends.error().text));
     copier_.host.pause(attempt_pause * number);
   }
 }

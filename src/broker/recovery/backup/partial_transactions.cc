@@ -71,14 +71,16 @@ Result<void> warn_of_partial_transactions(const StoredBackup& stored) {
       "in only some of its partitions.\n");
   HW_ASSIGN(const std::vector<std::string> untiered, find_untiered_topics(stored));
   if (!untiered.empty())
-    fmt::print("These topics were not tiered, and end at the backup: {}.\n", first_names(untiered));
+    fmt::print("These topics were not tiered, and end at the backup without any later records: {}.\n",
+               first_names(untiered));
   HW_ASSIGN(const OpenTransactions open, find_open_transactions(stored));
   std::vector<std::string> texts;
   for (const auto& [id, partitions] : open)
     texts.push_back(fmt::format("{} (in {})", id, fmt::join(std::views::keys(partitions), ", ")));
   if (!texts.empty())
     fmt::print(
-        "These transactions were open at the backup, and are aborted except where their commit was uploaded: {}.\n",
+        "These transactions were open at the backup, and are aborted, except in partitions whose commit marker was "
+        "uploaded to remote storage: {}.\n",
         first_names(texts));
   return {};
 }

@@ -73,7 +73,8 @@ class AcceptLoss {
     if (done.has_value()) done = co_await replay_journals(*existing);
     if (done.has_value()) co_await select_logs();
     for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
-    if (done.has_value() && logs_.empty()) fmt::print("No log is suspect; nothing was changed.\n");
+    if (done.has_value() && logs_.empty())
+      fmt::print("No log is suspect (marked as possibly missing records); nothing was changed.\n");
     if (done.has_value() && !logs_.empty() && arguments_.is_dry_run)
       fmt::print("This was a dry run; nothing was changed.\n");
     co_return done;
@@ -132,8 +133,9 @@ class AcceptLoss {
         return false;
       if (log.is_damaged)
         fmt::print(
-            "{}: it is damaged, but not suspect. Specify the partition to discard the damaged records, or add "
-            "--backup\n",
+            "{}: the log is damaged, but was skipped because it is not marked as suspect (possibly missing records). "
+            "Name the partition in the command to discard the damaged "
+            "records, or add --backup to restore them\n",
             log.name);
       return true;
     });
@@ -273,7 +275,7 @@ class AcceptLoss {
                                     const std::vector<restore::Extent>& refilled) {
     restore::Copy copy = co_await read_copy(log, loss);
     copy.known_end = former_end;
-    if (!refilled.empty()) copy.name += " once it is refilled";
+    if (!refilled.empty()) copy.name += " after records are restored from the backup";
     const Offset end = std::max(loss.end, refilled.empty() ? 0 : refilled.back().end);
     co_return co_await planner_.print(log.name, std::move(copy), end);
   }
@@ -338,10 +340,14 @@ class AcceptLoss {
     }
     for (const auto& txn : loss.undecided)
       fmt::print(
-          "{}: the transaction of producer {} from offset {} on may have lost its marker; the producer's next marker "
-          "commits or aborts it\n",
+          "{}: the transaction of producer {} from offset {} on may have lost its commit or abort marker; it will be "
+          "committed or aborted together with the producer's next transaction\n",
           name, txn.producer, txn.first);
-    if (loss.has_confirmed_end) fmt::print("{}: its last batch follows a gap, and keeps its offsets\n", name);
+    if (loss.has_confirmed_end)
+      fmt::print(
+          "{}: some offsets before the last batch of the log are missing; that batch is accepted as valid and keeps "
+          "its offsets\n",
+          name);
   }
 
   io::Task<Result<void>> accept(Log log) {
@@ -376,7 +382,8 @@ class AcceptLoss {
       if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
         fmt::print(
             "{}: its previous end offset is unknown, so later offsets may be assigned again. A group that has "
-            "committed one would skip new records: reset it with kafka-consumer-groups before producers write\n",
+            "committed such an offset would skip new records: reset its offsets with kafka-consumer-groups before "
+            "producers write\n",
             log.name);
       if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
@@ -400,7 +407,10 @@ class AcceptLoss {
     } else if (has_changed || has_loss || *had_origin) {
       fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
     } else if (log.had_extents) {
-      fmt::print("{}: its compacted segments are accepted as they are\n", log.name);
+      fmt::print(
+          "{}: the compacted segments now on disk are accepted as complete, although records may be missing from "
+          "them\n",
+          log.name);
     } else {
       fmt::print("{}: no loss was found; nothing was changed\n", log.name);
     }
@@ -441,8 +451,9 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
   const bool is_metadata =
       std::ranges::find(arguments.partitions, metadata_partition_name) != arguments.partitions.end();
   if (is_metadata && (arguments.all || arguments.partitions.size() > 1))
-    return refuse_with(
-        fmt::format("Accept the loss of {} alone, before that of any partition", metadata_partition_name));
+    return refuse_with(fmt::format(
+        "Accept the loss of {} alone, in a separate command, before accepting the loss of any other partition",
+        metadata_partition_name));
   if (!is_metadata && arguments.other_copy.has_value())
     return refuse_with(fmt::format("--from applies only to {}", metadata_partition_name));
   if (is_metadata && !arguments.backups.empty())
@@ -450,8 +461,8 @@ ExitStatus run_accept_loss(io::Host& host, const AcceptLossArguments& given, Sto
   const bool is_dev = is_dev_directory(arguments.config);
   if (is_dev && is_metadata)
     return refuse_with(
-        fmt::format("Accepting the loss of {} needs the node's server.properties; docs/storage/recovery.md has one for "
-                    "highwater dev",
+        fmt::format("Accepting the loss of {} needs the node's server.properties; docs/storage/recovery.md has an "
+                    "example for highwater dev",
                     metadata_partition_name));
   const auto loaded = load_config(is_dev ? ConfigSources{dev_preset(arguments.config, 0), "", {}}
                                          : ConfigSources{{}, arguments.config, {}});

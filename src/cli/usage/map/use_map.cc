@@ -162,7 +162,8 @@ void UseMap::add_reports(Evidence& evidence) {
                           has_local_report ? "Also name" : "Name", evidence.settings[service]));
     if (withheld.empty()) continue;
     add_gap(
-        "a mirror on another cluster may read it. To check, you need DESCRIBE on a topic of that name in that cluster");
+        "a mirror on another cluster may read the topic. To check, you need DESCRIBE on a topic of that name in that "
+        "cluster");
     gaps_.back().topics = std::move(withheld);
   }
 }
@@ -242,10 +243,11 @@ void UseMap::add_producers(const ClusterEvidence& cluster) {
   for (const std::string& topic : unnamed) add_write("", topic, "");
   for (auto& [name, topics] : producers) add({.kind = Kind::producer, .name = name, .topics = std::move(topics)});
   if (!cluster.writes.unknown.empty())
-    gaps_.push_back({.source = "producers",
-                     .text = "a partition's leader did not report recent writes. See highwater status",
-                     .prevents_deletion = false,  // nobody can write without a leader
-                     .topics = cluster.writes.unknown});
+    gaps_.push_back(
+        {.source = "producers",
+         .text = "recent writes are unknown, because a partition's leader did not report them. See highwater status",
+         .prevents_deletion = false,  // nobody can write without a leader
+         .topics = cluster.writes.unknown});
 }
 
 std::vector<Use> UseMap::uses_of(std::string_view topic) const {
@@ -275,7 +277,8 @@ TopicOwner UseMap::owner_of(std::string_view topic) const {
       owner.reason = fmt::format("owns {}, which {} it", label_of(*use.dependent), name_of(use.role));
     principals.insert(use.dependent->owner);
   }
-  if (principals.size() > 1) owner.reason = "own the connectors, mirrors or queries that write or need it";
+  if (principals.size() > 1)
+    owner.reason = "they own the connectors, mirrors or queries that write to or depend on the topic";
   if (principals.empty()) {
     std::size_t narrowest = 0;
     for (const DeleteRight& right : delete_rights_) {

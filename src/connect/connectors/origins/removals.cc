@@ -147,8 +147,10 @@ TaskResult<bool> Removals::search(Entry& entry) {
     search.from = search.next = search.end = entry.partition == first ? entry.offset : extent.ends[0];
   }
   if (search.next >= search.end && search.from <= search.start) {
-    HW_TRY(gaps_.set_truncate(first.topic, "",
-                              "the topic does not have the truncate event that began the re-read of a table"));
+    HW_TRY(gaps_.set_truncate(
+        first.topic, "",
+        "the topic does not have the truncate event that the source connector sends before a repeated snapshot of a "
+        "table, so the sink cannot tell which rows of the target table are outdated"));
     return true;
   }
   if (search.next >= search.end) {
@@ -176,7 +178,8 @@ TaskResult<bool> Removals::on_begin_found(const Entry& entry, const Record& even
     HW_ASSIGN(auto boundary, boundary_of(event));
     if (!boundary) {
       HW_TRY(gaps_.set_truncate(table, origin_of(event).name,
-                                "it is unknown which records of the topic's partitions precede the re-read"));
+                                "it is unknown which records of the topic's partitions precede the table's new "
+                                "snapshot, so the sink cannot tell which rows of the target table are outdated"));
       continue;
     }
     add({.partition = entry.partition,
@@ -228,8 +231,8 @@ TaskResult<bool> Removals::on_swept(Entry& entry, const Sweep::Result& result) {
   // Nobody has truncated the source table, so nobody expects this.
   if (result.presumed > 0 && !header_text(entry.truncation.event, reread_begin_header).empty()) {
     context_.log().warn(
-        "Removed {} rows from the table {}, because {} was read again without them. That includes any rows that an "
-        "application had added to the copy",
+        "Removed {} rows from the table {}, because a new snapshot of {} did not contain them. The removed rows "
+        "include any that an application had added directly to the target table",
         result.presumed, entry.truncation.table, origin);
   }
   entry.obstacle.clear();

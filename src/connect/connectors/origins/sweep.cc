@@ -226,7 +226,11 @@ Sweep::Step Sweep::remove() {
   const auto catch_up = [this]() -> TaskResult<> {
     phase_ = Phase::later;
     HW_ASSIGN(const bool is_whole, add_later_ranges());
-    if (!is_whole) return retriable(fmt::format("Topic {} has lost records while it was read again", topic()));
+    if (!is_whole)
+      return retriable(
+          fmt::format("Records of topic {} were removed (for example by retention) while the sink was rereading the "
+                      "topic to apply a truncate event",
+                      topic()));
     while (!ranges_.empty()) HW_TRY(read_slice());
     return {};
   };
@@ -237,8 +241,9 @@ Sweep::Step Sweep::remove() {
   if (outcome.kind == Kind::refused) return Result{Result::Kind::refused, outcome.reason};
   if (outcome.kind == Kind::impossible) return Result{Result::Kind::impossible, outcome.reason};
   if (outcome.doubtful == 0) return Result{.presumed = scope_.rest == Whose::own ? outcome.removed : 0};
-  return Result{.reason = fmt::format("the origin of {} of its rows is unknown", outcome.doubtful),
-                .lacks_origins = facts_.origins.is_shared};
+  return Result{
+      .reason = fmt::format("the sink cannot determine which source table {} of the rows came from", outcome.doubtful),
+      .lacks_origins = facts_.origins.is_shared};
 }
 
 }  // namespace highwater::connect::origins

@@ -117,8 +117,9 @@ TaskResult<> CopyMachine::report_unapplied(const Record& record) {
   } else if (operation == 't' && (begins_reread(record) || options_.truncates == Truncates::report)) {
     HW_TRY(gaps().report_surplus(*table, origin, "ignores truncate events"));
   }
-  if (is_lost) HW_TRY(gaps().report_surplus(*table, origin, "some were updated or deleted"));
-  if (is_resent && !replaced_.contains(origin)) HW_TRY(gaps().report_surplus(*table, origin, "some were sent again"));
+  if (is_lost) HW_TRY(gaps().report_surplus(*table, origin, "some source rows were updated or deleted"));
+  if (is_resent && !replaced_.contains(origin))
+    HW_TRY(gaps().report_surplus(*table, origin, "some source rows were sent again"));
   if (is_end) replaced_.erase(origin);
   return {};
 }
@@ -141,7 +142,10 @@ std::vector<RowChange> CopyMachine::changes_of(const Record& record) {
 
 TaskResult<RowChange> CopyMachine::plan_again(const Record& record) {
   std::vector<RowChange> changes = changes_of(record);
-  if (changes.size() != 1) return cannot_write(record, "it is no longer the change of one row");
+  if (changes.size() != 1)
+    return cannot_write(record,
+                        "the sink had postponed this record, and on retrying it could not convert it to an insert, "
+                        "update or delete of exactly one row; the target table may have been altered meanwhile");
   return std::move(changes.front());
 }
 
@@ -205,8 +209,9 @@ TaskResult<> CopyMachine::add_truncate(const RowChange& change) {
   HW_ASSIGN(const std::int32_t count,
             begins_reread(event) ? context_.partition_count(std::string(event.origin->topic)) : 1);
   if (count > 1)
-    return gaps().report_surplus(change.table, change.origin.name,
-                                 "cannot distinguish old rows from resent rows across several partitions");
+    return gaps().report_surplus(
+        change.table, change.origin.name,
+        "cannot distinguish outdated rows from the rows of the new snapshot, because the topic has several partitions");
   const auto keyed = options_.has_transactions ? next : later;
   return removals_.add_truncate(event, change.table, options_.rows == Rows::replaced ? keyed : now,
                                 options_.truncate_remedy);
@@ -359,14 +364,16 @@ TaskResult<bool> CopyMachine::settle_refusal(const RowChange& change, const Refu
 TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal) {
   const Record& record = *change.record;
   if (origins::is_from_repair(record)) {
-    context_.report_warning("Skipping a record of a repair. " + cannot_write(record, refusal.reason).error().text);
+    context_.report_warning("Skipping a record of a repair (`highwater connector verify --repair`). " +
+                            cannot_write(record, refusal.reason).error().text);
     return {};
   }
   // A captured row was in a table, so if this one is too narrow or has a conflicting row, the record is not at fault.
   if (refusal.cause == Cause::table ||
       (change.is_captured && (refusal.cause == Cause::narrow || refusal.cause == Cause::conflict))) {
     constexpr std::string_view advice =
-        ". The table is at fault, so the record is not skipped: correct the table, and restart the task";
+        ". The table is at fault: the cause is the target table's definition or existing rows, so the record is not "
+        "skipped, regardless of errors.tolerance; correct the table, and restart the task";
     return cannot_write(record, fmt::format("{}{}", refusal.reason, refusal.has_remedy ? "" : advice));
   }
   const TaskResult<> skipped =

@@ -14,8 +14,9 @@ constexpr std::int64_t min_queue_pause_ms = 10;
 constexpr std::int64_t idle_refusals_ms = 50;  // what refusals may take in a round of the queues, while no records come
 constexpr std::size_t queue_batch_growth = 8;
 constexpr std::string_view too_many_orphans =
-    "The sink cannot continue: too many records wait on a foreign key, as when it lags and their parent rows are "
-    "already deleted. Drop that key in the copy, restart the task, and add the key again once the sink has caught up";
+    "The sink cannot continue: too many records wait on a foreign key for their parent rows. This can happen if the "
+    "sink lags and the parent rows were already deleted. Drop the foreign key in the target database, restart the "
+    "task, and add the key again once the sink has caught up";
 constexpr std::string_view cycle_advice =
     "A foreign key and a second unique index can block each other, as after a change of a referenced key. Drop that "
     "index in the copy, restart the task, and add the index again once the sink has caught up";
@@ -86,7 +87,8 @@ TaskResult<> CopyMachine::expire_waiting() {
       break;
     }
     if (entry.is_conflict() && deadline_ms() > now_ms) {
-      return cannot_write(entry.record, fmt::format("{}. Over {} MiB of records conflict with other rows",
+      return cannot_write(entry.record, fmt::format("{}. Over {} MiB of records conflict with other rows of the target "
+                                                    "table, which exceeds the limit for records that wait for a retry",
                                                     entry.refusal.reason, WaitingChanges::max_bytes >> 20));
     }
     if (entry.is_captured && entry.queue != Queue::none && !full_partitions_.empty())
@@ -113,14 +115,18 @@ TaskResult<> CopyMachine::give_up(const Entry& entry) {
 std::string CopyMachine::reason_to_wait() const {
   if (!waiting_.empty() && waiting_.oldest().is_conflict()) {
     const kafka::Partitions full = waiting_.full_partitions();
-    return fmt::format("A record waits for changes of other rows{}: {}",
-                       full.empty() ? "" : fmt::format(", and topic {} is not read meanwhile", full.begin()->topic),
-                       waiting_.oldest().refusal.reason);
+    return fmt::format(
+        "A record violates a constraint of the target table (such as a unique or foreign key), so it waits for changes "
+        "of other rows that may resolve the conflict{}: {}",
+        full.empty() ? "" : fmt::format(", and topic {} is not read meanwhile", full.begin()->topic),
+        waiting_.oldest().refusal.reason);
   }
   const auto is_long = [this](Time since) { return steady_ms() > since.steady_ms + options_.timeout_ms; };
   if ((!waiting_.empty() && is_long(waiting_.oldest().since)) ||
       std::ranges::any_of(stalled_, [&](const auto& table) { return is_long(table.second); }))
-    return "An update of a missing row waits until the source has sent the later changes of that row";
+    return "An update omits unchanged values, and refers to a missing row of the target table. The sink postpones the "
+           "update until the source has sent the later changes of that row, which may supply the values or delete the "
+           "row";
   return removals_.obstacle();
 }
 

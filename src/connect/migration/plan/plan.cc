@@ -63,7 +63,7 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   const bool is_name_free = direction == Direction::forward && !evidence.on_new && evidence.is_unstarted();
   if (evidence.progress.phase == Phase::none || is_name_free) return "";
   const Identity& origin = evidence.progress.origin;
-  constexpr std::string_view taken = "The new cluster's connector of this name is from another cluster";
+  constexpr std::string_view taken = "The new cluster's connector of this name was migrated from another cluster";
   const bool has_groups = !origin.group.empty() && !given.group.empty();
   if (has_groups && origin.group != given.group) return fmt::format("{}, with group.id={}.", taken, origin.group);
   const auto is_present = [&](const std::string& worker) { return given.workers.contains(worker); };
@@ -71,9 +71,12 @@ std::string find_other_origin(const Evidence& evidence, const Identity& given, D
   // All workers may have been replaced since.
   const std::string keys = evidence.on_new ? differing_keys(evidence) : "";
   if (keys.empty() && (has_groups || evidence.on_old->state() == "STOPPED")) return "";
-  return fmt::format("{}, with the worker {}. Only if that was a worker of this cluster, {}.", taken,
-                     *origin.workers.begin(),
-                     keys.empty() ? "stop the old connector" : "make the two configurations equal in " + keys);
+  return fmt::format(
+      "{}, which had the worker {}. The --from cluster does not list that worker, so it seems to be a different "
+      "cluster. If it is the same cluster, confirm that both connectors are the same one as follows, and repeat the "
+      "command: {}.",
+      taken, *origin.workers.begin(),
+      keys.empty() ? "stop the old connector" : "give the old and the new connector the same values for " + keys);
 }
 
 // Somebody has started the instance whose offsets are not valid. Empty otherwise.
@@ -121,7 +124,8 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
     move_from(plan, forward_steps, stop_old);
   } else if (!evidence.on_new) {
     plan.reasons.emplace_back(
-        "It has moved, and was then deleted on the new cluster. To restore it, begin with --back.");
+        "It has moved, and was then deleted on the new cluster. Run this command with --back to restore it on the old "
+        "cluster; it can then be migrated again.");
   } else if (phase == Phase::starting) {
     move_from(plan, forward_steps, start_new);
   } else {
@@ -132,7 +136,8 @@ void plan_rest_of_move(const Evidence& evidence, ConnectorPlan& plan) {
 void note_lost_reports(const Instance& instance, ConnectorPlan& plan) {
   const Json& problem = instance.status["problem"];
   if (problem["kind"] == "failed" || problem["kind"] == "incomplete")
-    plan.notes.push_back("The old cluster may continue without reporting this problem: " + problem["cause"].text());
+    plan.notes.push_back("After the move back, the old cluster may run the connector without reporting this problem: " +
+                         problem["cause"].text());
 }
 
 // The new cluster has kept its offsets, but shows only those of a connector that exists.
@@ -145,7 +150,9 @@ void plan_return_of_deleted(const Instance& on_old, const Cluster& old_cluster, 
   plan.translation.config = std::move(translation.config);
   plan.progress.edited_keys = std::move(translation.edited_keys);
   plan.progress.state = "STOPPED";
-  plan.notes.emplace_back("It was deleted on the new cluster, so the old one gets its offsets but remains stopped.");
+  plan.notes.emplace_back(
+      "It was deleted on the new cluster, so the connector on the old cluster gets the offsets that the deleted "
+      "connector had reached, but remains stopped in case the deletion was meant to end it.");
   move_from(plan, back_steps, Phase::returning);
   plan.steps.insert(plan.steps.begin() + 1, create_new);
 }
@@ -217,8 +224,8 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
   Plan plan{.obstacles = find_obstacles(old_cluster, new_cluster)};
   if (!old_cluster.is_highwater())
     plan.notes.emplace_back(
-        "An operator such as Strimzi's resumes or stops the old connectors again. If one manages them, follow \"Under "
-        "Strimzi\" in docs/connect/connect-migration.md.");
+        "A Kubernetes operator such as Strimzi undoes state changes of the old connectors. If one manages them, follow "
+        "\"Under Strimzi\" in docs/connect/connect-migration.md.");
   if (direction == Direction::forward) {
     add_settings_of_file(old_cluster, new_cluster, plan.worker_settings);
     if (!old_cluster.settings)
@@ -243,7 +250,7 @@ Plan make_plan(const Cluster& old_cluster, const Cluster& new_cluster, std::span
     } else if (evidence.is_unstarted()) {
       for (const std::string& key : essential_settings(*evidence.on_old, of_file))
         one.reasons.push_back(
-            fmt::format("The new workers need {}={}, as the old ones have it.", key, of_file.at(key)));
+            fmt::format("The new workers need {}={}, to match the old workers.", key, of_file.at(key)));
       plan_whole_move(evidence, old_cluster, plan.worker_settings, one);
     } else {
       plan_rest_of_move(evidence, one);

@@ -69,15 +69,19 @@ class Translator {
     Properties settings = cluster_.settings.value_or(Properties());
     if (!settings.contains(key)) {
       if (key != "header.converter")
-        out_.obstacles.push_back(fmt::format(
-            "It takes {} from its worker, whose API does not show it. Give a file with it to --worker-config.", key));
+        out_.obstacles.push_back(
+            fmt::format("The connector inherits {} from its worker, whose API does not show that setting. Pass the "
+                        "worker's file to "
+                        "--worker-config.",
+                        key));
       return;
     }
     // These had no effect.
     for (const auto& entry : take_prefix(out_.config, key + ".")) out_.edited_keys.insert(key + "." + entry.first);
     for (const auto& [name, text] : settings)
       if (name == key || name.starts_with(key + "."))
-        set(name, text, is_secret_key(name) ? "the old worker's, now stored with the connector" : "the old worker's");
+        set(name, text,
+            is_secret_key(name) ? "the old worker's value, now stored with the connector" : "the old worker's");
   }
 
   void adapt_postgres() {
@@ -86,22 +90,23 @@ class Translator {
           "With slot.drop.on.stop=true, Debezium drops the slot when it stops or is reconfigured. Remove that key "
           "while nothing writes to the tables.");
     if (is("plugin.name", "pgoutput")) return;
-    set("plugin.name", "pgoutput", "the only one that Highwater reads");
+    set("plugin.name", "pgoutput", "the only plugin that Highwater supports");
     if (is("publication.autocreate.mode", "disabled")) return;
     if (!is("publication.autocreate.mode", "filtered"))
       set("publication.autocreate.mode", "filtered",
-          "a publication of all tables blocks updates of those without a key");
+          "a publication of all tables blocks updates of tables without a key");
     // The filters would remove tables from a publication that others use.
     if (!has("publication.name") || !is("publication.autocreate.mode", "filtered"))
       set("publication.name", std::string(has("slot.name") ? value("slot.name") : "debezium"),
-          "one for each connector");
+          "each connector needs its own publication");
   }
 
   void adapt_capture() {
     const bool uses_avro =
         value("key.converter").ends_with(".AvroConverter") || value("value.converter").ends_with(".AvroConverter");
     if (uses_avro && (!has("field.name.adjustment.mode") || is("field.name.adjustment.mode", "none")))
-      set("field.name.adjustment.mode", "avro", "Debezium's choice for a connector that names AvroConverter");
+      set("field.name.adjustment.mode", "avro",
+          "Debezium uses this mode when the connector's configuration has AvroConverter");
     if (!out_.config.contains("value.converter.replace.null.with.default") &&
         !out_.config.contains("value.converter.ignore.default.for.nullables"))
       out_.differences.emplace_back(
@@ -115,11 +120,11 @@ class Translator {
     }
     if (*release < Release{2, 0} && !has("schema.name.adjustment.mode"))
       set("schema.name.adjustment.mode", "avro", "the default before Debezium 2.0");
-    if (*release < Release{2, 6}) out_.differences.emplace_back("Events and their source gain ts_us and ts_ns.");
+    if (*release < Release{2, 6}) out_.differences.emplace_back("Events and their 'source' gain ts_us and ts_ns.");
     if (*release < Release{3, 1})
       out_.differences.emplace_back(
-          "Events have the schema of Debezium 3.2, whose source has a version and lists more values of snapshot. A "
-          "registry gets a new version of it.");
+          "Events have the schema of Debezium 3.2, in which 'source' has a schema version and 'snapshot' has more "
+          "values. A schema registry gets a new schema version.");
     if (*release >= Release{3, 3} && !is("extended.headers.enabled", "false"))
       out_.differences.emplace_back("Events lack the headers __debezium.context.*.");
     if (*release >= Release{3, 5} && is_class("PostgresConnector"))
@@ -136,22 +141,25 @@ class Translator {
                            is("signal.kafka.consumer.offset.commit.enabled", "true");
     if (!out_.commits_signals && value("signal.enabled.channels").contains("kafka"))
       out_.return_notes.emplace_back(
-          "This release of Debezium ignores the signals that its topic gets during the move.");
+          "This release of Debezium ignores the signals that are written to the Kafka signal topic while the connector "
+          "is being moved back.");
     if (value("signal.enabled.channels").contains("kafka") && !has("signal.kafka.groupId"))
       out_.differences.emplace_back(
-          "If another connector reads its signal topic, first give it its own signal.kafka.groupId, or it may miss "
-          "signals.");
+          "If another connector reads its signal topic, first give this connector its own signal.kafka.groupId, or it "
+          "may miss signals.");
     if (!is_class("PostgresConnector")) {
-      out_.return_notes.emplace_back("If it is stopped within a large transaction, Debezium sends all of that again.");
+      out_.return_notes.emplace_back(
+          "If it is stopped within a large transaction, Debezium sends the transaction again.");
       if (!is("provide.transaction.metadata", "true"))
         out_.differences.emplace_back(
-            "Its last transaction may arrive again if it ends with a heartbeat, or is a DDL statement of MariaDB.");
+            "Its last transaction may arrive again if it is a DDL statement of MariaDB, or if the connector's last "
+            "offset was stored by a heartbeat record.");
     } else if (release < Release{2, 2}) {
       out_.differences.emplace_back("Its last transaction may arrive again, even with exactly-once support.");
     } else {
       const char* const text =
           "Even with exactly-once support, the BEGIN record of an open transaction may arrive again. If the last row "
-          "before the move is of a COPY, rows from the same page of its table arrive again.";
+          "before the move was written by COPY, rows from the same page of its table arrive again.";
       out_.differences.emplace_back(text);
       out_.return_notes.emplace_back(text);
     }
@@ -159,11 +167,11 @@ class Translator {
 
   void adapt_sink() {
     if (is_class("FileStreamSinkConnector"))
-      out_.differences.emplace_back("The entries of a map, as of JSON without a schema, may have another order.");
+      out_.differences.emplace_back("Map entries, such as those of JSON without a schema, may change order.");
     if (is_class("IcebergSinkConnector") && connector_.state() != "STOPPED")
       out_.obstacles.emplace_back(
-          "Files that its control topic has announced would never be committed. Stop the producers, wait for its "
-          "last commit, and stop it.");
+          "Data files pending in its control topic would never be committed. Stop the producers, wait for the "
+          "connector's last commit, and stop the connector.");
     if (!has("consumer.override.isolation.level") &&
         !(cluster_.settings && cluster_.settings->contains("consumer.isolation.level")))
       out_.differences.emplace_back("It no longer writes the records of aborted transactions.");
@@ -190,7 +198,7 @@ class Translator {
       set(mode, "drop", "the default before Debezium 3.2");
     } else if (!has_older_key) {
       out_.obstacles.push_back(
-          fmt::format("The release of {} is unknown. Set {}: drop was the default before 3.2, and tombstone is since.",
+          fmt::format("The release of {} is unknown. Set {}: the default is 'drop' before 3.2, and 'tombstone' since.",
                       type, mode));
     }
   }

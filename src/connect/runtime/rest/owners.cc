@@ -12,6 +12,8 @@
 #include "connect/runtime/rest/rights.h"
 #include "service/host/cluster_user.h"
 #include "service/host/group_account.h"
+#include "service/host/own_rights.h"
+#include "service/host/work_problem.h"
 
 namespace highwater::connect {
 namespace {
@@ -126,7 +128,9 @@ ApiResult<Owners::Topics> Owners::list_topics() {
 ApiResult<> Owners::require_uses(const services::User& user, const ConnectorConfig& parsed) {
   Grants uses = uses_of(parsed);
   if (uses.size() > max_grants)
-    return api_error(400, fmt::format("A restricted connector may name at most {} topics", max_grants));
+    return api_error(400,
+                     fmt::format("A connector that is restricted to its owner's permissions may name at most {} topics",
+                                 max_grants));
   for (const auto& permission : as_permissions(uses)) HW_TRY(require(user, permission));
   HW_ASSIGN(const Topics topics, list_topics());
   // The worker creates the topics that it writes to.
@@ -177,7 +181,7 @@ ApiResult<Owner> Owners::record(const services::User& user, std::span<const serv
 ApiResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& requested,
                                                 const ConnectorState* before) {
   if (caller->is_anonymous() && !requested.empty())
-    return api_error(400, "Connectors have owners only on a worker with login.");
+    return api_error(400, "Connectors have owners only on a worker with authentication enabled.");
   const bool has_group = before != nullptr && services::is_group(before->owner.principal);
   if (caller->is_anonymous() || (requested.empty() && !has_group)) return nullptr;
   auto found = rights_.find_owner(caller, requested.empty() ? before->owner.principal : requested,
@@ -209,8 +213,8 @@ ApiResult<bool> Owners::require_creation(const services::User& user, const Conne
   HW_ASSIGN(const bool is_operator, has_cluster_right(user, Use::change));
   if (is_operator) return true;
   if (!parsed.is_restricted)
-    return api_error(403, fmt::format("{} The connector has the worker's rights, so only an operator or a group of "
-                                      "operators can own it{}.",
+    return api_error(403, fmt::format("{} The connector runs with the worker's permissions, so only an operator or a "
+                                      "group of operators can own it{}.",
                                       services::denial_message(user, cluster_permission(Use::change)),
                                       has_own_clusters(parsed.common.values())
                                           ? ""
@@ -277,6 +281,20 @@ Json Owners::work_warning(const std::string& name, const ConnectorState& state) 
   if (!is_checked(state)) return {};
   return rights_.work_warning(OwnerGrants::from_json(state.owner.grants, state.owner.principal), needs_of(state),
                               "connector", name);
+}
+
+// The cluster leaves topics that a consumer may not see out of its pattern's matches, without an error.
+Json Owners::pattern_problem(const ConnectorConfig& parsed, const std::set<std::string>& topics) {
+  const std::string_view pattern = trim(parsed.common.text("topics.regex"));
+  const auto regex = Regex::compile(pattern);
+  const auto matches = [&](const std::string& topic) { return regex->matches(topic).value_or(true); };
+  if (pattern.empty() || !regex || std::ranges::any_of(topics, matches)) return {};
+  const Grants uses = uses_of(parsed);
+  const auto missing = services::find_missing_right(parsed.consumer, context_.runtime(), as_permissions(uses));
+  if (!missing) return {};
+  return services::work_problem(
+      "stalled", "Its topics.regex matches no topic that it may read. " + *missing,
+      "Grant that right. If the name is shown as PREFIX<any>, grant it with a prefixed ACL on PREFIX");
 }
 
 ApiResult<Owners::Review> Owners::review(const ConnectorState& state, std::optional<Topics>& topics) {

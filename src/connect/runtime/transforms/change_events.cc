@@ -57,8 +57,8 @@ class ExtractNewRecordState final : public FieldTransform {
     const bool has_older_keys = mode.empty() && (!older.empty() || config.has("drop.tombstones"));
     if (mode.empty() && !has_older_keys)
       config.warn("delete.tombstone.handling.mode",
-                  "is not set, so a delete becomes a tombstone. Debezium before 3.2 dropped it; set drop for that, or "
-                  "else tombstone");
+                  "is not set, so a delete becomes a tombstone. Debezium before 3.2 dropped deletes. Set it to 'drop' "
+                  "for that behavior, or to 'tombstone' to remove this warning");
     drops_deletes_ = has_older_keys ? older.empty() || older == "drop" : mode == "drop";
     rewrites_ = older == "rewrite" || mode.starts_with("rewrite");
     keeps_tombstones_ = mode.empty() ? config.text("drop.tombstones") == "false" : mode == "rewrite-with-tombstone";
@@ -152,7 +152,8 @@ void add_change_event_transforms(std::vector<TransformClass>& classes) {
         refused_key("drop.fields.header.name", "Use ReplaceField."),
         refused_key("add.source.fields", "Use add.fields with source.FIELD."),
         refused_key("operation.header", "Use add.headers=op.", "false"),
-        {"drop.fields.", unused, unset, "It applies only to drop.fields.header.name."}},
+        {"drop.fields.", unused, unset,
+         "Dropping fields named in a header (drop.fields.header.name) is not supported."}},
        create_transform<ExtractNewRecordState>});
   classes.push_back(classes.back());
   classes.back().name = "io.debezium.transforms.UnwrapFromEnvelope";  // its name before Debezium 0.10

@@ -55,7 +55,8 @@ void RemoteMetadataTopic::on_topic_change() {
   const Uuid id = topic != nullptr ? topic->id : Uuid();
   const bool is_other = std::exchange(topic_id_, id) != id;
   for (auto& [index, reader] : readers_) {
-    if (is_other && reader.state.position(Cursor::tail) > 0) restart(index, "its topic was deleted or altered");
+    if (is_other && reader.state.position(Cursor::tail) > 0)
+      restart(index, "the remote log metadata topic was deleted or recreated, or its partition count has changed");
     if (const Leader leader = leader_of(index); std::exchange(reader.leader, leader) != leader) {
       fail_waiters(reader, fmt::format("the leader of {}-{} has changed", tiering::metadata_topic, index));
       reader.rests_until = {};
@@ -178,8 +179,10 @@ io::Task<Result<void>> RemoteMetadataTopic::try_load(TopicPartition partition) {
   if (reader.state.restarts() != restarts) co_return request_failure("reading", index, leader->node, leader_changed);
   if (reader.log_start > std::max(reader.state.superseded_end(), reader.reported_start)) {
     reader.reported_start = reader.log_start;
-    deps_.logger.warn("{}-{} begins at offset {}: remote segments that were recorded before it are unknown",
-                      tiering::metadata_topic, index, reader.log_start);
+    deps_.logger.warn(
+        "{}-{} begins at offset {}: its earlier records were deleted, so the remote segments that only they described "
+        "are unknown",
+        tiering::metadata_topic, index, reader.log_start);
   }
   reader.state.finish_load(partition);
   co_return reached;

@@ -55,7 +55,7 @@ class ResumeAttempt {
       co_return wait_for_operator(
           fmt::format("the bucket has segments of this log up to offset {} that are missing from {}. If this node runs "
                       "on an older copy of its data and the original is gone, run `highwater tiered restore "
-                      "--take-over`. If a copy of this cluster has written them, move them away",
+                      "--take-over`. If a copy of this cluster has written the segments, move them out of the bucket",
                       decided->plan.end - 1, tiering::metadata_topic));
     Result<void> done;
     // A mirror copies what no segment has from its source again.
@@ -96,9 +96,10 @@ class ResumeAttempt {
         settings.cleanup_delete && (retains_more(*saved, "retention.ms", settings.retention_ms) ||
                                     retains_more(*saved, "retention.bytes", settings.retention_bytes));
     if (!has_more_partitions && !expires_early) co_return Result<void>();
-    co_return wait_for_operator(
-        fmt::format("the topic got {} after the backup. Run `highwater tiered restore --take-over`",
-                    has_more_partitions ? "more partitions" : "a longer retention"));
+    co_return wait_for_operator(fmt::format(
+        "this node was restored from a backup, but remote storage shows that the topic got {} after that backup was "
+        "made. To apply the newer topic settings from remote storage, run `highwater tiered restore --take-over`",
+        has_more_partitions ? "more partitions" : "a longer retention"));
   }
 
   // The marker shows that this is the cluster's store, and not an empty mount point.
@@ -227,8 +228,10 @@ class ResumeAttempt {
     const ErrorCode error = co_await std::move(restarted);
     if (error != ErrorCode::none) co_return failure(fmt::format("its log cannot be reset: {}", api::error_name(error)));
     const std::vector<std::string> lines = restore::describe(resumption.plan, resumption.copies);
-    shared_.logger.warn("{}-{} ended at offset {}, before its remote records, and now continues after them: {}",
-                        name_.topic, name_.id.index, local_.end, fmt::join(lines, "; "));
+    shared_.logger.warn(
+        "{}-{} ended at offset {} locally, but remote storage has later records, so the log now continues after those "
+        "records: {}",
+        name_.topic, name_.id.index, local_.end, fmt::join(lines, "; "));
     co_return done;
   }
 
@@ -266,7 +269,8 @@ class ResumeAttempt {
     (void)co_await shared_.barrier.controller.ask<messages::AlterPartitionResponse>(request, std::move(caller));
     co_return failure(
         fmt::format("its remote records have leader epoch {}, and the controller has not raised the current epoch, {}, "
-                    "above it. Apache Kafka's controller does that only by elections",
+                    "above it, which new records require. Apache Kafka's controller raises the epoch only in leader "
+                    "elections, so with that controller, trigger elections for this partition",
                     wanted - 1, epoch_));
   }
 
@@ -393,7 +397,8 @@ class ResumeAttempt {
       if (!uploaded) co_return std::unexpected(uploaded.error());
       for (const auto& [producer, entry] : filler.aborted)
         shared_.logger.warn(
-            "The transaction of producer {} in {}-{} from offset {} on is aborted, because no copy has its outcome",
+            "The transaction of producer {} in {}-{} from offset {} on is aborted, because neither the local log nor "
+            "remote storage has its commit or abort marker",
             producer, name_.topic, name_.id.index, entry.txn_first_offset);
     }
     co_return history;

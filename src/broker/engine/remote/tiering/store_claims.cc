@@ -51,8 +51,10 @@ void StoreClaims::start() {
 
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
-  return fmt::format("{} is the ownership claim of a second writer",
-                     deps_.store.name_of(location_.claim_key(foreign_.front())));
+  return fmt::format(
+      "{} is the ownership claim of a second writer, possibly another cluster (brokers write such objects to show that "
+      "their cluster uses the store)",
+      deps_.store.name_of(location_.claim_key(foreign_.front())));
 }
 
 bool StoreClaims::has_recorded_marker() {
@@ -92,8 +94,10 @@ io::Task<void> StoreClaims::run() {
       warn_at = done.has_value() ? std::nullopt : std::optional(warn_at.value_or(now + unreported_failure));
       if (warn_at.has_value() && now >= *warn_at) {
         warn_at = Instant::never();
-        deps_.logger.warn("This broker's ownership claim on the remote store cannot be checked or renewed: {}",
-                          done.error().text);
+        deps_.logger.warn(
+            "This broker's ownership claim (an object in the remote store that shows which cluster uses it) cannot be "
+            "checked or renewed: {}",
+            done.error().text);
       }
     }
     co_await deps_.reactor.sleep_until(deps_.reactor.now() + tick_);
@@ -178,7 +182,9 @@ io::Task<Result<void>> StoreClaims::create_marker() {
   if (!recorded().marker().has_value() || has_recorded_marker()) co_return done;
   const auto removed = co_await deps_.store.remove_finished(location_.marker_key());
   if (!removed.has_value())
-    deps_.logger.info("An unused marker object remains in the remote store: {}", removed.error().text);
+    deps_.logger.info(
+        "An unused marker object (which identifies a store) could not be deleted from the remote store: {}",
+        removed.error().text);
   co_return Result<void>();
 }
 
@@ -252,7 +258,8 @@ io::Task<Result<void>> StoreClaims::write_claim() {
   const Uuid id = *announced_;
   if (!has_recorded_marker()) {
     announced_.reset();
-    co_return failure("another marker object of the remote store was recorded first");
+    co_return failure(
+        "the cluster has already recorded a different marker object (the object that identifies its remote store)");
   }
   std::string text = fmt::format("broker {} at {}\n", deps_.broker, deps_.reactor.wall_now().ms);
   const auto written = co_await write_whole_object(deps_.store, location_.claim_key(id), std::move(text));
@@ -274,8 +281,8 @@ void StoreClaims::note_refused_claim(const std::string& cause) {
   if (has_claim() || ++refused_claims_ != refusals_per_fault) return;
   unclaimed_since_ = deps_.reactor.now();
   deps_.logger.error(
-      "This broker deletes no remote objects until it has written its ownership claim; if the store is full, free a "
-      "few bytes: {}",
+      "This broker deletes no remote objects until it has written its ownership claim (a small object) to the store; "
+      "if the store is full, free a few bytes: {}",
       cause);
 }
 
@@ -286,21 +293,27 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   deps_.counters.foreign_claims = foreign_.size();
   if (lacks_marker() && !lacked_marker)
     deps_.logger.error(
-        "This broker uploads nothing and keeps its local segments, because its remote store is not the cluster's: {}. "
-        "Check its settings, and that a share is mounted. If this is the right store, move the objects of the former "
-        "one into it; if those are lost, create that object with any content",
+        "This broker uploads nothing and keeps its local segments, because the marker object that identifies the "
+        "cluster's remote store is missing, which suggests that its remote store is not the cluster's: {}. Check the "
+        "broker's remote storage settings and, for a network share, that it is mounted. If you changed the store on "
+        "purpose, move the objects of the previous store into the new one; if those are lost, create the marker object "
+        "with any content",
         problem());
   if (lacked_marker && state == MarkerState::present)
-    deps_.logger.info("The marker object of the remote store is present again");
+    deps_.logger.info(
+        "The marker object of the remote store is present again; this object identifies the store as the cluster's");
   if (had_second_writer && !has_second_writer())
-    deps_.logger.info("The remote store no longer has an unrecorded ownership claim");
+    deps_.logger.info(
+        "The remote store no longer shows signs of use by another cluster: all its ownership claims (objects that mark "
+        "the store as in use) are recorded in this cluster's metadata");
   if (had_second_writer || !has_second_writer()) return;
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(
-      "No remote or local segment of a tiered topic is deleted: {}, which is not recorded in {}. Either a copy of this "
-      "cluster uses the same store, or this one has lost records or was restored. Once no other cluster uses the "
-      "objects, remove all *{} under that prefix, or run `highwater tiered restore --take-over`",
+      "No remote or local segment of a tiered topic is deleted for now: {}, and that object is not recorded in {}. "
+      "Either a clone of this cluster uses the same store, or this cluster has lost records or was restored. Once no "
+      "other cluster uses the store, remove all ownership claims (the objects named *{}) under that prefix, or run "
+      "`highwater tiered restore --take-over`",
       problem(), tiering::metadata_topic, tiering::claim_suffix);
 }
 

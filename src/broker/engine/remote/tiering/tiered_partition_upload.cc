@@ -106,7 +106,7 @@ io::Task<void> TieredPartition::wait_for_quota() {
     if (pause == Duration{}) co_return;
     if (now >= shared_.next_quota_notice) {
       shared_.next_quota_notice = now + Duration::from_seconds(600);
-      shared_.logger.info("Uploads wait for remote.log.manager.copy.max.bytes.per.second");
+      shared_.logger.info("Uploads are throttled by remote.log.manager.copy.max.bytes.per.second");
     }
     shared_.counters.copy_throttle_ms += static_cast<std::uint64_t>(pause.ms());
     co_await shared_.reactor.sleep_until(now + pause);
@@ -119,7 +119,9 @@ io::Task<Result<void>> TieredPartition::upload(Offset offset) {
   if (!store.admission().epochs().epoch_at(offset).has_value())
     co_return failure(fmt::format("the records at offset {} have no leader epoch, so they cannot be uploaded", offset));
   if (index().unfinished().size() >= unfinished_max)
-    co_return failure(fmt::format("uploads wait until {} unfinished segments are deleted", unfinished_max));
+    co_return failure(fmt::format(
+        "uploads are paused until the objects of unfinished uploads are deleted; the limit is {} unfinished segments",
+        unfinished_max));
   shared_.upload_quota.record(store.closed_segment_at(offset)->size_bytes, shared_.reactor.now());
   const Result<UploadSource> source = co_await shared_.sources.prepare(name_.id, offset);
   if (!source.has_value()) co_return std::unexpected(source.error());

@@ -70,7 +70,9 @@ void note_refusal(HostedPartition& hosted, const OpenFailure& failure) {
   log->damaged_segment = failure.segment;
   log->known_end = failure.known_end;
   if (failure.refused_for == recovery::Cause::unconfirmed_offset)
-    return hosted.trust.on_refused("the offset of its last batch is not confirmed", Remedy::reopen);
+    return hosted.trust.on_refused(
+        "its last batch skips offsets, and no checkpoint shows whether compaction or damage is the cause",
+        Remedy::reopen);
   hosted.trust.on_refused("its log is damaged", failure.segment.has_value() ? Remedy::repair : Remedy::discard);
 }
 
@@ -205,8 +207,9 @@ io::Task<void> LogOpener::remove_origins(const HostedPartition& hosted, std::opt
     const auto removed =
         co_await remove_origin_note(partition_deps_.reactor.files(), root, hosted.assignment.partition);
     if (!removed.has_value())
-      logger_.warn("Removing the origin note of {} from {} failed: {}", hosted.partition->identity().path, root,
-                   io::io_error_text(removed.error()));
+      logger_.warn(
+          "Removing the origin note (the file that identifies the previous log directory) of {} from {} failed: {}",
+          hosted.partition->identity().path, root, io::io_error_text(removed.error()));
   }
 }
 

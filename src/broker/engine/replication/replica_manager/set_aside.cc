@@ -150,28 +150,33 @@ io::Task<void> SetAside::run(HostedPartition& hosted, Copy& copy) {
   copy.finished = reactor_.now();
   copy.state = Copy::State::done;
   if (copy.reason == Reason::deleted) {
-    logger_.warn("The leader has deleted {}. They are {}", records,
+    logger_.warn("The leader has deleted {}. This replica's copies of these records are {}", records,
                  written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
   if (copy.reason == Reason::mirrored) {
     if (!written) copy.state = Copy::State::failed;
-    logger_.warn("A mirror is replacing {}. {}", records,
-                 written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
-                         : "The mirror waits until they can be set aside: " + written.error().text);
+    logger_.warn(
+        "A mirror is replacing {}. {}", records,
+        written ? fmt::format("They are set aside in {} for {} ms", path, options_.retention.ms())
+                : "The mirror waits until these records can be saved to a set-aside file: " + written.error().text);
     co_return;
   }
   const bool may_drop = copy.is_optional || partition.store().settings().unclean_leader_election;
   if (copy.reason == Reason::outdated && (written || may_drop)) {
-    logger_.warn("The leader's compacted log replaces {}. They may include deleted keys, and are {}", records,
-                 written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
+    logger_.warn(
+        "This follower replaces {} with the leader's compacted log. The replaced records may include keys whose "
+        "tombstones this follower missed, and are {}",
+        records, written ? fmt::format("set aside in {}", path) : "not set aside: " + written.error().text);
     co_return;
   }
   ++(written ? counters_.truncations : counters_.failures);
   if (written) {
     logger_.error(
-        "The leader lacks {}, which are committed below offset {}. They are set aside in {} for {} ms; "
-        "`highwater produce TOPIC --segment FILE` writes them again",
+        "The leader lacks {}, although they were committed (this replica's high watermark is {}). This replica "
+        "truncates them after saving them to a file. They are set aside in {} for {} ms; `highwater produce TOPIC "
+        "--segment FILE` writes "
+        "them to the topic again",
         records, partition.high_watermark(), path, options_.retention.ms());
   } else if (may_drop) {
     logger_.error(
@@ -228,7 +233,9 @@ io::Task<Result<std::uint64_t>> SetAside::write_batches(HostedPartition& hosted,
     const bool takes_reserve = budget != nullptr && !budget->has_room_for(needed);
     if (takes_reserve || needed > room_for(copy.reason, copy.is_optional, *space, written))
       co_return failure(
-          fmt::format("{} bytes or more exceed the space available for set-aside files", written + needed));
+          fmt::format("{} bytes or more exceed the space available for set-aside files (copies of records that are "
+                      "saved before truncation)",
+                      written + needed));
     if (budget != nullptr) budget->charge(read->bytes);
     const auto status = co_await file.write(written, std::move(read->slices));
     if (!status) co_return io_failure("writing to " + root, status.error());

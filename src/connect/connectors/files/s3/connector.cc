@@ -20,9 +20,9 @@ std::vector<ConfigKey> with_format_keys(std::vector<ConfigKey> keys, std::string
                 .keeps_spaces = true},
                {compression_key, string, "none", "Compression of files other than Avro and Parquet.", "none,gzip"},
                refused_key("store.kafka.keys",
-                           "Copy what you need of the key into the value before it reaches this sink.", "false"),
+                           "Copy the required fields of the key into the value before it reaches this sink.", "false"),
                refused_key("store.kafka.headers",
-                           "Copy what you need of the headers into the value before it reaches this sink.", "false")});
+                           "Copy the required headers into the value before it reaches this sink.", "false")});
   return storage::with_file_sink_keys(std::move(keys));
 }
 
@@ -30,21 +30,27 @@ std::vector<ConfigKey> s3_keys() {
   using enum KeyType;
   std::vector<ConfigKey> keys = {
       refused_key("s3.schema.partition.affix.type", "Use FieldPartitioner, or one topic per schema.", "NONE"),
-      refused_key("s3.object.tagging.key.value.pairs", "Use bucket rules that select by the prefix topics.dir."),
+      refused_key("s3.object.tagging.key.value.pairs",
+                  "Instead of tags, let S3 lifecycle rules and policies select the objects by their key prefix, the "
+                  "value of topics.dir."),
       older_key("s3.sse.key", "s3.sse.customer.key"),
       {"s3.endpoint", unused, unset, "Set the endpoint in store.url."},
       {"aws.s3.endpoint", unused, unset, "Set the endpoint in store.url."},
-      {"keys.format.class", unused, unset, "It applies only to store.kafka.keys."},
-      {"headers.format.class", unused, unset, "It applies only to store.kafka.headers."},
+      {"keys.format.class", unused, unset,
+       "Record keys are not written to files (store.kafka.keys=true is not supported)."},
+      {"headers.format.class", unused, unset,
+       "Record headers are not written to files (store.kafka.headers=true is not supported)."},
       {"tombstone.encoded.partition", unused, unset, "Tombstones are not written."},
       {"report.null.values.to.dlq", unused, unset, "A tombstone goes to the dead letter queue unless it is ignored."},
-      {"s3.object.tagging", unused, unset, "Objects get no tags; their names have the first offset."},
-      {"s3.object.behavior.on.tagging.error", unused, unset, "Objects get no tags."},
+      {"s3.object.tagging", unused, unset, "Objects are not tagged; each object name contains the first offset."},
+      {"s3.object.behavior.on.tagging.error", unused, unset, "Objects are not tagged."},
       {"s3.compression.level", unused, unset, "The default level is used."},
       {"s3.elastic.buffer.", unused, unset, "Buffers grow as needed."},
-      {"rotate.file.on.partition.change", unused, unset, "Each directory has its own open file."},
-      {"enable.conditional.writes", unused, unset, "Commits are always conditional."},
-      {"max.write.duration.ms", unused, unset, "The task stays in its group while it writes."},
+      {"rotate.file.on.partition.change", unused, unset,
+       "The sink keeps one file open per output directory, so a change of partition needs no rotation."},
+      {"enable.conditional.writes", unused, unset, "The sink always uses conditional writes to commit files."},
+      {"max.write.duration.ms", unused, unset,
+       "A long write does not make the task leave its consumer group, so no time limit is needed."},
       {"s3.part.size", int32, "26214400", "Multipart upload part size in bytes.", "", 5 << 20, 1 << 30},
   };
   return with_format_keys(
@@ -84,7 +90,8 @@ void validate_format(Config& config, std::string_view compression_key) {
     config.reject(compression_key, "Parquet files are compressed with parquet.codec");
   if (const std::string& extension = config.text("format.bytearray.extension");
       !extension.starts_with('.') || extension.size() < 2 || storage::escape_name(extension) != extension)
-    config.reject("format.bytearray.extension", "must be a dot and characters that are safe in a file name");
+    config.reject("format.bytearray.extension",
+                  "must start with a dot and contain only characters that are safe in a file name");
 }
 
 void validate_s3(Config& config) {
@@ -99,7 +106,7 @@ void validate_gcs(Config& config) {
   validate_format(config, "gcs.compression.type");
   s3::validate_gcs_access(config);
   if ((storage::root_directory(config) + "/").starts_with(".uploads/"))
-    config.reject("topics.dir", "the folder .uploads is for unfinished files");
+    config.reject("topics.dir", "the folder .uploads is reserved for unfinished files");
 }
 
 void validate_azure(Config& config) {

@@ -38,7 +38,8 @@ std::vector<Upload> uploads_of(const Json& commit) {
 }
 
 std::unexpected<TaskError> overtaken(const std::string& directory) {
-  return retriable(fmt::format("another task has committed to {}", directory));
+  return retriable(
+      fmt::format("another task has committed files of the same partition meanwhile, as recorded in {}", directory));
 }
 
 }  // namespace
@@ -119,8 +120,8 @@ TaskResult<> CommitLog::finish(std::span<const Upload> uploads, std::span<const 
     HW_ASSIGN(const auto published, store_->publish(upload));
     if (!published) {
       return fatal(
-          fmt::format("the upload of {} was removed before it was published; to write the files of its "
-                      "commit again, delete them and {}",
+          fmt::format("the upload of {} was removed before it was published; to write the files of that commit again, "
+                      "delete those files and the commit file {}",
                       upload.path, path_of(numbers.back())));
     }
   }

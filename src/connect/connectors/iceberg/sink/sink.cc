@@ -87,7 +87,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     }
     for (auto& [name, writer] : writers_)
       if (!writer.close(removed))
-        failure_ = retriable("The task has lost partitions whose records are in its open files");
+        failure_ = retriable("Partitions were revoked from the task while its open files contained their records");
   }
 
  private:
@@ -143,9 +143,10 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     if (stored.text.empty()) return {};
     auto marks = stored.continues_at ? former_marks(stored.text, *stored.continues_at) : Marks::parse(stored.text);
     if (!marks)
-      return fatal(fmt::format(
-          "Cannot read the commit metadata of topic {}, partition {}: {}. Stop the connector and set its offsets",
-          partition.topic, partition.index, marks.error().text));
+      return fatal(
+          fmt::format("Cannot read the commit metadata of topic {}, partition {}: {}. Stop the connector and set its "
+                      "offsets with PATCH /connectors/NAME/offsets",
+                      partition.topic, partition.index, marks.error().text));
     if (!router_.is_dynamic())
       std::erase_if(marks->tables, [this](const auto& entry) { return !writers_.contains(entry.first); });
     topics[stored.topic_id] = std::move(*marks);
@@ -230,8 +231,9 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     const std::vector<std::string>& tables = (*route)->tables;
     if (tables.empty() && record.value.value.is_null()) {
       return unusable(
-          fmt::format("A tombstone of topic {} deletes a row, but has no route-field. Use DebeziumTransform, or "
-                      "delete.tombstone.handling.mode=rewrite with iceberg.tables.cdc-field=__deleted",
+          fmt::format("A tombstone of topic {} has no route-field, so the table to delete the row from is unknown. Use "
+                      "DebeziumTransform, or set delete.tombstone.handling.mode=rewrite in the ExtractNewRecordState "
+                      "transform together with iceberg.tables.cdc-field=__deleted",
                       record.origin->topic));
     }
     if (tables.empty() && ignores_unrouted()) return {};

@@ -109,9 +109,10 @@ object_store::ConnectionOptions Storage::connection_to(std::string_view endpoint
 
 StoreResult<> Storage::check_worker_identity(std::string_view instead) const {
   if (!context_.is_restricted()) return {};
-  return failed(fmt::format(
-      "a restricted connector gets none of the worker's credentials; use vended credentials, or set iceberg.catalog.{}",
-      instead));
+  return failed(
+      fmt::format("a restricted connector (highwater.restricted=true) cannot use the worker's credentials; use vended "
+                  "credentials, or set iceberg.catalog.{}",
+                  instead));
 }
 
 StoreResult<object_store::S3Options> Storage::s3_options(const std::string& bucket, const Properties& settings) const {
@@ -226,7 +227,8 @@ Result<void> Storage::check_visible(const std::string& location) const {
   if (!path) return {};
   HW_ASSIGN(const std::string resolved, context_.files().resolve(*path));
   if (::access(resolved.c_str(), F_OK) == 0) return {};
-  return failure(fmt::format("the worker does not see {}; it needs the same file system as the catalog", *path));
+  return failure(
+      fmt::format("the worker does not see {}; the worker and the catalog must use the same file system", *path));
 }
 
 }  // namespace highwater::connect::iceberg

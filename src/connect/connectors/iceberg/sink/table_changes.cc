@@ -60,8 +60,11 @@ TaskResult<> TableWriter::add_unpartitioned_spec(const TableMetadata& table) {
             table_->commit(Json::array({Json::object({{"type", "assert-table-uuid"}, {"uuid", table.uuid}})}),
                            Json::array({Json::object({{"action", "add-spec"}, {"spec", spec}})})));
   if (outcome.kind != CommitOutcome::Kind::invalid) return {};
-  return unusable("its key does not determine the partition, so its deletes need a partition spec without fields. " +
-                  outcome.text);
+  return unusable(
+      "a row's Iceberg partition cannot be derived from its id columns, so deletes require an unpartitioned spec (a "
+      "partition spec without "
+      "fields). " +
+      outcome.text);
 }
 
 bool TableWriter::has_wider_key(const Record& record) const {
@@ -190,14 +193,17 @@ TableWriter::Applied TableWriter::apply_delete(const RowChange& change) {
   if (is_optional && has_plain_key) return Outcome(false);
   if (!options_.id_columns.empty() && has_only_key(record, change.event.row) && !key_in(record.key))
     return refusal(
-        {"the delete has no old values of the id columns, which are not in the record's key. Give a table "
-         "of PostgreSQL REPLICA IDENTITY FULL, or use its primary key",
+        {"the delete has no old values of the id columns, which are not in the record's key. For PostgreSQL, set "
+         "REPLICA IDENTITY FULL on the source table, or use its primary key as the id columns",
          true});
   Result<Value, RowError> key = key_in(change.event.row.value.is_null() ? record.key : change.event.row);
   if (!key && !change.event.row.value.is_null() && !has_plain_key) key = key_in(record.key);
   if (!key && is_optional) return Outcome(false);
   if (change.event.row.value.is_null() && has_plain_key && has_other_keys_)
-    return refusal({"it is a tombstone, but the keys of the records are not the values of the id column", true});
+    return refusal(
+        {"it is a tombstone, and its key does not identify the row to delete, because the keys of earlier records were "
+         "not the values of the id column",
+         true});
   if (!key) return refusal({"the row to delete is unknown: " + key.error().text, key.error().is_general});
   origins::Origin origin = change.origin;
   if (!origin.name.empty() && (record.origin->value || !has_delete_events_)) HW_TRY(note_deleter(record, origin));

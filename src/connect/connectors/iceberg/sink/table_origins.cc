@@ -82,7 +82,10 @@ TaskResult<> TableWriter::add_origin_column_for(const origins::Origin& origin) {
   for (int attempt = 0; attempt < max_removal_conflicts && !origin_column_; ++attempt) {
     const Field column = origin_column();
     if (find_field(layout_->schema.root, column.name) != nullptr)
-      return unusable(fmt::format("its column {} was not created by the sink; rename it", column.name));
+      return unusable(
+          fmt::format("its column {} was not created by the sink, which needs that name for the column that records "
+                      "each row's source table; rename the existing column",
+                      column.name));
     TableSchema schema = layout_->schema;
     schema.root.children.push_back(column);
     HW_TRY(change_schema(std::move(schema)));
@@ -171,14 +174,16 @@ TaskResult<TableOrigins> TableWriter::origins_after_commit(const State& state) {
   const bool drops_values = changes_->amends() && table.schema.id != layout_->schema.id;
   if (truncates_others || touches_others || drops_values ||
       (lacks_column && (!written_origins_.empty() || origin_column_in(table.schema)))) {
-    return retriable(fmt::format("Another origin has written to the table {}; its uncommitted records are read again",
-                                 options_.name));
+    return retriable(
+        fmt::format("Another writer has added rows of a different source table to the table {}, or changed its schema, "
+                    "which conflicts with this task's pending commit; the uncommitted records are read again",
+                    options_.name));
   }
   const auto& topics = state.offsets.topics;
   if (changes_->truncates() && truncated_origin_.empty() && topics.begin()->first.name != topics.rbegin()->first.name) {
-    return unusable(fmt::format(
-        "a truncate event without its source table has arrived, but several topics are written to the table. {}",
-        truncate_remedy));
+    return unusable(
+        fmt::format("a truncate event does not name its source table, and several topics are written to the table. {}",
+                    truncate_remedy));
   }
   HW_TRY(check_adopted(table, next));
   return with_list_of(table.schema, std::move(next));

@@ -66,10 +66,11 @@ TaskResult<StoredOffsets> TableWriter::offsets_of(const TableMetadata& metadata)
     offsets = checked_->offsets;
   } else if (offsets->is_assumed) {
     const auto warn = [this] {
-      task_.context.report_warning(fmt::format(
-          "The sink cannot confirm that the table {} has its last commit, whose files and history are gone. After a "
-          "compaction, nothing is missing. If the table was rolled back, write the topics to a new table",
-          options_.name));
+      task_.context.report_warning(
+          fmt::format("The sink cannot confirm that the table {} has its last commit, because that commit's snapshot "
+                      "has expired and its files are no longer in the table. If the table was only compacted, no data "
+                      "is missing. If the table was rolled back, write the topics to a new table",
+                      options_.name));
     };
     HW_ASSIGN(offsets, trace_offsets(*table_, metadata, connector, options_.branch, warn));
     if (!offsets) return unusable(offsets.error().text);
@@ -95,23 +96,24 @@ TaskResult<> TableWriter::check_marks(const StoredOffsets& offsets) {
       if (mark.uuid != uuid_ && options_.changes) {
         return unusable(fmt::format(
             "it was recreated, so it lacks the rows of topic {}, partition {} up to offset {}. Stop the connector. "
-            "Then "
-            "write the topics again with DELETE /connectors/NAME/offsets, or set the current offsets with PATCH and "
-            "send the rows with an incremental snapshot",
+            "Then, to write the topics again from the beginning, reset the offsets with DELETE "
+            "/connectors/NAME/offsets. Alternatively, confirm the current offsets with PATCH /connectors/NAME/offsets, "
+            "and resend the missing rows with an incremental snapshot of the source",
             topic.name, partition.index, mark.next - 1));
       }
       if (mark.uuid != uuid_) {
         task_.context.log().warn(
-            "The table {} was recreated, and the earlier one had topic {}, partition {} up to offset {}. To append "
-            "those records to the new one, stop the connector and reset its offsets",
+            "The table {} was recreated, and the earlier table had the records of topic {}, partition {} up to offset "
+            "{}. To append those records to the new table, stop the connector and reset its offsets",
             options_.name, topic.name, partition.index, mark.next - 1);
         marks.tables.erase(found);
       } else if (offsets.find(topic, partition.index) == nullptr &&
                  offsets.has_lost(topic, partition.index, mark.next)) {
         return unusable(fmt::format(
-            "it had topic {}, partition {} up to offset {}, and has no trace of that now. The catalog was restored "
-            "from a backup, or the table's offsets were removed. Stop the connector. Then append the missing records "
-            "with DELETE /connectors/NAME/offsets, or continue without them by setting the current offsets with PATCH",
+            "it had the records of topic {}, partition {} up to offset {}, but its metadata no longer shows them. The "
+            "catalog was restored from a backup, or the table's offsets were removed. Stop the connector. Then, to "
+            "append the missing records, reset the offsets with DELETE /connectors/NAME/offsets. To continue without "
+            "those records, confirm the current offsets with PATCH /connectors/NAME/offsets",
             topic.name, partition.index, mark.next - 1));
       }
     }
@@ -123,10 +125,11 @@ std::int64_t TableWriter::raise_mark(const TopicKey& topic, std::int32_t partiti
   Marks& marks = task_.marks[{topic.name, partition}][topic.id];
   marks.raise(options_.name, {uuid_, property_key_, next});
   if (marks.tables.size() >= max_tables && !std::exchange(task_.has_full_marks, true)) {
-    task_.context.report_warning(
-        fmt::format("Topic {}, partition {} feeds {} tables or more. The sink detects a catalog restore only for that "
-                    "many most recently written tables. Reset the offsets after a restore",
-                    topic.name, partition, max_tables));
+    task_.context.report_warning(fmt::format(
+        "Topic {}, partition {} feeds {} tables or more. If the Iceberg catalog is restored from a backup, the sink "
+        "may not detect all lost commits, because it tracks no more tables than that (the most recently written ones). "
+        "After such a restore, reset the connector's offsets to write the lost records again",
+        topic.name, partition, max_tables));
   }
   const auto found = marks.tables.find(options_.name);
   return found != marks.tables.end() ? found->second.next : next;
@@ -159,7 +162,9 @@ TaskResult<> TableWriter::refresh() {
     HW_ASSIGN(const bool is_ready, state ? adopt(*state) : true);
     if (is_ready) break;
     if (attempt == attempts_at_once)
-      return unusable("the catalog does not keep the partition spec without fields that its deletes need");
+      return unusable(
+          "writing deletes requires an unpartitioned spec (a partition spec without fields), but the catalog has not "
+          "stored the one that the sink added");
     HW_TRY(add_unpartitioned_spec(state->metadata));
   }
   is_outdated_ = false;
@@ -258,8 +263,9 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
   if (record.offset >= cursor.next) {
     if (std::exchange(cursor.is_skipping, false)) {
       task_.context.log().warn(
-          "Topic {}, partition {} no longer has the last record of the table {} at offset {}. If the topic was "
-          "truncated or restored, and not compacted, the table lacks the records that were skipped before it",
+          "Topic {}, partition {} no longer has the last record that was written to the table {}, at offset {}. The "
+          "sink skipped the records before that offset as already written. This is harmless if compaction removed the "
+          "record; if the topic was truncated or restored, the table lacks the skipped records",
           record.topic, record.partition, options_.name, cursor.next - 1);
     }
     return true;
@@ -267,8 +273,9 @@ TaskResult<bool> TableWriter::is_new(const kafka::Received& record, Cursor& curs
   if (record.offset + 1 == cursor.next && cursor.timestamp >= 0 && record.timestamp != cursor.timestamp) {
     return unusable(
         fmt::format("it has a different record for offset {} of topic {}, partition {} than Kafka has now, so the "
-                    "topic was truncated or restored. Records up to that offset were skipped. Create a connector with "
-                    "a new name, and set its offsets",
+                    "topic was truncated or restored. The sink has skipped the topic's current records up to that "
+                    "offset as already written. Compare the topic with the table to find the first record that the "
+                    "table lacks, create a connector with a new name, and set its offsets to that record",
                     record.offset, record.topic, record.partition));
   }
   if (record.offset < cursor.base && !cursor.is_skipping) {
@@ -343,7 +350,7 @@ TaskResult<> TableWriter::commit_schema(const TableMetadata& table, TableSchema 
   // Another task may have made the same change.
   HW_ASSIGN(const std::optional<State> state, load());
   if (!state || state->metadata.schema.id != table.schema.id) return {};
-  return unusable("its schema cannot be changed for a record. " + outcome.text);
+  return unusable("the catalog rejected the schema change that a record requires. " + outcome.text);
 }
 
 // -- Commits --

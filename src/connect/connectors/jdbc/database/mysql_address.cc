@@ -64,8 +64,10 @@ class UrlReader {
     // Confluent's and Debezium's connectors pass their own zone with each value.
     if (is_in("servertimezone,connectiontimezone,timezone", name)) return http::equals_ignoring_case(value, zone_);
     if (is_in(refused_parameters, name))
-      return failure(fmt::format(
-          "the parameter {} is not supported; name the server in the URL, and use user and password", given));
+      return failure(
+          fmt::format("the parameter {} is not supported; remove it, connect directly to the host and port in the URL, "
+                      "and authenticate with connection.user and connection.password",
+                      given));
     return read_security(name, word);
   }
 
@@ -157,7 +159,7 @@ class UrlReader {
       return false;
     if (name.contains("ssl") || name.contains("tls") || name.contains("keystore") || name.contains("truststore"))
       return failure(
-          "a parameter for TLS is not supported; use sslMode, trustCertificateKeyStoreUrl and "
+          "one of the TLS parameters is not supported; use sslMode, trustCertificateKeyStoreUrl and "
           "clientCertificateKeyStoreUrl");
     return false;
   }
@@ -205,7 +207,9 @@ Result<MysqlAddress> read_mysql_url(Config& config, Access access, Milliseconds 
   HW_TRY(reader.finish(is_mariadb ? mysql::Flavor::mariadb : mysql::Flavor::mysql));
   const bool has_authorities = address.stores.contains("database.ssl.truststore") || !address.settings.ca_file.empty();
   if (has_authorities && address.settings.tls < TlsMode::verify_ca)
-    return failure("trusted certificates are given, but none is checked; set sslMode=VERIFY_CA or VERIFY_IDENTITY");
+    return failure(
+        "trusted CA certificates are configured, but this sslMode does not verify the server's certificate; set "
+        "sslMode=VERIFY_CA or VERIFY_IDENTITY");
   return address;
 }
 

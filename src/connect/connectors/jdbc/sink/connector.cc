@@ -15,9 +15,10 @@ std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
                   {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
                   {"batch.size", int32, "3000", "Maximum records per transaction."},
                   {"unavailable.value.placeholder", string, cdc::default_placeholder,
-                   "Value that leaves a column unchanged (for TOAST values)."},
+                   "Placeholder for an unchanged PostgreSQL TOAST value; the column keeps its current value."},
                   {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long to retry a record with a missing or conflicting row after its source has caught up."},
+                   "How long to retry a record that fails because the target database lacks a row that the record "
+                   "needs, or has a conflicting row. The time starts when the source connector has caught up."},
                   {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
               });
   return keys;
@@ -33,11 +34,13 @@ std::vector<ConfigKey> confluent_jdbc_keys() {
       {"auto.create", boolean, "false", "Create missing tables."},
       {"auto.evolve", boolean, "false", "Add missing columns, and widen those that are too narrow."},
       {"replace.null.with.default", boolean, "false", "Write the default of a field's schema in place of null."},
-      refused_key("timestamp.fields.list", "Use the transform TimestampConverter, or Debezium's class."),
-      {"timestamp.precision.mode", unused, unset, "It applies only to timestamp.fields.list."},
-      {"date.timezone", unused, unset, "db.timezone does not apply to dates."},
-      {"table.types", unused, unset, "Any table or view is written."},
-      {"mssql.use.merge.holdlock", unused, unset, "It is for SQL Server."},
+      refused_key("timestamp.fields.list",
+                  "Use the transform TimestampConverter, or Debezium's JDBC sink connector class."),
+      {"timestamp.precision.mode", unused, unset,
+       "It is used only together with timestamp.fields.list, which is not supported."},
+      {"date.timezone", unused, unset, "Dates are always written without a time zone conversion."},
+      {"table.types", unused, unset, "The sink writes to tables and views of any type."},
+      {"mssql.use.merge.holdlock", unused, unset, "This setting applies only to SQL Server."},
       {"trim.sensitive.log", boolean, "false", "Omit server messages, which may contain row data, from errors."},
       {"max.retries", unused, unset, "Use errors.retry.timeout."},
       {"retry.backoff.ms", unused, unset, "Use errors.retry.delay.max.ms."},
@@ -50,17 +53,21 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
   using enum KeyType;
   auto keys = with_table_sink_keys({
       {"connection.username", string, unset, "The database user."},
-      {"collection.name.format", string, "${topic}", "TABLE or SCHEMA.TABLE, with ${topic} and ${source.FIELD}."},
+      {"collection.name.format", string, "${topic}",
+       "Target table, as TABLE or SCHEMA.TABLE; may contain ${topic} and ${source.FIELD}."},
       older_key("table.name.format", "collection.name.format"),
       {"primary.key.mode", string, "none", "Source of the primary key.",
        "none,kafka,record_key,record_value,record_header"},
       {"primary.key.fields", list, unset, "The fields of the primary key; default: all."},
-      {"field.include.list", list, unset, "The FIELD or TOPIC:FIELD to write; default: all."},
-      {"field.exclude.list", list, unset, "The FIELD or TOPIC:FIELD to leave out."},
+      {"field.include.list", list, unset, "The fields to write, each as FIELD or TOPIC:FIELD; default: all."},
+      {"field.exclude.list", list, unset, "The fields to exclude, each as FIELD or TOPIC:FIELD."},
       {"truncate.enabled", boolean, unset,
-       "true: a truncate event deletes its source table's rows; false: it is ignored; default: report a gap."},
-      {"schema.evolution", string, "none", "With basic, create tables, and add and widen columns.", "none,basic"},
-      {"quote.identifiers", boolean, "false", "With false, PostgreSQL names are lowercased."},
+       "If true, a truncate event deletes the rows of its source table; if false, the event is ignored. Default: keep "
+       "the rows and report a data gap in the status."},
+      {"schema.evolution", string, "none",
+       "With 'basic', the sink creates tables, adds columns and widens column types.", "none,basic"},
+      {"quote.identifiers", boolean, "false",
+       "Whether to quote identifiers; if false, names are lowercased in PostgreSQL."},
       {"use.time.zone", string, "UTC", "Time zone for writing a ZonedTimestamp to a MySQL DATETIME."},
       older_key("database.time_zone", "use.time.zone"),
       refused_key("collection.naming.strategy", "Use collection.name.format or the transform RegexRouter.",
@@ -78,7 +85,8 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       {"flush.retry.delay.ms", unused, unset, "Use errors.retry.delay.max.ms."},
   });
   jdbc::add_address_keys(keys);
-  add_unused_keys(keys, {"connection.pool.", "connection.provider"}, "A task has one connection.");
+  add_unused_keys(keys, {"connection.pool.", "connection.provider"},
+                  "There is no connection pool; each task uses one database connection.");
   add_unused_keys(keys, {"flush.max.retries", "connection.restart.on.errors"}, "Use errors.retry.timeout.");
   add_unused_keys(keys, {"dialect.", "openlineage.integration."}, "");
   return keys;

@@ -15,8 +15,8 @@ std::vector<ConfigKey> query_source_keys() {
       {"query", string, unset, "A SELECT to read instead of tables."},
       {"query.masked", password, unset, "Like query, but hidden in logs."},
       {"query.suffix", string, unset, "Text appended to each query, such as LIMIT 1000."},
-      {"table.whitelist", list, unset, "The TABLE or SCHEMA.TABLE to read; default: all."},
-      {"table.blacklist", list, unset, "The TABLE or SCHEMA.TABLE to leave out."},
+      {"table.whitelist", list, unset, "The tables to read, each as TABLE or SCHEMA.TABLE; default: all."},
+      {"table.blacklist", list, unset, "The tables to exclude, each as TABLE or SCHEMA.TABLE."},
       {"table.include.list", list, unset, "Regexes for the SCHEMA.TABLE names to read."},
       {"table.exclude.list", list, unset, "Regexes for the SCHEMA.TABLE names to exclude."},
       {"table.types", list, "TABLE", "TABLE, PARTITIONED TABLE, VIEW, MATERIALIZED VIEW or FOREIGN TABLE."},
@@ -29,7 +29,9 @@ std::vector<ConfigKey> query_source_keys() {
       {"timestamp.initial", int64, unset, "Without an offset, begin at this time; -1 means now.", "", -1, max_ms},
       {"timestamp.delay.interval.ms", int64, "0", "Read only rows that are at least this old.", "", 0, max_ms / 2},
       {"highwater.open.transaction.wait.ms", int32, "60000",
-       "How long to wait for an open transaction that has not written to the table yet."},
+       "How long the connector delays new rows for an open transaction that has not written to the table yet, but "
+       "could still commit rows that sort before them. Rows that it writes after this time arrive out of order "
+       "(PostgreSQL) or can be missed (MySQL)."},
       {"poll.interval.ms", int32, "5000", "Time between the queries of a table."},
       {"table.poll.interval.ms", int64, "60000", "Interval between checks for new tables.", "", 0, max_ms},
       {"batch.max.rows", int32, unset, "Maximum rows per batch; a byte limit also applies.", "", 1},
@@ -39,7 +41,8 @@ std::vector<ConfigKey> query_source_keys() {
        "connect_logical,micros_long,micros_string,micros_iso_datetime_string,nanos_long,nanos_string,"
        "nanos_iso_datetime_string"},
       {"catalog.pattern", string, unset, "LIKE pattern for the MySQL databases to read."},
-      {"transaction.isolation.mode", unused, unset, "Each query reads one snapshot of committed rows."},
+      {"transaction.isolation.mode", unused, unset,
+       "The isolation level is fixed: each query reads one snapshot of committed rows."},
       {"query.retry.attempts", unused, unset, "Use errors.retry.timeout."},
       {"table.monitoring.startup.polling.limit.ms", unused, unset, "Each task searches for tables itself."},
   };

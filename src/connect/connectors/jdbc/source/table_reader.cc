@@ -58,8 +58,9 @@ std::unexpected<TaskError> TableReader::cannot_read(TaskError error) const {
 }
 
 std::unexpected<TaskError> TableReader::ids_began_again(std::string_view evidence) const {
-  return cannot_read({.text = fmt::format("the offset is {}, but {}, so the table was restarted or restored; reset the "
-                                          "connector's offsets, or PATCH this one to the last id that is delivered",
+  return cannot_read({.text = fmt::format("the offset is {}, but {}, so the table's ids were reset or the table was "
+                                          "restored from a backup; reset the connector's offsets, or set this table's "
+                                          "offset to the last delivered id with PATCH /connectors/NAME/offsets",
                                           *delivered_.id, evidence)});
 }
 
@@ -141,7 +142,9 @@ TaskResult<std::int64_t> TableReader::time_bound(std::string_view now, std::int6
   // In MySQL, the recent rows are compared again.
   const std::int64_t tolerated_us = options_->address.mysql ? options_->open_transaction_wait_ms * 1000 : 0;
   if (delivered_.time_us == initial_ms * 1000 && delivered_.time_us > now_us) {
-    warn_once(fmt::format("The offset of {} is ahead of the server's clock. Rows before it are not read", title_));
+    warn_once(fmt::format(
+        "The offset of {} is ahead of the server's clock. Rows with a timestamp before that offset are not read",
+        title_));
   } else if (delivered_.time_us > *now_us + tolerated_us) {
     return cannot_read({.text = fmt::format("the offset is ahead of the server's clock, so new rows would be missed; "
                                             "check the clock and db.timezone, and PATCH the offset to a timestamp "
@@ -164,7 +167,7 @@ TaskResult<bool> TableReader::read(SourceBatch& batch, std::int64_t now_ms) {
     if (!has_row_) {
       HW_ASSIGN(goes_on, fetch());
       if (goes_on && cells_.size() != format_->columns().size() + (order_ ? 2 : 0))
-        return cannot_read({.text = "query.suffix changes its columns"});
+        return cannot_read({.text = "query.suffix changes the number of columns that the query returns"});
       has_row_ = goes_on;
     }
     const auto position =
@@ -188,7 +191,8 @@ TaskResult<bool> TableReader::read(SourceBatch& batch, std::int64_t now_ms) {
 
 TaskResult<> TableReader::append_row(const std::optional<Position>& position, SourceBatch& batch) {
   if (order_ && !position)
-    return context_->reject(fmt::format("A row of {} has a timestamp or id that no offset can hold", title_));
+    return context_->reject(
+        fmt::format("A row of {} has a timestamp or id that cannot be stored in an offset", title_));
   auto value = format_->read(cells_);
   if (!value) {
     return context_->reject(fmt::format("A row of {}{}: {}", title_,

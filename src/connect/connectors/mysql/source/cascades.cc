@@ -20,8 +20,10 @@ bool may_overlap(const std::vector<std::string>& left, const std::vector<std::st
 }
 
 std::string unlogged_key(const TableId& child) {
-  return fmt::format("A foreign key of {} changes its rows, and the server does not write those changes to the binlog",
-                     child.to_string());
+  return fmt::format(
+      "A foreign key of {} changes its rows through an ON DELETE or ON UPDATE action (such as CASCADE or SET NULL), "
+      "and the server does not write those changes to the binlog",
+      child.to_string());
 }
 
 bool is_read_again(const TableId& child, const Options& options) {
@@ -57,7 +59,9 @@ TaskResult<> Cascades::add_child(const TableId& id) {
     children_.erase(id);
   } else if (options_.captures(id) && children_.insert(id).second) {
     context_.log().warn("{}{}", unlogged_key(id),
-                        is_read_again(id, options_) ? "; it is read again when the key may have cascaded" : "");
+                        is_read_again(id, options_)
+                            ? "; the table is read again whenever the foreign key may have changed its rows"
+                            : "");
   }
   return {};
 }

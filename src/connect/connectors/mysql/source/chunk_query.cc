@@ -31,7 +31,7 @@ TaskResult<std::string> compare(const std::vector<OrderColumn>& order, const Tex
   std::string condition;
   for (std::size_t i = 0; i < order.size(); ++i) {
     const auto text = i < key.size() ? crypto::decode_base64(key[i]) : std::nullopt;
-    if (!text) return fatal("its progress in the offset is malformed");
+    if (!text) return fatal("the snapshot position that the connector's offset stores for this table is malformed");
     const auto literal = order[i].type.sql_literal(*text);
     if (!literal)
       return fatal(TaskError::Cause::no_row_order,
@@ -59,7 +59,8 @@ std::string signal_table(const Options& options) {
 
 std::unexpected<TaskError> stuck() {
   return fatal(TaskError::Cause::no_row_order,
-               "the server compares and sorts its key values inconsistently; name another surrogate-key");
+               "the server orders the table's key values differently in WHERE and in ORDER BY; name another "
+               "surrogate-key in the signal");
 }
 
 }  // namespace
@@ -236,7 +237,8 @@ TaskResult<> ChunkQuery::read_keys(const std::string& query, Chunk& chunk) {
     HW_ASSIGN(const std::span<const mysql::TextCell> cells, connection_->next_row());
     if (cells.empty()) return {};
     // The key of message.key.columns need not be unique.
-    if (chunk.keys->size() == 100 * capture::KeyList::max_keys) return fatal("too many rows have the signal's keys");
+    if (chunk.keys->size() == 100 * capture::KeyList::max_keys)
+      return fatal("too many rows match the keys that the signal lists");
     chunk.keys->emplace_back(cells.begin(), cells.end());
   }
 }

@@ -55,19 +55,23 @@ Keys capture_keys() {
       {"schema.history.internal.store.only.captured.databases.ddl", boolean, "false",
        "Keep only the definitions of captured databases."},
       {"schema.history.internal.skip.unparseable.ddl", boolean, "false", "Skip DDL that cannot be parsed."},
-      {"include.schema.changes", boolean, "true", "Write schema changes to the topic PREFIX."},
+      {"include.schema.changes", boolean, "true",
+       "Write schema changes to the topic whose name is the value of topic.prefix."},
       {"include.schema.comments", boolean, unset, "Include the comments of tables and columns."},
       {"include.query", boolean, "false", "Include the statement of a change, if the server logs it."},
       {"time.precision.mode", string, "adaptive_time_microseconds", "How date and time values are represented.",
        "adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
       {"bigint.unsigned.handling.mode", string, "long", "How BIGINT UNSIGNED is represented.", "long,precise"},
       {"highwater.literal.label.columns", list, unset,
-       "Regexes for the ENUM and SET columns whose labels contain a literal '?'."},
+       "Regexes for the ENUM and SET columns whose allowed values contain a literal '?'. MySQL also shows '?' for "
+       "characters that it cannot display in a table definition, so for other columns the connector looks up the real "
+       "value."},
       {"enable.time.adjuster", boolean, "true", "Read years of two digits as 1970 to 2069."},
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},
       {"boolean.type", string, unset, "The class TinyIntOneToBooleanConverter."},
       {"boolean.selector", list, unset, "Regexes for the columns to convert to boolean; default: all."},
-      {"boolean.length.checker", boolean, "true", "With false, a TINYINT of any length is converted."},
+      {"boolean.length.checker", boolean, "true",
+       "If false, a TINYINT of any length is converted to boolean, not only TINYINT(1)."},
   };
 }
 
@@ -93,23 +97,26 @@ Keys refused_keys() {
       refused_key("database.verifyServerCertificate", tls, "false"),
       refused_key("database.sslMode", tls, "disabled,preferred"),
       refused_key("database.sslmode", tls, "disable,disabled,prefer,preferred"),
-      refused_key("database.protocol", "Connect to one server.", "jdbc:mysql,jdbc:mariadb"),
+      refused_key("database.protocol", "The connector connects to a single server, given by database.hostname.",
+                  "jdbc:mysql,jdbc:mariadb"),
       refused_key("sourceinfo.struct.maker", "Events have the source block of Debezium 3.2.",
                   "io.debezium.connector.mysql.MySqlSourceInfoStructMaker,"
                   "io.debezium.connector.mariadb.MariaDbSourceInfoStructMaker"),
       refused_key("table.ignore.builtin", "System tables are never captured.", "true"),
       refused_key("driver.useSSL", tls, "false"),
   };
-  add_refused_keys(keys, {"gtid.source.includes", "gtid.source.excludes"},
-                   "Changes of all sources are captured; filter them by source.gtid.");
+  add_refused_keys(
+      keys, {"gtid.source.includes", "gtid.source.excludes"},
+      "Changes from all GTID sources are captured; to exclude some, filter the events by their field source.gtid.");
   add_refused_keys(
       keys,
       {"database.trustCertificateKeyStoreUrl", "database.clientCertificateKeyStoreUrl", "database.serverSslCert",
        "database.serverRSAPublicKeyFile", "database.tlsVersions", "database.enabledTLSProtocols"},
       tls);
-  add_refused_keys(keys, {"database.socketFactory", "database.authenticationPlugins"},
-                   "Log in with database.password or database.ssl.keystore, if need be through the provider's proxy.");
-  keys.push_back(refused_key("driver.", "Use the keys that begin with database."));
+  add_refused_keys(
+      keys, {"database.socketFactory", "database.authenticationPlugins"},
+      "Log in with database.password or database.ssl.keystore, if necessary through the cloud provider's proxy.");
+  keys.push_back(refused_key("driver.", "Use the database.* settings instead."));
   return keys;
 }
 
@@ -127,10 +134,12 @@ Keys unused_keys() {
   add_unused_keys(keys,
                   {"snapshot.max.threads", "snapshot.locking.mode.custom.name", "snapshot.tables.order.by.row.count",
                    "min.row.count.to.stream.results"},
-                  "A snapshot streams the tables by name in one transaction.");
+                  "A snapshot streams the tables in order of name, in one transaction.");
   add_unused_keys(keys, {"snapshot.new.tables"}, "Read a newly captured table with an incremental snapshot.");
-  add_unused_keys(keys, {"incremental.snapshot.allow.schema.changes"}, "Changes of columns are always followed.");
-  add_unused_keys(keys, {"binlog.buffer.size"}, "Rows that were rolled back are always left out.");
+  add_unused_keys(keys, {"incremental.snapshot.allow.schema.changes"},
+                  "Schema changes are always supported during an incremental snapshot.");
+  add_unused_keys(keys, {"binlog.buffer.size"},
+                  "The connector never emits changes that were rolled back, so it needs no look-ahead buffer.");
   add_unused_keys(keys, {"event.deserialization.failure.handling.mode", "inconsistent.schema.handling.mode"},
                   "Rows of a captured table that cannot be read always fail the task.");
   add_unused_keys(
@@ -139,12 +148,12 @@ Keys unused_keys() {
       "TIMESTAMP is always read in UTC.");
   add_unused_keys(
       keys, {"driver.characterEncoding", "driver.useUnicode", "driver.zeroDateTimeBehavior", "driver.tinyInt1isBit"},
-      "Values are read by the definitions of their columns.");
+      "Values are decoded according to their column definitions.");
   add_unused_keys(keys, {"database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval"},
                   "Set database.ssl.mode to verify the server.");
   add_unused_keys(keys, {"database.dbname", "schema.include.list", "schema.exclude.list", "schema.whitelist"},
-                  "Debezium ignores it for MySQL too; see database.include.list.");
-  add_unused_keys(keys, {"include.unknown.datatypes"}, "Every type is captured.");
+                  "Debezium ignores this setting for MySQL too; see database.include.list.");
+  add_unused_keys(keys, {"include.unknown.datatypes"}, "Columns of all MySQL data types are always captured.");
   add_unused_keys(keys,
                   {"database.jdbc.driver", "database.server.id.offset", "connector.adapter",
                    "gtid.source.filter.dml.events", "gtid.new.channel.position", "unavailable.value.placeholder"},

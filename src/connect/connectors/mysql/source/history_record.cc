@@ -25,7 +25,8 @@ std::optional<HistoryId> parse_history_id(std::string_view text) {
 
 Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   HW_ASSIGN(const Json json, Json::parse(text));
-  if (!json["source"].is_object() || !json["position"].is_object()) return failure("it lacks source or position");
+  if (!json["source"].is_object() || !json["position"].is_object())
+    return failure("it lacks the field \"source\" or \"position\"");
   HistoryRecord record{.prefix = json["source"]["server"].text(),
                        .is_snapshot = json["position"].contains("snapshot"),
                        .ddl = json["ddl"].text(),
@@ -34,7 +35,7 @@ Result<HistoryRecord> HistoryRecord::parse(std::string_view text) {
   const Json& own = json["highwater"];
   if (own.is_null()) return record;
   record.previous = parse_history_id(own["previous"].text());
-  if (!record.previous) return failure("highwater.previous is not an id");
+  if (!record.previous) return failure("its field \"highwater.previous\" is not a valid id of a history record");
   record.release = whole_number<int>(own["release"].text()).value_or(0);
   record.server = own["server"].text();
   record.session.sql_mode = whole_number<std::uint64_t>(own["sql_mode"].text()).value_or(0);
@@ -111,7 +112,7 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   if (stored == no_history) return selection;  // the server had no databases
   if (links_.empty()) return failure("has no records of this connector");
   if (may_miss_records_)
-    return failure("has positions of another server, which cannot be compared with the offset " +
+    return failure("has binlog positions of another server, which cannot be compared with the connector's offset " +
                    offset_.position.at.text());
   if (selection.head == no_history) return failure("begins after the offset " + offset_.position.at.text());
   HistoryId wanted = selection.head;
@@ -122,8 +123,9 @@ Result<HistoryChain::Selection> HistoryChain::select() const {
   }
   if (wanted != no_history)
     return failure(selection.numbers.empty()
-                       ? "lacks the last record that the offset depends on"
-                       : fmt::format("lacks a record before its offset {}", selection.numbers.back()));
+                       ? "lacks the last record that the connector's offset depends on"
+                       : fmt::format("lacks a record that the schema change at Kafka offset {} depends on",
+                                     selection.numbers.back()));
   std::ranges::reverse(selection.numbers);
   return selection;
 }

@@ -156,7 +156,7 @@ TaskResult<bool> Schemas::was_temporary(const Statement& statement, const Effect
   HW_TRY(gaps_.report(
       id.to_string(),
       fmt::format("The statement at {} has altered either {} or a temporary table of that name, and the server's "
-                  "definition does not tell which; {}",
+                  "definition does not tell which of the two was altered; {}",
                   at.text(), id.to_string(), capture::reset_remedy)));
   return false;
 }
@@ -170,11 +170,10 @@ TaskResult<> Schemas::check_inherited_charset(const Statement& statement, const 
     return catalog.apply(statement.sql, session) ? catalog.find(id) : nullptr;
   };
   if (!options_.captures(id) || has_same_rows(created_with("latin1").get(), created_with("utf8mb4").get())) return {};
-  return gaps_.report(
-      id.to_string(),
-      fmt::format("The text of {} has the character set of its database, which is gone or hidden from the user, and "
-                  "may differ from the server's",
-                  id.to_string()));
+  return gaps_.report(id.to_string(),
+                      fmt::format("The text columns of {} may be decoded incorrectly: they use the default character "
+                                  "set of their database, which was dropped or is hidden from the user",
+                                  id.to_string()));
 }
 
 TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates& at, const Position& after,
@@ -184,7 +183,7 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
   if (effect && effect->kind == Effect::Kind::schema && !statement.problem.empty()) effect = failure(statement.problem);
   if (!effect) {
     const std::string problem =
-        fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text);
+        fmt::format("The statement at {} cannot be applied to the schema history: {}", at.text(), effect.error().text);
     if (!options_.skips_unreadable_ddl)
       return fatal(problem +
                    ". If it changes no captured table, set schema.history.internal.skip.unparseable.ddl=true");
@@ -205,7 +204,9 @@ TaskResult<Effect> Schemas::apply(const Statement& statement, const Coordinates&
     if (is_temporary) return Effect();
   }
   effect = catalog_.apply(statement.sql, statement.session);
-  if (!effect) return fatal(fmt::format("The statement at {} cannot be followed: {}", at.text(), effect.error().text));
+  if (!effect)
+    return fatal(
+        fmt::format("The statement at {} cannot be applied to the schema history: {}", at.text(), effect.error().text));
   cascades_.follow(statement.sql, server_.dialect, statement.session, *effect);
   for (const TableId& id : changed_tables(*effect)) {
     tables_.erase(id);
@@ -248,8 +249,10 @@ TaskResult<> Schemas::fetch(const TableId& id, const Position& position) {
   HW_ASSIGN(const std::string ddl, show_create(connection, id));
   HW_ASSIGN(const auto changed, find_changed_tables(connection, position, server_, options_, context_));
   if (const auto change = changed.find(id); change != changed.end())
-    return fatal(fmt::format("The server's current definition does not apply, because the table was changed at {}; {}",
-                             change->second.text(), capture::reset_remedy));
+    return fatal(
+        fmt::format("The server's current definition of the table cannot be used to decode older binlog events, "
+                    "because the table was changed at {}; {}",
+                    change->second.text(), capture::reset_remedy));
   context_.log().info("Took the definition of {} from the server", id.to_string());
   HW_TRY(add(id, ddl, position));
   if (!catalog_.find(id)) return fatal("The server's current definition cannot be read");
@@ -288,9 +291,9 @@ TaskResult<> Schemas::adopt_labels(const mysql_binlog::TableMap& map, const Posi
     const TaskResult<> fetched = fetch_labels(id, column, position);
     if (fetched) continue;
     const std::string problem = fmt::format(
-        "A label of {} has a '?', which the server also prints for a character beyond U+FFFF. If it is a '?', add the "
-        "column to highwater.literal.label.columns. Reading the label, for which MySQL needs the CREATE TEMPORARY "
-        "TABLES privilege, failed: {}",
+        "An ENUM or SET label of {} has a '?', which the server also prints for a character beyond U+FFFF. If the "
+        "label really contains a '?', add the column to highwater.literal.label.columns. Reading the label, for which "
+        "MySQL needs the CREATE TEMPORARY TABLES privilege, failed: {}",
         name, fetched.error().text);
     if (fetched.error().is_retriable()) return retriable(problem);
     HW_TRY(gaps_.report(id.to_string(), problem));

@@ -183,8 +183,8 @@ class BinlogSource final : public CaptureTask {
   }
 
   bool give_up_offset(const TaskError& cause) const {
-    context_.log().warn("Taking a new snapshot{}. {}", options_.is_copy ? "" : ", which does not show deleted rows",
-                        cause.text);
+    context_.log().warn("Taking a new snapshot{}. {}",
+                        options_.is_copy ? "" : ", which sends no events for deleted rows", cause.text);
     return false;
   }
 
@@ -251,7 +251,8 @@ class BinlogSource final : public CaptureTask {
     if (!options_.is_copy) {
       if (!options_.skips('d'))
         HW_TRY(gaps_.report(capture::Gaps::all_tables,
-                            "A new snapshot has replaced a lost part of the binlog, and does not show deleted rows"));
+                            "Part of the binlog is no longer available, so the connector takes a new snapshot instead. "
+                            "The snapshot sends no events for the rows that were deleted in that part"));
       return start_anew(connection);
     }
     const TaskResult<> recovered = schemas_->recover(stored);
@@ -293,7 +294,8 @@ class BinlogSource final : public CaptureTask {
   }
 
   TaskResult<> begin_stream(LogReader log) {
-    if (log.server().identity != server_.identity) return retriable("The address now points to a different server");
+    if (log.server().identity != server_.identity)
+      return retriable("The database address now points to a different server than when the task started");
     const Position& position = offset_.position;
     context_.log().info("Reading the binlog from {}",
                         log.started_by_gtid() ? "the GTIDs " + position.gtids->text() : position.at.text());

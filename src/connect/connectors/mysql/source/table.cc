@@ -130,7 +130,7 @@ Result<std::vector<mysql_binlog::ColumnFormat>> Table::formats_for(const mysql_b
   for (std::size_t cell = 0; cell < columns.size(); ++cell) {
     mysql_binlog::ColumnFormat& format = formats[cell];
     if (map.has_names && definition_->find(format.name) != cell)
-      return in_column(columns[cell].name, {"the binlog calls it " + printable(format.name)});
+      return in_column(columns[cell].name, {"its name in the binlog is " + printable(format.name)});
     if (format.type == old_time || format.type == old_datetime || format.type == old_timestamp)
       format.scale = static_cast<std::uint8_t>(columns[cell].length.value_or(0));
     if (!types_[cell]) continue;
@@ -177,8 +177,8 @@ Result<Value> Table::substitute(const capture::Column& column, std::optional<std
 
 void Table::report_adjusted_year(std::size_t cell) const {
   gaps_->on_unsent(full_name(),
-                   fmt::format("Events of {} have a year from 1970 to 2069 in place of one below 100 in the "
-                               "column {}; set enable.time.adjuster=false",
+                   fmt::format("Events of {} have a year from 1970 to 2069 where the database has a two-digit year (0 "
+                               "to 99) in the column {}; to send such years unchanged, set enable.time.adjuster=false",
                                full_name(), printable(definition_->columns[cell].name)));
 }
 

@@ -150,7 +150,8 @@ TaskResult<> add_member(Connection& connection, const CatalogTable& table, const
   // The owner may have published the partitions for a user who cannot alter the publication.
   if (added || added.error().is_retriable() || !table.is_partitioned || table.published_leaves < table.leaves)
     return added;
-  log.warn("Later partitions of {} will not be published: {}", full_name(table.relation), added.error().text);
+  log.warn("Partitions that are added to {} later will not be published: {}", full_name(table.relation),
+           added.error().text);
   return {};
 }
 
@@ -160,8 +161,10 @@ TaskResult<> drop_member(Connection& connection, const Relation& table, const Op
       fmt::format("ALTER PUBLICATION {} DROP TABLE ONLY {}", quote_name(options.publication), quoted_name(table));
   HW_ASSIGN(const std::string reader,
             postgres_catalog::find_other_reader(connection, options.slot, options.publication));
-  const TaskResult<> dropped = reader.empty() ? connection.execute(drop)
-                                              : fatal(fmt::format("the slot {} may read the publication too", reader));
+  const TaskResult<> dropped =
+      reader.empty()
+          ? connection.execute(drop)
+          : fatal(fmt::format("another consumer, with the replication slot {}, may read the publication too", reader));
   if (dropped || dropped.error().is_retriable()) return dropped;
   log.warn("The table {} is not captured but stays published: {}. To remove it, run {}", full_name(table),
            dropped.error().text, drop);
@@ -208,8 +211,9 @@ std::string naming_problem(const CatalogTable& table, const CatalogTables& table
   const std::string name = full_name(table.relation);
   const CatalogTable& owner = owner_of(table, tables, options);
   if (!owner.is_captured && options.tables.is_include_list())
-    return fmt::format("The changes of the partition {} are published as those of {}; add that to table.include.list",
-                       name, full_name(owner.relation));
+    return fmt::format(
+        "The changes of the partition {} are published as those of {}; add the latter table to table.include.list",
+        name, full_name(owner.relation));
   if (!owner.is_published && table.leaves > 0 && table.captured_leaves == 0 &&
       (table.published_leaves > 0 || (options.publication_mode == "filtered" && !options.publishes_via_root)))
     return fmt::format(

@@ -40,7 +40,8 @@ class DocumentRemover final : public origins::RemovalTarget {
     const TaskResult<> done = servers_.scroll(index_, all_versions, on_failure_, [&](auto hits) -> TaskResult<> {
       if (std::exchange(is_first, false)) HW_TRY(catch_up());
       if (marks_.size() <= max_marked_documents) return remove_hits(hits, scope, outcome);
-      return fatal(fmt::format("its topics have over {} keys", max_marked_documents));
+      return fatal(fmt::format("the index's topics have over {} keys, which is more than the sink can track",
+                               max_marked_documents));
     });
     if (done) return outcome;
     if (marks_.size() > max_marked_documents && !done.error().is_retriable())
