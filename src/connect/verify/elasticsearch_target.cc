@@ -3,6 +3,7 @@
 #include "connect/connectors/web/elasticsearch/sink.h"
 #include "connect/verify/connector.h"
 #include "connect/verify/target.h"
+#include "serde/cdc/members.h"
 
 namespace highwater::connect::verify {
 namespace {

@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "connect/api/change_headers.h"
 #include "connect/connectors/iceberg/sink/stored_rows.h"
 #include "connect/connectors/origins/removals.h"
 
