@@ -133,9 +133,9 @@ std::optional<Value> from_json(const Column& column, const Json& json) {
     case ColumnType::structure:
     case ColumnType::list:
     case ColumnType::map:
-      return iceberg::parse_nested(column.type == ColumnType::structure ? Type::structure
-                                   : column.type == ColumnType::list    ? Type::array
-                                                                        : Type::map,
+      return iceberg::parse_nested(column.type == ColumnType::structure ? serde::Type::structure
+                                   : column.type == ColumnType::list    ? serde::Type::array
+                                                                        : serde::Type::map,
                                    column.children, json, from_json,
                                    [](const Column& child) { return child.initial_default; });
     case ColumnType::unsupported:

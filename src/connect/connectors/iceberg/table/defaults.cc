@@ -22,9 +22,9 @@ std::optional<Value> parse_default(const Field& column, const Json& json) {
   if (json.is_null()) return Value();
   if (column.is_primitive()) return primitive_default(column, json);
   if (column.kind == Kind::list ? !json.is_array() : !json.is_object()) return std::nullopt;
-  const Type type = column.kind == Kind::structure ? Type::structure
-                    : column.kind == Kind::list    ? Type::array
-                                                   : Type::map;
+  const serde::Type type = column.kind == Kind::structure ? serde::Type::structure
+                           : column.kind == Kind::list    ? serde::Type::array
+                                                          : serde::Type::map;
   return parse_nested(type, column.children, json, parse_default,
                       [](const Field& child) { return child.others["write-default"]; });
 }

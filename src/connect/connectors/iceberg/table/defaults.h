@@ -12,7 +12,7 @@ std::optional<Value> parse_default(const Field& column, const Json& json);
 
 // A struct, list or map, by `type`. `parse(child, json)` reads its parts; `omitted(child)` is the JSON of a missing
 // field.
-std::optional<Value> parse_nested(Type type, const auto& children, const Json& json, auto parse, auto omitted) {
+std::optional<Value> parse_nested(serde::Type type, const auto& children, const Json& json, auto parse, auto omitted) {
   std::vector<Value> items;
   bool is_valid = true;
   const auto add = [&](const auto& child, const Json& item) {
@@ -20,18 +20,19 @@ std::optional<Value> parse_nested(Type type, const auto& children, const Json& j
     is_valid = is_valid && value;
     items.push_back(value.value_or(Value()));
   };
-  for (std::size_t index = 0; type == Type::structure && index < children.size(); ++index) {
+  for (std::size_t index = 0; type == serde::Type::structure && index < children.size(); ++index) {
     const Json* stated = json.find(std::to_string(children[index].id));
     add(children[index], stated != nullptr ? *stated : omitted(children[index]));
   }
-  for (std::size_t index = 0; type == Type::array && index < json.size(); ++index) add(children[0], json.at(index));
-  for (std::size_t index = 0; type == Type::map && index < json["keys"].size(); ++index) {
+  for (std::size_t index = 0; type == serde::Type::array && index < json.size(); ++index)
+    add(children[0], json.at(index));
+  for (std::size_t index = 0; type == serde::Type::map && index < json["keys"].size(); ++index) {
     add(children[0], json["keys"].at(index));
     add(children[1], json["values"].at(index));
   }
   if (!is_valid) return std::nullopt;
-  if (type == Type::structure) return Value::structure(std::move(items));
-  return type == Type::array ? Value::array(std::move(items)) : Value::map(std::move(items));
+  if (type == serde::Type::structure) return Value::structure(std::move(items));
+  return type == serde::Type::array ? Value::array(std::move(items)) : Value::map(std::move(items));
 }
 
 }  // namespace highwater::connect::iceberg

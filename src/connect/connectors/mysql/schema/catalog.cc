@@ -79,7 +79,10 @@ class Interpreter {
     return id;
   }
 
-  const Entry* entry(const TableId& id) const { return find_value(catalog_.entries_, lookup_id(server_, id)); }
+  const Entry* entry(const TableId& id) const {
+    const auto found = catalog_.entries_.find(lookup_id(server_, id));
+    return found == catalog_.entries_.end() ? nullptr : &found->second;
+  }
 
   const std::string& server_charset() const {
     return session_.server_charset.empty() ? server_.charset : session_.server_charset;

@@ -379,7 +379,8 @@ class Editor {
 
   // A unique key stays the key while it qualifies, so that a new index does not change the records' keys.
   void choose_key() {
-    const auto previous = map_items(old_.key, [&](const std::string& name) { return std::string(new_name(name)); });
+    std::vector<std::string> previous;
+    for (const std::string& name : old_.key) previous.push_back(new_name(name));
     for (const Index& index : table_.indexes) {
       if (index.kind == Index::Kind::other) continue;
       std::vector<std::string> names;
