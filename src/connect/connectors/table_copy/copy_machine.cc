@@ -50,6 +50,8 @@ TaskResult<> CopyMachine::put(std::span<Record> records) {
     for (const Record& record : records) removals_.add_reread_end(record);
   }
   HW_TRY(removals_.run());
+  // The time that a slow target has taken is no silence of the source.
+  if (!waiting_.empty()) waiting_.on_received(changes_, steady_ms());
   HW_TRY(review_waiting(records));
   HW_TRY(target_.end_put());
   HW_CHECK(written_ == changes_.size());

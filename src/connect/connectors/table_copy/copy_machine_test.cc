@@ -90,6 +90,15 @@ TEST_CASE_FIXTURE(OneTask, "a pause of the task does not count as waiting") {
   CHECK(world.failure == "");
 }
 
+TEST_CASE_FIXTURE(OneTask, "a slow write of older changes does not count as waiting") {
+  const std::int64_t changed_ms = world.now_ms - 1000;
+  send_orphan(1000);
+  task.run_for(1000);
+  world.write_ms = 40'000;
+  send_others(3, changed_ms);
+  CHECK(world.failure == "");
+}
+
 TEST_CASE_FIXTURE(OneTask, "a table that cannot be committed waits as a missing row does") {
   const std::int64_t changed_ms = world.now_ms - 1000;
   for (int count = 0; count < 100; ++count) {

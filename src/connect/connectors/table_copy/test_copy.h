@@ -119,6 +119,7 @@ struct World : origins::TestCluster {
 
   Random random;
   std::int64_t now_ms = 1'000'000'000;
+  std::int64_t write_ms = 10;
   std::uint64_t failure_ppm = 0;
   CopyOptions options{.has_transactions = true, .batch_size = 8};
   Constraints constraints;  // of the copy
@@ -190,7 +191,7 @@ class MemoryTarget final : public Target {
 
   TaskResult<WriteResult> write(std::span<RowChange> changes) override {
     ++world_.writes;
-    world_.now_ms += 10;  // the machine limits its retries by the time that they take
+    world_.now_ms += world_.write_ms;  // the machine limits its retries by the time that they take
     HW_TRY(world_.may_fail());
     WriteResult result;
     if (!world_.defers_constraints && world_.random.below(8) == 0)
