@@ -215,7 +215,7 @@ class RepairTest(unittest.TestCase):
             self.assertEqual(connection.fetch("table", 0, 0)[2], damaged[: bad.position])
             self.assertTrue(connection.fetch("table", 0, bad.offset + 2)[2].startswith(damaged[bad.position + bad.size :][: bad.size]))
         self.assertEqual(log_bytes(self.nodes[1], "table-0"), damaged)
-        self.assertIn(f"broker 2 cannot be reached; broker 1 is damaged at offset {bad.offset}", verify(self.cluster, "table").stdout)
+        self.assertIn(f"broker 2 cannot be reached; the replica on broker 1 is damaged at offset {bad.offset}", verify(self.cluster, "table").stdout)
 
         self.nodes[2].start()
         until(PATIENCE, "broker 1 compacting again", lambda: len(log_bytes(self.nodes[1], "table-0") or damaged) < len(damaged))
