@@ -186,7 +186,7 @@ class Events(ResultsTest):
         self.assertIn("RTRIM", str(declared["warnings"]))
         self.send("mixed", 0, "a  ", "u", {"note": "y  "}, **stated)
         self.assert_rows("SELECT * FROM mixed_v;", [["a  ", "y  "], ["b  ", "x  "]])
-        self.assertIn("padding", self.explain(view["commandStatus"]["queryId"])["lastRecordError"]["message"])
+        self.assertIn("trailing spaces", self.explain(view["commandStatus"]["queryId"])["lastRecordError"]["message"])
         self.ksql(table.format("mixed", "mixed"))
         self.assert_rows("SELECT * FROM mixed_v;", [["a", "y"], ["b", "x"]])
         self.send("mixed", 0, "c", "c", {}, connector="mysql")

@@ -185,7 +185,7 @@ class Verify(StoreTest):
         self.assertEqual(rows_of(self.tool("verify", "--content", "--rate", str(8 * len(sound)))), equal)
         self.assertGreater(time.monotonic() - began, 0.5)
         log.write_bytes(sound[:15] + b"?" + sound[16:])  # a leader epoch, which the batch's checksum leaves out
-        self.assertIn("differs from the checksum in its manifest", self.finding("--content"))
+        self.assertIn("does not have the checksum in its manifest", self.finding("--content"))
         log.write_bytes(sound[:900] + b"?" + sound[901:])
         self.assertEqual(rows_of(self.tool("verify")), equal)
         self.assertIn(f"offsets 6 to 11: {log}: the object is damaged", self.finding("--content"))

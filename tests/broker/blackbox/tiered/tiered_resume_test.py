@@ -121,7 +121,7 @@ class OneNode(OneNodeTest):
         self.back_up()
         self.lose_disk()
         for options in (["--dry-run"], []):
-            self.assertRegex(self.restore(*options), r"end at the backup: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
+            self.assertRegex(self.restore(*options), r"end at the backup without any later records: plain\.\n.* open at the backup.*: spanning \(in [^)]*plain[^)]*\)\.")
         self.node.start()
         self.assertIn("after the backup were not restored: plain.", tiered(BINARY, "restore", self.node.config, self.node.port, "--take-over").stderr)
 
