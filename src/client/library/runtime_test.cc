@@ -66,7 +66,11 @@ TEST_CASE("wrong options of a runtime are refused") {
 
 TEST_CASE("only a service's runtime gives its clients a default client id") {
   const Runtime runtime = *Runtime::open({.event_loops = 1});
-  const auto client_id = [&] { return (*Loop::attach({}, &runtime))->cluster().options().channel.client_id; };
+  const auto client_id = [&] {
+    client::ClusterOptions options;
+    options.channel.client_id.clear();
+    return (*Loop::attach(options, &runtime))->cluster().options().channel.client_id;
+  };
   CHECK(client_id().empty());
   RuntimeBody::of(runtime)->names_clients = true;
   CHECK_FALSE(client_id().empty());

@@ -42,6 +42,8 @@ void PartitionQueue::report(ProducerBatch& batch, DeliveryReport outcome) {
 }
 
 void PartitionQueue::report_undelivered(ProducerBatch& batch, DeliveryStatus status, std::string reason) {
+  if (batch.last_code == api::ErrorCode::topic_authorization_failed)
+    reason = "Topic authorization failed for '" + topic() + "'";
   report(batch, {.certainty = batch.in_doubt || batch.in_flight ? Certainty::unknown : Certainty::not_written,
                  .status = status,
                  .reason = std::move(reason)});
@@ -77,8 +79,6 @@ void PartitionQueue::split(const BatchPtr& batch) {
 void PartitionQueue::failed(const BatchPtr& batch, std::string reason) {
   if (batch->base_sequence.has_value()) request_epoch_bump();
   remove(batch);
-  if (batch->last_code == api::ErrorCode::topic_authorization_failed)
-    reason = "Topic authorization failed for '" + topic() + "'";
   report_undelivered(*batch, DeliveryStatus::failed, std::move(reason));
 }
 

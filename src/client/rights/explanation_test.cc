@@ -145,7 +145,7 @@ TEST_CASE("a topic name or prefix that cannot exist gets a warning") {
   };
   using enum api::AclPattern;
   constexpr api::AclResource topic = api::AclResource::topic;
-  CHECK(warnings_for("pay.*", literal, topic).at(0).contains("no topic can have the name 'pay.*'; * is a wildcard"));
+  CHECK(warnings_for("pay.*", literal, topic).at(0).contains("no topic can have the name 'pay.*'; '*' is a wildcard"));
   for (const char* name : {"pay.*", "*", "a b"}) CHECK(warnings_for(name, prefixed, topic).size() == 1);
   for (const char* name : {"a,b", "..", "pay "}) CHECK(warnings_for(name, literal, topic).size() == 1);
   for (const char* name : {"*", "pay.eu", ":.test:orders", "shop/order.proto"})

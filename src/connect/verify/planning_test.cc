@@ -168,7 +168,7 @@ TEST_CASE("the loss of months and zones names the setting that avoids it") {
   CHECK(postgres_loss({Kind::interval, "interval", true}, "numeric")
             .ends_with("add _interval to the source's highwater.text.types"));
   CHECK(postgres_loss({Kind::interval, "interval"}, "string").empty());
-  CHECK(postgres_loss({Kind::zoned_time, "timetz"}, "string").starts_with("its time zone"));
+  CHECK(postgres_loss({Kind::zoned_time, "timetz"}, "string").starts_with("the time zone"));
   CHECK(postgres_loss({Kind::time, "time"}, "numeric").empty());
 }
 

@@ -357,7 +357,7 @@ TEST_CASE("a wait names its first cause") {
   };
   CHECK(cause(Group()).starts_with("false first: application 'first' has not reported its progress"));
   CHECK(cause(Group{{{"a", 0}, {5, ""}}}).contains("has not reported its progress"));
-  CHECK(cause(failure(Error::Kind::refused, "No right")).ends_with("cannot be read: No right"));
+  CHECK(cause(failure(Error::Kind::refused, "No right")).ends_with("cannot be observed: No right"));
   CHECK(cause(Group{{{"a", 0}, stated(5, "other")}})
             .ends_with("is declared as a writer of 'b', but does not write to it"));
   CHECK(cause(Group{{{"a", 0}, stated(3, "b")}}) ==

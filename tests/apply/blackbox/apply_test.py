@@ -85,7 +85,7 @@ class ApplyTest(unittest.TestCase):
         exported = first.export()
         for secret in ("pa\\\"ss", "ss w", "t0ken", "hunter2"):
             self.assertNotIn(secret, exported + printed)
-        self.assertRegex(first.apply(exported, secrets=False), r"^No changes.\nNote: .* keeps this secret and 2 others, .*HIGHWATER_SECRET_.*\n$")
+        self.assertRegex(first.apply(exported, secrets=False), r"^No changes.\nNote: .* keeps this secret and 2 others unchanged, .*HIGHWATER_SECRET_.*\n$")
         self.assertRegex(second.apply(exported, status=1), r"cluster.yaml, line \d+: the secret is not supplied: set HIGHWATER_SECRET_AUDITOR_PASSWORD")
         self.assertEqual(second.export(), empty)
         environment = {"HIGHWATER_SECRET_AUDITOR_PASSWORD": "hunter2"}

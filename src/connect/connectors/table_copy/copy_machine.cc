@@ -375,7 +375,7 @@ TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal
       (change.is_captured && (refusal.cause == Cause::narrow || refusal.cause == Cause::conflict))) {
     constexpr std::string_view advice =
         ". The table is at fault: the cause is the target table's definition or existing rows, so the record is not "
-        "skipped, regardless of errors.tolerance; correct the table, and restart the task";
+        "skipped; correct the table, and restart the task";
     return cannot_write(record, fmt::format("{}{}", refusal.reason, refusal.has_remedy ? "" : advice));
   }
   const TaskResult<> skipped =

@@ -306,7 +306,7 @@ TEST_CASE("a row whose record has expired needs the limit") {
   shop.repair({.other_rows_limit = 1});
   CHECK(table.copy.size() == 2);
   CHECK(table.outcome.verdict == Verdict::different);
-  CHECK(table.outcome.notes.at(0).ends_with("--delete-other-rows 2"));
+  CHECK(table.outcome.notes.at(0).contains("--delete-other-rows 2 "));
   shop.after_plan = [&] { table.copy["3"] = {"newer than the plan"}; };
   shop.repair({.other_rows_limit = 2});
   CHECK(table.copy == Content{{"3", {"newer than the plan"}}});
