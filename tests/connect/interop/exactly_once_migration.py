@@ -58,7 +58,9 @@ class Source:
         """One transaction."""
         ids = range(self.last_id + 1, self.last_id + rows + 1)
         self.last_id += rows
-        self.sql(f"BEGIN; INSERT INTO busy VALUES {', '.join(f'({n}, 0)' for n in ids)}; DELETE FROM busy WHERE id = {ids[0]};"
+        # After a vacuum, only an index scan updates the rows in the order of their ids.
+        plan = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;" if self.is_postgres else ""
+        self.sql(f"BEGIN; {plan} INSERT INTO busy VALUES {', '.join(f'({n}, 0)' for n in ids)}; DELETE FROM busy WHERE id = {ids[0]};"
                  f"UPDATE busy SET n = 1 WHERE id > {ids[0]}; COMMIT")
         self.expected += [("c", n) for n in ids] + [("d", ids[0])] + [("u", n) for n in ids[1:]]
 
