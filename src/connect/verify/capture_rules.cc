@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "connect/api/lists.h"
 #include "connect/api/scanning.h"
 
 namespace highwater::connect::verify {
