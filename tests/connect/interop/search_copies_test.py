@@ -1,7 +1,8 @@
-"""Copies of PostgreSQL's tables in a real Elasticsearch. HIGHWATER_EARLIER names the `highwater` of a release that wrote dates as days."""
+"""Copies of PostgreSQL's tables in a real Elasticsearch. HIGHWATER_EARLIER names the `highwater` of an earlier release. Those before 1.2.0 wrote dates as days."""
 
 import json
 import os
+import re
 import subprocess
 import threading
 import unittest
@@ -18,6 +19,7 @@ from tests.harness.waiting import PATIENCE
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 LONG = "(SELECT string_agg(md5(k::text), '') FROM generate_series(1, 200) k)"
+DAY_MS = 86_400_000
 TRUNCATES = {"truncate.enabled": "true"}
 
 
@@ -166,7 +168,10 @@ class Copies(unittest.TestCase):
             self.lab.worker.stop()
             self.lab.worker = platform.start("connect", worker_settings("search"))
 
-        old, query = self.enterContext(Platform(EARLIER, bootstrap=self.platform.bootstrap)), "SELECT id, n, body, day - '1970-01-01' AS day FROM e"
+        version = subprocess.run([EARLIER, "--version"], capture_output=True, text=True, timeout=PATIENCE, check=True).stdout
+        writes_days = tuple(map(int, re.search(r"(\d+)\.(\d+)\.\d+", version).groups())) < (1, 2)
+        query = f"SELECT id, n, body, (day - '1970-01-01')::bigint * {1 if writes_days else DAY_MS} AS day FROM e"
+        old = self.enterContext(Platform(EARLIER, bootstrap=self.platform.bootstrap))
         switch_to(old)
         self.postgres.run(f"CREATE TABLE e (id int PRIMARY KEY, n int, body text, day date); INSERT INTO e SELECT n, 0, {LONG}, '2024-03-04' FROM generate_series(1, 3) n")
         topic = self.capture("e")
@@ -176,7 +181,10 @@ class Copies(unittest.TestCase):
         switch_to(self.platform)
         self.postgres.run("UPDATE e SET n = 1 WHERE id = 1; DELETE FROM e WHERE id = 2")
         self.expect(query, topic)
-        self.lab.wait_for_trouble("kept", "is written in days")
+        if writes_days:
+            self.lab.wait_for_trouble("kept", "is written in days")
+        else:
+            self.assertNotIn("written in days", self.lab.worker.get("/connectors/kept/status").text)
         self.lab.remove("kept")
         self.copy("kept", topic, TRUNCATES)
         self.postgres.run("TRUNCATE e; INSERT INTO e VALUES (9, 0, 'new', '2024-03-05')")
