@@ -68,7 +68,7 @@ TEST_CASE("the commands of each release replay to the same steps, stores and top
   CHECK(replay_commands_of("1.0.0") == 0);
   CHECK(replay_commands_of("1.1.0") > 0);
   CHECK(replay_commands_of("1.2.0") > 0);
-  CHECK(replay_commands_of("format-13", 7) > 0);
+  CHECK(replay_commands_of("1.3.0", 7) > 0);
 }
 
 }  // namespace highwater::sql

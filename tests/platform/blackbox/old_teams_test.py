@@ -6,7 +6,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import teams
+from tests.fixtures.record import owners, teams
 from tests.harness.connect.connect_api import status, wait_for_states
 from tests.harness.paths import BINARY
 from tests.harness.releases import FIRST, unpack
@@ -19,14 +19,14 @@ from tests.harness.waiting import PATIENCE, until
 class RestoredCompany(Company):
     """Its directory lacks the team `gone`."""
 
-    def __init__(self, release: str) -> None:
-        self.release = release
+    def __init__(self, release: str, archive: str = "teams") -> None:
+        self.release, self.archive = release, archive
         super().__init__(BINARY, teams.entries("pay", "shop"), teams.BROKER)
 
     def set_up(self) -> None:
         super().set_up()
         shutil.rmtree(self.node.data)
-        unpack(self.release, "teams", self.folder)
+        unpack(self.release, self.archive, self.folder)
 
 
 @unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")
@@ -66,6 +66,26 @@ class FirstRelease(unittest.TestCase):
 
 class Release110(FirstRelease):
     release = "1.1.0"
+
+
+@unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")
+class UncheckedOwners(unittest.TestCase):
+    def test_a_user_is_checked_once_the_services_may_list_acls_and_a_super_user_is_not(self) -> None:
+        company = self.enterContext(RestoredCompany("1.3.0", "owners"))
+        company.allow("service", "Describe", "--cluster")
+        for name in owners.USERS:
+            company.tool("acls", "--add", "--deny-principal", f"User:{name}", "--operation", "Write", "--topic", f"{name}.out", "--topic", f"{name}.gen")
+        sql, connect = owners.start_services(company)
+
+        def work_of(name: str) -> list[dict]:
+            return [status(connect, f"{name}.gen"), *(query for query in ok(sql.get("/highwater/owners")) if f"{name.upper()}_OUT" in query["id"])]
+
+        causes = [f"User:ann no longer has WRITE on topic ann.{topic}." for topic in ("gen", "out")]
+        until(PATIENCE, "the hold of Ann's work", lambda: [(work.get("problem") or {}).get("cause") for work in work_of("ann")] == causes)
+        wait_for_states(connect, "admin.gen", "RUNNING", "RUNNING")
+        self.assertEqual([(work["owner"], work.get("problem")) for work in work_of("admin")], [("User:admin", None)] * 2)
+        ok(sql.post("/ksql", {"ksql": "INSERT INTO admin_in VALUES (1);"}))
+        until(PATIENCE, "the result", lambda: company.committed("admin.out").split() == ['{"N":1}'])
 
 
 if __name__ == "__main__":

@@ -1,15 +1,20 @@
 """The queries of earlier releases continue with their state. tests/fixtures/record/queries.py has them, and their input."""
 
+import re
 import shutil
+import subprocess
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import join_queue, position_log, queries, views
+from tests.fixtures.record import join_queue, position_log, queries, typed_views, views
 from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.databases.postgres import PROGRAMS
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.releases import RELEASES, unpack
+from tests.harness.schema_registry import ok
 from tests.harness.services import Platform
+from tests.harness.waiting import PATIENCE, until
 
 
 class OldState(NodeTest):
@@ -73,6 +78,44 @@ class OldState(NodeTest):
                     platform.tool("topic", "restore", "numbers", "--backup", f"{folder}/backup")
                     self.assertEqual(position_log.copy(queries.start_server(platform, folder), 4), [*position_log.RECORDED, 4])
                 node.kill()
+
+
+class TypedViews(NodeTest):
+    def setUp(self) -> None:
+        super().setUp()
+        unpack("1.3.0", "typed_views", self.folder)
+        node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        self.broker_port = node.port
+        self.platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
+        self.registry = self.platform.start("registry")
+
+    def test_they_continue_from_their_databases_and_then_from_their_changelogs(self) -> None:
+        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY")}
+        self.assertTrue(databases)
+        for turn in 3, 4:
+            server = typed_views.start_server(self.platform, self.folder, self.registry)
+            typed_views.advance(self.broker_port, server, turn)
+            shown = {query["sinks"][0]: query for query in ok(server.post("/ksql", {"ksql": "SHOW QUERIES;"}))[0]["queries"]}
+            self.assertIn("lacks input that had expired", shown["PARTIAL"]["condition"])
+            self.assertIn("has skipped records", shown["SKIPPING"]["condition"])
+            self.assertEqual(shown["SKIPPING"]["droppedRecords"]["unreadable"], 1)
+            self.assertEqual(server.stop(), 0)
+            if turn == 3:
+                self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
+            shutil.rmtree(Path(self.folder, "state"))
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_stored_columns_and_the_schemas_of_an_empty_table_have_the_database_types(self) -> None:
+        server = typed_views.start_server(self.platform, self.folder, self.registry, {"highwater.sql.postgres.listener": "127.0.0.1:0"})
+        port = until(PATIENCE, "the port", lambda: re.search(r"can connect to 127.0.0.1:(\d+)", server.output))[1]
+        ok(server.post("/ksql", {"ksql": typed_views.VISITS.format("again")}))
+        captured = {"id": "integer"} | typed_views.COLUMNS
+        for table, types in {"visits": captured, "again": captured, "times": {"shop": "integer", "earliest": "text", "mean": "interval", "total": "interval"}}.items():
+            select = f"SELECT column_name, data_type FROM information_schema.columns WHERE table_name = '{table}'"
+            shown = subprocess.check_output([f"{PROGRAMS}/psql", "-XAtw", f"host=127.0.0.1 port={port} user=ann", "-c", select], text=True, timeout=PATIENCE)
+            self.assertEqual(dict(line.split("|") for line in shown.splitlines()), types)
 
 
 if __name__ == "__main__":
