@@ -150,11 +150,13 @@ class OneNode(Changes):
         self.assert_all_is_read()
 
     def test_old_records_expire_but_not_those_before_them_or_without_a_time(self):
-        self.start({"retention.ms": DAY_MS})
+        self.start()
         for timestamp in (now_ms() - 365 * DAY_MS, -1, now_ms() - 365 * DAY_MS):
             self.write(6, timestamp)
         self.write(2)
         self.log.wait_tiered(17)
+        # Set only now, because retention rolls an expired active segment before it has six records.
+        self.log.configure({"retention.ms": DAY_MS})
         until(PATIENCE, "retention by age", lambda: self.starts() == [6, 12])
         self.assertEqual([self.log.offset(EARLIEST), self.log.values(6)], [6, self.written[6:]])
 
