@@ -69,7 +69,9 @@ class Sides:
 
     def __init__(self, cell: InteropNode, apache: Apache, log: TextIO) -> None:
         self.cell, self.apache, self.log = cell, apache, log
-        self.more_at = int(time.time() * 1000) - 1_800_000
+        # Later than the transaction markers, so that every table rolls and gets a second pass. Without one, a table would lose its
+        # tombstones only if a kill between the swap and the checkpoint made the first pass repeat.
+        self.more_at = int(time.time() * 1000) + 1_800_000
 
     def serve(self, kind: str, work: Callable[[Conversation], T], how: int = signal.SIGTERM) -> T:
         server = self.cell.start(kind)
