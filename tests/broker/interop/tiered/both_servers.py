@@ -15,7 +15,7 @@ from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placements_of
 from tests.harness.node import BOTH
 from tests.harness.servers import Apache
-from tests.harness.storage.tiering import Partition, directory_store, encryption, intervals, objects_in, plug_in
+from tests.harness.storage.tiering import LATEST, Partition, directory_store, encryption, intervals, objects_in, plug_in
 from tests.harness.waiting import PATIENCE, until
 
 ASSIGNMENT = [[1, 2, 3], [2, 3, 1], [3, 1, 2], [3, 1, 2]]
@@ -35,6 +35,15 @@ def lead(cluster: Cluster, number: int) -> None:
     until(PATIENCE, f"node {number} leading its partitions", elected)
 
 
+def tier_everything(lab: Lab) -> None:
+    """Makes the moving partition's local log start outside a transaction. Apache Kafka deletes the producer snapshot that it has downloaded
+    for a new replica (KAFKA-14467), and then shows the aborted records of a transaction that was open there."""
+    moving = lab.leaders()[MOVING]
+    moving.configure({"local.retention.ms": 1})
+    moving.wait_tiered(moving.offset(LATEST) - 1)
+    moving.configure({"local.retention.ms": -2})
+
+
 def run(binary: str, apache: Apache, folder: str, plug_in_jars: str, transformed: bool) -> str:
     root = os.path.join(folder, "store")
     os.mkdir(root)
@@ -50,6 +59,8 @@ def run(binary: str, apache: Apache, folder: str, plug_in_jars: str, transformed
                 if number is not None:
                     replace(cluster, number)
                     Operator(cluster).until_whole()
+                    if cluster.nodes[number].kind == "apache":
+                        tier_everything(lab)
                 lead(cluster, number or NODES[-1])
                 ends = lab.ends()
                 lab.begin()
