@@ -25,6 +25,7 @@ common=(--binary "$HIGHWATER" --jars "$jars" --classes "$classes")
 python3 -m tests.broker.interop.tiered.wrong_settings_test
 python3 -m tests.broker.interop.tiered.kills "${common[@]}"
 python3 -m tests.broker.interop.tiered.fences "${common[@]}" --plug-in "$plug_in"
+python3 -m tests.broker.interop.tiered.apache_replica "${common[@]}" --plug-in "$plug_in"
 python3 -m tests.broker.interop.tiered.compacted_metadata "${common[@]}" --plug-in "$plug_in" ${HIGHWATER_EARLIER:+--released "$HIGHWATER_EARLIER"}
 python3 -m tests.broker.interop.tiered.restore_cluster "${common[@]}"
 python3 -m tests.broker.interop.tiered.restore_backups "${common[@]}"
