@@ -73,6 +73,7 @@ def run(binary, apache, folder, plug_in_jars):
         uploaded.wait_tiered(8)
         replace(cluster, 2)
         assert move(cluster, "local", 1).values() == [PLAIN] * 3
+        until(PATIENCE, "the removal of the old replica", lambda: not Path(cluster.nodes[2].data, "local-0").exists())
         assert move(cluster, "local", 2).values() == [PLAIN] * 3
         # Apache Kafka's unencrypted indexes have no checksum, so Highwater reads the markers instead.
         assert uploaded.values() == [PLAIN] * 9
