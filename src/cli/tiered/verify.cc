@@ -374,19 +374,18 @@ class Verification {
     };
     io::Reactor& reactor = session_.reactor();
     const Instant began = reactor.now();
-    // Without checksums of the indexes, only the batches can show a wrong one.
-    const bool checks_aborts = !manifest.index_checksums.has_value();
+    // A checksum does not show that an index was right when it was uploaded; the batches do.
     Result<void> agrees;
     for (std::size_t i = 0; i < engine::remote_index_count; ++i) {
       const auto kind = static_cast<engine::RemoteIndex>(i);
       const auto index = co_await bucket_.storage().read_index(key, kind);
       if (!index) co_return std::unexpected(index.error());
-      if (checks_aborts && kind == engine::RemoteIndex::transaction) agrees = aborts_.begin(segment, index->view());
+      if (kind == engine::RemoteIndex::transaction) agrees = aborts_.begin(segment, index->view());
     }
     co_await reactor.sleep_until(rate_->after(manifest.indexes_bytes(), began));
     engine::SegmentChecker checker(segment.base_offset, segment.last_offset, manifest.file_bytes);
     const auto compare = [&](const records::RawBatch& batch) {
-      if (checks_aborts && agrees) agrees = aborts_.add(batch);
+      if (agrees) agrees = aborts_.add(batch);
     };
     std::uint32_t checksum = 0;
     PacedReads reads{session_, *rate_};
@@ -405,7 +404,7 @@ class Verification {
     if (manifest.log_checksum.value_or(checksum) != checksum)
       co_return damaged(SegmentObject::log, "it does not have the checksum in its manifest");
     if (!agrees) co_return damaged(SegmentObject::indexes, agrees.error().text);
-    if (checks_aborts) aborts_.finish();
+    aborts_.finish();
     co_return io::ObjectResult<>();
   }
 

@@ -33,7 +33,7 @@ from tests.harness.storage.tiering import (
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import STANDARD_AUTHORIZER, Kind, Op, Right, create_acls
 from tests.harness.wire.group_client import ClassicMember, Speaker, commit, find_coordinator, gather
-from tests.harness.wire.kafka_wire import delete_records, record_batch
+from tests.harness.wire.kafka_wire import crc32c, delete_records, record_batch
 from tests.harness.wire.txn_client import Producer
 
 TOPIC, METADATA = "history", "__remote_log_metadata"
@@ -215,6 +215,21 @@ class Verify(StoreTest):
         for at in (-25, -17):
             indexes.write_bytes(sound[:at] + b"\5" + sound[at + 1:])
             self.assertIn(f"{indexes}: the object is damaged: its transaction index contradicts", self.finding("--content"))
+
+    def test_a_transaction_index_that_was_uploaded_wrong_is_found_although_it_has_its_checksum(self) -> None:
+        self.log.create(SMALL_SEGMENTS)
+        self.write_transactions()
+        self.assertEqual(rows_of(self.tool("verify", "--content"))[0]["result"], "equal")
+        indexes, path = self.object_at(12, ".indexes"), self.object_at(12, ".rsm-manifest")
+        sound, manifest = indexes.read_bytes(), json.loads(path.read_bytes())
+        # The transaction begins too late, as on a replica that Apache Kafka has built inside it.
+        wrong = sound[:-17] + b"\5" + sound[-16:]
+        position = manifest["segmentIndexes"]["transaction"]["position"]
+        checksums = manifest["remoteLogSegmentMetadata"]["highwaterIndexChecksums"]
+        checksums[checksums.index(crc32c(sound[position:]))] = crc32c(wrong[position:])
+        indexes.write_bytes(wrong)
+        path.write_text(json.dumps(manifest))
+        self.assertIn(f"{indexes}: the object is damaged: its transaction index contradicts", self.finding("--content"))
 
     def test_a_long_run_shows_progress_and_a_topic_that_is_replaced_meanwhile_is_no_difference(self) -> None:
         self.fill()

@@ -14,6 +14,7 @@ from tests.broker.interop.tiered.tiered_fixture import PLUG_IN_RELEASE
 from tests.harness.apache.interop_node import run_alone
 from tests.harness.clusters import Cluster, placement_of
 from tests.harness.node import BOTH
+from tests.harness.storage.tiered_restore import rows_of, tiered
 from tests.harness.storage.tiering import LATEST, LOCAL_START, TIERED_TOPIC, Partition, directory_store, intervals, plug_in
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
@@ -77,6 +78,9 @@ def run(binary, apache, folder, plug_in_jars):
         assert move(cluster, "local", 2).values() == [PLAIN] * 3
         # Apache Kafka's unencrypted indexes have no checksum, so Highwater reads the markers instead.
         assert uploaded.values() == [PLAIN] * 9
+        node = cluster.nodes[1]
+        (row,) = rows_of(tiered(binary, "verify", node.config, node.port, "--content", "--topic", "uploaded"), 1)
+        assert "its transaction index contradicts the batch at offset 8" in " ".join(row["findings"]), row
     return "a replica on which Apache Kafka shows aborted records is repaired by a reassignment"
 
 
