@@ -187,8 +187,8 @@ class InDirectory(OneNodeTest):
         self.metadata = Partition(self.node.port, METADATA)
         started, finished = self.records()[-2:]
         at = started.index(struct.pack(">qqi", 0, 5, 1))  # the offsets and the broker; the id precedes them
-        # The broker examines the first segment, by last offset and then by id. No random id is below this one.
-        old, new, epoch_at = started[at - 17:at - 1], bytes(15) + b"\x02", at + 37
+        # With the highest id, the old segment sorts after the current log's segment of the same offsets.
+        old, new, epoch_at = started[at - 17:at - 1], b"\xff" * 16, at + 37
         self.record([(started[:epoch_at] + bytes(4) + started[epoch_at + 4:]).replace(old, new), finished.replace(old, new)])
         self.assertIn("offsets 0 to 5 were uploaded, but are not part of the leader's log", tiered(self.node, "verify").stdout)
         self.node.process.wait_for("from offset 0 to 5 that are not in this leader's log")

@@ -215,14 +215,19 @@ void TieredPartition::note_unlogged(const Leading& leader) {
       .start = log.start, .end = log.history.log_end, .pieces = {{log.start, log.history.log_end}}};
   const tiering::SegmentIndex::Segments& finished = leader.index.finished();
   if (!finished.empty()) {
-    const tiering::RemoteSegment& first = **finished.begin();
     const tiering::RemoteSegment& last = **finished.rbegin();
     if (!last.may_vanish() && last.epochs.back().epoch <= role_.leader_epoch)
       checked.pieces.push_back({last.base_offset, last.last_offset + 1});
     const auto earliest = log.history.epochs.earliest();
-    if (log.start == 0 && earliest.has_value() && earliest->start_offset == 0 && !first.may_vanish() &&
-        first.epochs.back().epoch < earliest->epoch)
-      checked.pieces.push_back({first.base_offset, first.last_offset + 1, Access::not_in_log});
+    if (log.start == 0 && earliest.has_value() && earliest->start_offset == 0 &&
+        leader.index.count_before(earliest->epoch) > 0) {
+      // Segments of the current log may sort before those of the earlier one.
+      const auto earlier = std::ranges::find_if(finished, [&](const tiering::RemoteSegment* segment) {
+        return !segment->may_vanish() && segment->epochs.back().epoch < earliest->epoch;
+      });
+      if (earlier != finished.end())
+        checked.pieces.push_back({(*earlier)->base_offset, (*earlier)->last_offset + 1, Access::not_in_log});
+    }
   }
   const std::vector<recovery::LogPiece> found = find_unreadable(checked);
   if (std::exchange(findings_.lacks_uploaded, !found.empty()) || found.empty()) return;
