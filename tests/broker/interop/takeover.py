@@ -58,7 +58,8 @@ def tear(root, choice):
         kind = "junk"
     # A whole batch with only a flipped bit is damage, which Highwater refuses. A torn one ends in sectors of zeros.
     written = (len(content) + len(batch) - 64) // 512 * 512 - len(content)
-    if kind == "unwritten sectors" and written < 61:
+    # If those sectors hold only zeros anyway, the batch would be valid, and its records duplicates.
+    if kind == "unwritten sectors" and (written < 61 or not any(batch[written:])):
         kind = "half"
     if kind == "junk":
         tail = choice.randbytes(choice.randint(1, 300))
