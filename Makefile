@@ -130,7 +130,7 @@ hostile: setup ## bad input at 50,000/s for SECONDS=600, and what others feel of
 	@build_support/build.sh release highwater flood
 	@python3 -B -m tests.broker.hostile.flood_test build/release/bin/highwater build/release/bin/flood --strict --seconds "$(if $(filter command line,$(origin SECONDS)),$(SECONDS),600)"
 
-memory-limit: setup ## starts and bursts of requests in a cgroup of 512 MiB; needs root; OPTIONS=--help
+memory-limit: setup ## crowds of clients on nodes under an enforced memory limit; needs root; OPTIONS=--help
 	@build_support/build.sh release highwater
 	@python3 -B -m tests.broker.hosts.memory_limit $(OPTIONS)
 

@@ -1,10 +1,12 @@
 """Limits of a cgroup: stated ones, which a program reads but nothing enforces, and a real one. Needs root."""
 
+import itertools
 import os
 from collections.abc import Iterator
 from pathlib import Path
 
 CGROUPS = Path("/sys/fs/cgroup")
+GROUP_NUMBERS = itertools.count()
 
 
 def stated_groups(folder: Path) -> Iterator[tuple[str, Path]]:
@@ -45,7 +47,7 @@ class EnforcedLimit:
     def __init__(self, limit: int) -> None:
         groups = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
         parent = CGROUPS / "memory" / groups["memory"][1:] if "memory" in groups else CGROUPS / groups[""][1:]
-        self.path = parent / f"highwater-test-{os.getpid()}"
+        self.path = parent / f"highwater-test-{os.getpid()}-{next(GROUP_NUMBERS)}"
         self.path.mkdir()
         values = {"memory.limit_in_bytes": limit, "memory.swappiness": 0} if "memory" in groups else {"memory.max": limit, "memory.swap.max": 0}
         try:
@@ -65,3 +67,11 @@ class EnforcedLimit:
     def close(self) -> None:
         """After its processes have ended."""
         self.path.rmdir()
+
+
+def can_enforce_limit() -> bool:
+    try:
+        EnforcedLimit(1 << 30).close()
+    except (OSError, KeyError):
+        return False
+    return True
