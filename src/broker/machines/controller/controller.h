@@ -113,6 +113,10 @@ class Controller {
   void on_connection_lost(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time = {});
   // A sign of life that is no heartbeat, such as a fetch of the metadata log.
   void on_contact(NodeId broker);
+  // All brokers that respond to other brokers. Closed connections do not end their sessions. May bring next_deadline()
+  // forward.
+  void set_reached(const std::map<NodeId, BrokerEpoch>& brokers, Instant now) { heartbeats_.set_reached(brokers, now); }
+  const BrokerHeartbeats& heartbeats() const { return heartbeats_; }
   // Instead of fence_silent(), for a broker that leads a replicated partition of these topics, or is needed for
   // min.insync.replicas: takes it out of all other in-sync sets. Returns nothing for any other broker.
   std::optional<metadata::Records> demote_silent(NodeId broker, BrokerEpoch epoch,

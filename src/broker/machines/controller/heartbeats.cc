@@ -70,6 +70,34 @@ void BrokerHeartbeats::lose_connection(NodeId broker, BrokerEpoch epoch, Instant
   classify_losses(now);
 }
 
+void BrokerHeartbeats::set_reached(const std::map<NodeId, BrokerEpoch>& reached, Instant now) {
+  find_running(now);
+  for (auto& [id, state] : brokers_) {
+    const auto found = reached.find(id);
+    state.is_reached = found != reached.end() && found->second == state.epoch;
+    if (!state.is_reached && state.lost.has_value() && state.lost->is_running)
+      state.lost = Loss{now, state.lost->grace};
+  }
+  classify_losses(now);
+}
+
+void BrokerHeartbeats::find_running(Instant now) {
+  for (auto& [id, state] : brokers_)
+    if (state.is_reached && grace_end(state) < now) state.lost->is_running = true;
+}
+
+std::vector<NodeId> BrokerHeartbeats::running_disconnected() const {
+  std::vector<NodeId> found;
+  for (const auto& [id, state] : brokers_)
+    if (state.is_serving() && state.lost.has_value() && state.lost->is_running) found.push_back(id);
+  return found;
+}
+
+bool BrokerHeartbeats::has_expired_early(NodeId broker) const {
+  const auto found = brokers_.find(broker);
+  return found != brokers_.end() && found->second.has_expired_early;
+}
+
 BrokerHeartbeats::Outage BrokerHeartbeats::current_outage() const {
   std::size_t disconnected = 0;
   bool has_local = false;
@@ -77,7 +105,7 @@ BrokerHeartbeats::Outage BrokerHeartbeats::current_outage() const {
   for (const auto& [id, state] : brokers_) {
     if (!state.is_serving()) continue;
     if (state.lost.has_value()) {
-      ++disconnected;
+      if (state.may_be_dead()) ++disconnected;
     } else if (id == local_) {
       has_local = true;
     } else {
@@ -93,7 +121,7 @@ BrokerHeartbeats::Outage BrokerHeartbeats::current_outage() const {
 void BrokerHeartbeats::classify_losses(Instant now) {
   const Outage outage = current_outage();
   for (auto& [id, state] : brokers_) {
-    if (!state.is_serving() || !state.lost.has_value()) continue;
+    if (!state.is_serving() || !state.may_be_dead()) continue;
     Loss& loss = *state.lost;
     if (outage >= loss.outage) {
       loss.outage = outage;
@@ -109,20 +137,24 @@ void BrokerHeartbeats::end_session(NodeId broker) {
   if (found != brokers_.end()) found->second.heard.reset();
 }
 
+Instant BrokerHeartbeats::grace_end(const State& state) {
+  if (!state.heard.has_value() || !state.may_be_dead() || state.lost->outage == Outage::all_brokers)
+    return Instant::never();
+  const Duration extension = state.lost->outage == Outage::several_brokers ? shared_outage_extension : Duration{};
+  return state.lost->since + state.lost->grace + extension;
+}
+
 Instant BrokerHeartbeats::deadline(const State& state) const {
   if (!state.heard.has_value()) return Instant::never();
   Instant over = *state.heard + patience_.session;
-  if (state.lost.has_value() && state.lost->outage != Outage::all_brokers) {
-    const Duration extension = state.lost->outage == Outage::several_brokers ? shared_outage_extension : Duration{};
-    over = std::min(over, state.lost->since + state.lost->grace + extension);
-  }
+  if (!state.is_reached) over = std::min(over, grace_end(state));
   return state.reprieved_until.has_value() ? std::max(over, *state.reprieved_until) : over;
 }
 
 bool BrokerHeartbeats::has_session(NodeId broker, BrokerEpoch epoch, Instant now) const {
   const auto found = brokers_.find(broker);
   return found != brokers_.end() && found->second.epoch == epoch && found->second.heard.has_value() &&
-         !found->second.lost.has_value() && deadline(found->second) >= now;
+         !found->second.may_be_dead() && deadline(found->second) >= now;
 }
 
 BrokerStanding BrokerHeartbeats::standing(NodeId broker) const {
@@ -185,6 +217,7 @@ Offset BrokerHeartbeats::lowest_active_offset() const {
 
 std::optional<BrokerHeartbeats::Expired> BrokerHeartbeats::take_expired(Instant now) {
   classify_losses(now);
+  find_running(now);
   for (auto& [id, state] : brokers_) {
     const Instant over = deadline(state);
     if (over >= now) continue;
@@ -192,6 +225,7 @@ std::optional<BrokerHeartbeats::Expired> BrokerHeartbeats::take_expired(Instant 
       state.reprieved_until = now + reprieve;
       continue;
     }
+    state.has_expired_early = now <= *state.heard + patience_.session;
     state.heard.reset();
     return Expired{id, state.epoch};
   }
@@ -207,7 +241,8 @@ std::optional<NodeId> BrokerHeartbeats::find_expired(Instant now) const {
 
 Instant BrokerHeartbeats::next_deadline() const {
   Instant earliest = Instant::never();
-  for (const auto& [id, state] : brokers_) earliest = std::min(earliest, deadline(state));
+  for (const auto& [id, state] : brokers_)
+    earliest = std::min({earliest, deadline(state), state.is_reached ? grace_end(state) : Instant::never()});
   return earliest;
 }
 

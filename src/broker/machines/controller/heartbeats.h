@@ -62,6 +62,13 @@ class BrokerHeartbeats {
   void lose_connection(NodeId broker, BrokerEpoch epoch, Instant now, Duration setup_time);
   bool is_disconnected(NodeId broker) const;
   void see(NodeId broker);
+  // Replaces the list of brokers that respond to other brokers. Such a broker keeps its session when its grace period
+  // ends, and gets a new grace period if it is no longer reached afterwards.
+  void set_reached(const std::map<NodeId, BrokerEpoch>& reached, Instant now);
+  // The disconnected brokers that have a session only because they are reached. Ascending.
+  std::vector<NodeId> running_disconnected() const;
+  // Whether take_expired() has ended its last session because of its closed connections, before the session timeout.
+  bool has_expired_early(NodeId broker) const;
   void end_session(NodeId broker);
 
   BrokerStanding standing(NodeId broker) const;
@@ -80,7 +87,7 @@ class BrokerHeartbeats {
   std::optional<Expired> take_expired(Instant now);
   // One that take_expired() may give now.
   std::optional<NodeId> find_expired(Instant now) const;
-  // When the next session may run out.
+  // When the next session or grace period may run out.
   Instant next_deadline() const;
 
  private:
@@ -89,14 +96,20 @@ class BrokerHeartbeats {
     Instant since;
     Duration grace;
     Outage outage = Outage::one_broker;
+    // It was reached when the grace period ended, and has been since. It is part of no outage, so that it does not
+    // delay the replacement of a broker that dies later.
+    bool is_running = false;
   };
   struct State {
     bool is_serving() const { return fencing == Fencing::unfenced && heard.has_value(); }
+    bool may_be_dead() const { return lost.has_value() && !lost->is_running; }
 
     BrokerEpoch epoch = -1;
     std::optional<Instant> heard;
     bool is_presumed = false;  // nothing was heard in truth
     bool was_disconnected = false;
+    bool is_reached = false;  // true if lost->is_running
+    bool has_expired_early = false;
     std::optional<Loss> lost;  // its connections are closed
     std::optional<Instant> reprieved_until;
     Fencing fencing = Fencing::fenced;
@@ -105,6 +118,8 @@ class BrokerHeartbeats {
   };
   Outage current_outage() const;
   void classify_losses(Instant now);
+  void find_running(Instant now);
+  static Instant grace_end(const State& state);
   Offset lowest_active_offset() const;
   Instant deadline(const State& state) const;
 

@@ -23,6 +23,11 @@ struct Cluster : World {
   void lose(NodeId id, std::int64_t setup_ms = 0) {
     controller.on_connection_lost(id, image->find_broker(id)->epoch, now, Duration::from_ms(setup_ms));
   }
+  void reach(std::initializer_list<NodeId> ids) {
+    std::map<NodeId, BrokerEpoch> reached;
+    for (const NodeId id : ids) reached[id] = image->find_broker(id)->epoch;
+    controller.set_reached(reached, now);
+  }
   // The time until the controller fences the broker. The controller's own broker keeps sending heartbeats.
   std::int64_t ms_until_fenced(NodeId id) {
     const Instant start = now;
@@ -130,6 +135,80 @@ TEST_CASE("a broker that is already fenced does not delay the next failover") {
     world.lose(id);
     CHECK(world.ms_until_fenced(id) == 250);
   }
+}
+
+TEST_CASE("a disconnected broker that its peers reach keeps its session, and no longer") {
+  Cluster world;
+  world.reach({1, 2, 3});
+  world.lose(2);
+  world.pass_ms(251);
+  CHECK(!world.tick());
+  CHECK(world.controller.heartbeats().running_disconnected() == std::vector<NodeId>{2});
+  CHECK(world.controller.next_deadline() > world.now);
+  auto duplicate = world.registration(2, 7);
+  duplicate.log_dirs = {Uuid::from_halves(7, 7)};
+  CHECK(world.register_broker(duplicate).error_code == code(ErrorCode::duplicate_broker_registration));
+  CHECK(world.ms_until_fenced(2) == 9'000 - 251);
+  CHECK(!world.controller.heartbeats().has_expired_early(2));
+}
+
+TEST_CASE("a dead broker is fenced no later because its peers reached it until it died") {
+  Cluster world;
+  world.join(4);
+  world.reach({1, 2, 3, 4});
+  world.lose(2);
+  std::int64_t grace_ms = 250;
+  SUBCASE("alone") {}
+  SUBCASE("with another") {
+    world.lose(3);
+    grace_ms = 2'250;
+  }
+  world.pass_ms(grace_ms - 100);
+  CHECK(!world.tick());
+  world.reach({1, 4});
+  CHECK(world.ms_until_fenced(2) == 100);
+  CHECK(world.controller.heartbeats().has_expired_early(2));
+}
+
+TEST_CASE("a broker that dies while it is disconnected gets one more grace period") {
+  Cluster world;
+  world.reach({2});
+  world.lose(2);
+  world.pass_ms(3'000);
+  world.reach({});
+  world.pass_ms(200);
+  CHECK(!world.tick());
+  world.reach({2});
+  world.pass_ms(3'000);
+  CHECK(!world.tick());
+  world.reach({});
+  CHECK(world.ms_until_fenced(2) == 250);
+}
+
+TEST_CASE("a disconnected broker that runs does not delay the replacement of one that dies later") {
+  Cluster world;
+  world.reach({2});
+  world.lose(2);
+  world.pass_ms(1'000);
+  CHECK(!world.tick());
+  world.lose(3);
+  CHECK(world.ms_until_fenced(3) == 250);
+  CHECK(!world.is_fenced(2));
+}
+
+TEST_CASE("a broker without probes keeps its longer grace when it disconnects together with a reached one") {
+  Cluster world;
+  world.reach({2});
+  world.lose(2);
+  world.lose(3);
+  CHECK(world.ms_until_fenced(3) == 9'000);
+}
+
+TEST_CASE("a reached former process does not keep the session of the present one") {
+  Cluster world;
+  world.controller.set_reached({{2, world.image->find_broker(2)->epoch - 1}}, world.now);
+  world.lose(2);
+  CHECK(world.ms_until_fenced(2) == 250);
 }
 
 TEST_CASE("the end of a former life's connection says nothing of the present one") {

@@ -219,6 +219,14 @@ TEST_CASE("a report is read as it was written, and no part of it is a report") {
   CHECK(decode_report(encoded(large)).value_or(Report{}).silent.size() == reported_brokers_max);
 }
 
+TEST_CASE("a report carries its sender's reach, unless the exceptions are too many or out of order") {
+  Report report{{2, 7}, {{3, 8}}, true, Reach{1LL << 40, {3, 5}}};
+  CHECK((decode_report(encoded(report)) == report));
+  SUBCASE("too many") { report.reach->except.assign(reported_brokers_max + 1, 3); }
+  SUBCASE("out of order") { report.reach->except = {5, 3}; }
+  CHECK((decode_report(encoded(report)) == Report{{2, 7}, {{3, 8}}, true}));
+}
+
 TEST_CASE("a damaged report yields no more brokers than it has bytes for") {
   Random random(1);
   for (int i = 0; i < 5'000; ++i) {

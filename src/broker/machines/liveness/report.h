@@ -25,20 +25,32 @@ struct BrokerId {
   bool operator==(const BrokerId&) const = default;
 };
 
+inline constexpr std::size_t reported_brokers_max = 1000;
+
+// The brokers that respond to a broker's probes. It lists the exceptions, so that its size does not grow with a healthy
+// cluster. Broker epochs are metadata offsets, so the sender knows every registration up to `newest_epoch`.
+struct Reach {
+  BrokerEpoch newest_epoch = -1;
+  std::vector<NodeId> except;  // ascending
+
+  bool includes(const BrokerId& broker) const;
+  bool operator==(const Reach&) const = default;
+};
+
 // A node's sign of life for the active controller, with the brokers that it finds silent.
 struct Report {
   BrokerId sender;  // with epoch -1 unless it is a registered broker
   std::vector<BrokerId> silent;
-  bool is_full = false;  // no log directory of the sender has space for a new partition
+  bool is_full = false;                       // no log directory of the sender has space for a new partition
+  std::optional<Reach> reach = std::nullopt;  // none from a node that is no broker, or of an earlier release
 
   bool operator==(const Report&) const = default;
 };
 
-inline constexpr std::size_t reported_brokers_max = 1000;
 // A report is the body of a BrokerHeartbeat request of this version, with a tagged field of our own.
 inline constexpr std::int16_t report_heartbeat_version = 0;
 
-// Writes at most reported_brokers_max silent brokers.
+// Writes at most reported_brokers_max silent brokers, and no reach with more exceptions than that.
 void encode_report(wire::Writer& writer, const Report& report);
 std::optional<Report> decode_report(ByteView body);
 

@@ -68,7 +68,8 @@ constexpr ConfigKey own_rows[] = {
     {"highwater.lost.connection.grace.ms", int32, "250", "1..", medium, read_only, built,
      "Minimum time that a broker has to reconnect before it is fenced, once all its connections to the controller have "
      "closed. The time is extended if the broker's handshakes were slow or other brokers also disconnect. "
-     "broker.session.timeout.ms is the maximum, and applies if all brokers disconnect."},
+     "broker.session.timeout.ms is the maximum, and applies if all brokers disconnect, or if other brokers still "
+     "reach this one."},
     {"highwater.max.decompressed.batch.bytes", int64, "2147483648", "1..", medium, read_only, built,
      "Maximum decompressed size of one batch."},
     {"highwater.node.silence.min.ms", int32, nullptr, "-1..", medium, read_only, built,

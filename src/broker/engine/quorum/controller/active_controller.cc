@@ -31,13 +31,19 @@ class TickEvent final : public ControllerEvent {
       if (known != nullptr) controller.on_connection_lost(broker, known->epoch, now, changes_.setup_times.at(broker));
     }
     for (const NodeId broker : changes_.reconnected) controller.on_contact(broker);
+    const std::vector<NodeId> running = controller.heartbeats().running_disconnected();
+    controller.set_reached(changes_.reached, now);
     metadata::Records records = controller.tick(now);
+    for (const NodeId broker : controller.heartbeats().running_disconnected()) {
+      if (!std::ranges::binary_search(running, broker))
+        log_.warn(
+            "Broker {} has lost its connections to the controller, but other brokers still reach it. It is fenced "
+            "only if it sends no heartbeat for broker.session.timeout.ms",
+            broker);
+    }
     for (const metadata::MetadataRecord& record : records) {
       const auto* const change = std::get_if<messages::BrokerRegistrationChangeRecord>(&record.value);
-      if (change != nullptr && change->fenced == 1)
-        log_.warn(
-            "Fencing broker {}: its connections have closed, or it has sent no heartbeat for broker.session.timeout.ms",
-            change->broker_id);
+      if (change != nullptr && change->fenced == 1) log_fencing(controller, change->broker_id);
     }
     if (records.empty()) records = controller.tokens().sweep(controller.image(), now, context.expiry_now);
     return {std::move(records), controller::Atomicity::divisible};
@@ -46,6 +52,17 @@ class TickEvent final : public ControllerEvent {
   void respond() override { done_.complete(outcome_); }
 
  private:
+  void log_fencing(const controller::Controller& controller, NodeId broker) {
+    if (controller.heartbeats().has_expired_early(broker)) {
+      log_.warn(
+          "Fencing broker {}: its connections have closed, and no other broker reports reaching it. If it was still "
+          "running, for example behind a proxy that restarted, raise highwater.lost.connection.grace.ms",
+          broker);
+    } else {
+      log_.warn("Fencing broker {}: it has sent no heartbeat for broker.session.timeout.ms", broker);
+    }
+  }
+
   BrokerConnections::Changes changes_;
   Instant created_;
   Logger log_;

@@ -1,6 +1,7 @@
 #include "broker/engine/quorum/controller/broker_connections.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/engine/quorum/raft/notifier.h"
 
@@ -35,6 +36,7 @@ bool BrokerConnections::is_brokers_fetch(NodeId broker, const Uuid& directory) {
 
 void BrokerConnections::on_elected() {
   directories_.clear();
+  reached_.clear();
   take_changes();
 }
 
@@ -55,6 +57,13 @@ void BrokerConnections::presume_lost(NodeId broker) {
   notifier_.notify();
 }
 
+void BrokerConnections::set_reached(std::map<NodeId, BrokerEpoch> brokers) {
+  if (brokers == reached_) return;
+  reached_ = std::move(brokers);
+  has_reached_changed_ = true;
+  notifier_.notify();
+}
+
 // A broker that disconnected and reconnected since the last call is not reported.
 BrokerConnections::Changes BrokerConnections::take_changes() {
   Changes changes;
@@ -69,6 +78,8 @@ BrokerConnections::Changes BrokerConnections::take_changes() {
     if (here && reported_lost_.erase(broker) > 0) changes.reconnected.push_back(broker);
   }
   changed_.clear();
+  changes.reached = reached_;
+  has_reached_changed_ = false;
   return changes;
 }
 

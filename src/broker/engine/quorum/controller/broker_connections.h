@@ -49,14 +49,17 @@ class BrokerConnections {
   void on_elected();
   // Reports the broker as lost unless it has a connection to this controller.
   void presume_lost(NodeId broker);
+  // Replaces the list of brokers that respond to other brokers.
+  void set_reached(std::map<NodeId, BrokerEpoch> brokers);
 
   struct Changes {
     std::vector<NodeId> lost;                // have no connection left
     std::vector<NodeId> reconnected;         // after they were reported as lost
     std::map<NodeId, Duration> setup_times;  // of each lost broker
+    std::map<NodeId, BrokerEpoch> reached;   // the whole list, changed or not
   };
   Changes take_changes();
-  bool has_changes() const { return !changed_.empty(); }
+  bool has_changes() const { return !changed_.empty() || has_reached_changed_; }
 
   // Null while failure detection is off or has not started.
   ReportListener* report_listener() const { return report_listener_; }
@@ -79,6 +82,8 @@ class BrokerConnections {
   std::map<NodeId, Duration> changed_;  // since take_changes(), with their setup times
   std::set<NodeId> reported_lost_;
   std::map<NodeId, Uuid> directories_;  // of the brokers' metadata logs
+  std::map<NodeId, BrokerEpoch> reached_;
+  bool has_reached_changed_ = false;  // since take_changes()
 };
 
 }  // namespace highwater::engine

@@ -1,5 +1,6 @@
 #include "broker/engine/quorum/liveness/broker_watch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/foundation/wire/reader.h"
@@ -56,8 +57,24 @@ void BrokerWatch::set_brokers(const metadata::MetadataImage& image, NodeId self)
     }
     ++place;
   }
-  for (const auto& [id, broker] : image.brokers())
-    if (id != self && !broker.fenced && !watched_.contains(id)) start_probe(broker);
+  peers_.clear();
+  for (const auto& [id, broker] : image.brokers()) {
+    if (id == self) continue;
+    peers_.push_back({id, broker.epoch});
+    if (!broker.fenced && !watched_.contains(id)) start_probe(broker);
+  }
+}
+
+std::optional<liveness::Reach> BrokerWatch::reach() const {
+  if (peers_.empty()) return std::nullopt;
+  liveness::Reach reach;
+  for (const liveness::BrokerId& peer : peers_) {
+    reach.newest_epoch = std::max(reach.newest_epoch, peer.epoch);
+    const auto watched = watched_.find(peer.node);
+    if (watched == watched_.end() || !watched->second.probe->is_reached()) reach.except.push_back(peer.node);
+  }
+  std::ranges::sort(reach.except);
+  return reach;
 }
 
 void BrokerWatch::start_probe(const metadata::BrokerImage& broker) {

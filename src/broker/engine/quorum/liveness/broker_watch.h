@@ -27,6 +27,8 @@ class BrokerWatch {
 
   // As of the last tick.
   const std::vector<liveness::BrokerId>& silent() const { return silent_; }
+  // Nothing while it knows no other broker.
+  std::optional<liveness::Reach> reach() const;
   std::vector<liveness::Lease::Contact> lease_contacts() const;
   void add_metrics(LivenessMetrics& metrics) const;
 
@@ -55,6 +57,7 @@ class BrokerWatch {
   Logger log_;
   liveness::FailureDetector detector_;
   std::map<NodeId, Watched> watched_;
+  std::vector<liveness::BrokerId> peers_;  // all other registered brokers, watched or not
   std::vector<liveness::BrokerId> silent_;
   replica::ProbeResults published_;
   replica::PeerDisks published_disks_;

@@ -13,6 +13,13 @@ namespace {
 // For a node without peers.
 constexpr Duration idle_tick_interval = Duration::from_ms(500);
 
+liveness::ReachedBrokers::Epochs unfenced_brokers(const metadata::MetadataImage& image) {
+  liveness::ReachedBrokers::Epochs brokers;
+  for (const auto& [id, broker] : image.brokers())
+    if (!broker.fenced) brokers.emplace(id, broker.epoch);
+  return brokers;
+}
+
 }  // namespace
 
 LivenessMonitor::LivenessMonitor(Deps deps, LivenessOptions options)
@@ -42,11 +49,12 @@ io::Task<void> LivenessMonitor::run() {
     brokers_.tick(deps_.images.applied());
     if (renewer_.has_value() && broker_epoch_ >= 0) renew_lease();
     liveness::Report report{
-        {deps_.node.node, broker_epoch_}, brokers_.silent(), options_.is_full && options_.is_full()};
+        {deps_.node.node, broker_epoch_}, brokers_.silent(), options_.is_full && options_.is_full(), brokers_.reach()};
     controller_.set_report(report);
     if (fencer_.has_value()) {
       on_report(std::move(report));
       fencer_->tick();
+      deps_.connections.set_reached(reached_->tick(deps_.reactor.now()));
     } else {
       controller_.tick();
     }
@@ -60,6 +68,7 @@ void LivenessMonitor::follow_metadata() {
   const metadata::MetadataImage& image = *deps_.images.image();
   if (std::exchange(image_offset_, image.offset()) == image.offset()) return;
   if (fencer_.has_value()) fencer_->set_brokers(image);
+  if (reached_.has_value()) reached_->set_unfenced(unfenced_brokers(image));
   std::vector<liveness::LeaseGrants::Registration> registrations;
   for (const auto& [id, broker] : image.brokers()) registrations.push_back({{id, broker.epoch}, broker.fenced});
   grants_.set_brokers(registrations, image.epoch(), image.offset());
@@ -80,6 +89,7 @@ void LivenessMonitor::renew_lease() {
 void LivenessMonitor::follow_role() {
   if (!deps_.driver.leads()) {
     full_brokers_.reset();
+    reached_.reset();
     return fencer_.reset();
   }
   const Epoch epoch = deps_.driver.raft().epoch();
@@ -88,6 +98,7 @@ void LivenessMonitor::follow_role() {
                   deps_.node.node, options_);
   fencer_->set_brokers(*deps_.images.image());
   full_brokers_.emplace(deps_.reactor, deps_.events, deps_.log);
+  reached_.emplace().set_unfenced(unfenced_brokers(*deps_.images.image()));
   if (const auto former = controller_.stop()) fencer_->agreement().presume_silent(*former, deps_.reactor.now());
 }
 
@@ -96,6 +107,7 @@ void LivenessMonitor::on_report(liveness::Report report) {
   if (!fencer_.has_value()) return;
   const metadata::BrokerImage* sender = deps_.images.image()->find_broker(report.sender.node);
   if (sender != nullptr && sender->epoch == report.sender.epoch) full_brokers_->on_report(report);
+  reached_->on_report(report, deps_.reactor.now());
   fencer_->agreement().on_report(std::move(report), deps_.reactor.now());
 }
 

@@ -12,6 +12,7 @@
 #include "broker/engine/quorum/liveness/lease_renewer.h"
 #include "broker/engine/quorum/liveness/silence_fencer.h"
 #include "broker/machines/liveness/lease_grants.h"
+#include "broker/machines/liveness/reached_brokers.h"
 
 namespace highwater::engine {
 
@@ -55,10 +56,11 @@ class LivenessMonitor final : public ReportListener {
   BrokerWatch brokers_;
   ControllerWatch controller_;
   liveness::LeaseGrants grants_;
-  std::optional<LeaseRenewer> renewer_;      // if this node needs a lease
-  std::optional<SilenceFencer> fencer_;      // while this node leads the quorum
-  std::optional<FullBrokers> full_brokers_;  // likewise
-  io::TaskGroup task_;                       // last, so that the coroutine is destroyed before the members it uses
+  std::optional<LeaseRenewer> renewer_;              // if this node needs a lease
+  std::optional<SilenceFencer> fencer_;              // while this node leads the quorum
+  std::optional<FullBrokers> full_brokers_;          // likewise
+  std::optional<liveness::ReachedBrokers> reached_;  // likewise
+  io::TaskGroup task_;  // last, so that the coroutine is destroyed before the members it uses
 };
 
 }  // namespace highwater::engine

@@ -32,6 +32,11 @@ bool PeerProbe::is(liveness::PeerState state) const {
   return support_ == Support::supported && !suspended_ && detector_.state(target_.node) == state;
 }
 
+bool PeerProbe::is_reached() const {
+  return channel_ != nullptr && channel_->usable() &&
+         (is(liveness::PeerState::responsive) || is(liveness::PeerState::late));
+}
+
 // If later attempts hang, this node may be cut off, and the other one may be running again.
 bool PeerProbe::is_absent() const {
   return support_ == Support::unsupported || (is_refused() && reactor_.now() - refused_at_ < lease_length());

@@ -35,6 +35,8 @@ class PeerProbe {
   Support support() const { return support_; }
   // Whether the node supports probes, is being probed, and is in that state.
   bool is(liveness::PeerState state) const;
+  // Whether the node has responded on a connection that is still open, and is not silent.
+  bool is_reached() const;
   // Whether its last attempts to connect have failed at once.
   bool is_refused() const { return refusals_ > 1; }
   // Whether the node takes no part in failure detection: it does not support probes, or has just refused them.
