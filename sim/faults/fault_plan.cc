@@ -76,6 +76,10 @@ void FaultPlan::strike(Rule& rule) {
     case FaultKind::reset:
       world_->fabric().reset_one(node.machine(), draws);
       return;
+    case FaultKind::refuse_quorum:
+      world_->fabric().refuse(node.machine(), controller_port);
+      return world_->at(world_->now() + lasts,
+                        [this, &node] { world_->fabric().admit(node.machine(), controller_port); });
     case FaultKind::cut:
       return cut(node, what, draws);
     case FaultKind::slow_disk:

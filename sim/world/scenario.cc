@@ -24,7 +24,7 @@ constexpr std::array<std::string_view, fault_kind_count> fault_names = {
     "store_error",   "slow_store",      "hung_store",
     "store_damage",  "store_loss",      "own_store",
     "second_writer", "late_metadata",   "foreign_claim",
-    "restart"};
+    "restart",       "refuse_quorum"};
 constexpr std::array<std::string_view, checker_count> checker_names = {
     "acked",   "dense",  "order",    "duplicates", "refused",      "metadata",    "answered", "files",
     "groups",  "epochs", "replicas", "survivors",  "transactions", "failover",    "steady",   "leader_acks",

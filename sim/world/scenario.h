@@ -61,8 +61,9 @@ enum class FaultKind : std::uint8_t {
   late_metadata,    // writes to __remote_log_metadata arrive after their sender has given up
   foreign_claim,    // the store has a claim that the cluster never recorded
   restart,          // a step of a rolling restart: a clean stop, but only while all replicas are in sync
+  refuse_quorum,    // a node's connections to controllers are reset and refused
 };
-inline constexpr std::size_t fault_kind_count = 37;
+inline constexpr std::size_t fault_kind_count = 38;
 
 struct FaultRule {
   FaultKind kind = FaultKind::kill;

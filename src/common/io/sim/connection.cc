@@ -28,6 +28,10 @@ bool Connection::touches(const Machine& machine) const {
   return ends_[0].machine == &machine || ends_[1].machine == &machine;
 }
 
+bool Connection::was_dialled(const Machine& from, std::uint16_t port) const {
+  return ends_[0].machine == &from && ends_[1].machine != &from && ends_[1].local.port == port;
+}
+
 void Connection::wake(int side, Promise<IoStatus>& waiter, IoStatus status) {
   if (!waiter.pending()) return;
   waiter.complete(status);

@@ -14,7 +14,18 @@ bool Fabric::reaches(const Machine& from, const Machine& to, std::uint16_t port)
   return reaches(from, to) && (!cut_ports_.contains({to.index(), port}) || from.index() == to.index());
 }
 
+void Fabric::refuse(const Machine& from, std::uint16_t port) {
+  refused_.insert({from.index(), port});
+  for (const auto& [id, connection] : std::map(connections_))  // a copy, since a reset may remove a connection
+    if (connection->was_dialled(from, port)) connection->reset();
+}
+
+bool Fabric::refuses(const Machine& from, const Machine& to, std::uint16_t port) const {
+  return from.index() != to.index() && refused_.contains({from.index(), port});
+}
+
 void Fabric::heal_all() {
+  refused_.clear();
   cut_.clear();
   cut_ports_.clear();
 }

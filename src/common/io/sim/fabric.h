@@ -62,6 +62,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // `machine` lost its power: what it had sent and was still on its way is gone.
   void vanish(const Machine& machine);
   bool touches(const Machine& machine) const;
+  bool was_dialled(const Machine& from, std::uint16_t port) const;  // to that port of another machine
   bool over() const { return !ends_[0].open && !ends_[1].open; }
   std::uint64_t id() const { return id_; }
 
@@ -118,6 +119,10 @@ class Fabric {
   // Drops what is sent to one port of a machine from elsewhere; the connections that it opens itself still work.
   void cut_port(const Machine& machine, std::uint16_t port) { cut_ports_.insert({machine.index(), port}); }
   void heal_port(const Machine& machine, std::uint16_t port) { cut_ports_.erase({machine.index(), port}); }
+  // Resets and refuses a machine's connections to this port of all other machines, as a proxy does while it restarts.
+  void refuse(const Machine& from, std::uint16_t port);
+  void admit(const Machine& from, std::uint16_t port) { refused_.erase({from.index(), port}); }
+  bool refuses(const Machine& from, const Machine& to, std::uint16_t port) const;
   void heal_all();
   bool reaches(const Machine& from, const Machine& to, std::uint16_t port) const;
   bool reaches(const Machine& from, const Machine& to) const;
@@ -137,6 +142,7 @@ class Fabric {
   NetworkConditions conditions_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> cut_;
   std::set<std::pair<std::uint64_t, std::uint16_t>> cut_ports_;
+  std::set<std::pair<std::uint64_t, std::uint16_t>> refused_;  // by the dialling machine
   std::uint64_t next_connection_ = 1;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
 };

@@ -131,7 +131,7 @@ void SimNetwork::arrive(std::shared_ptr<Dial> dial) {
     return world.at(again, [dial] { arrive(dial); });
   }
   const Instant back = world.now() + world.fabric().draw_delay(target);
-  if (!listening) {
+  if (!listening || world.fabric().refuses(source, target, dial->port)) {
     target.trace(TraceKind::refuse, 0, dial->port);
     return world.at(back, [dial] { answer(dial, std::unexpected(IoError::refused)); });
   }
