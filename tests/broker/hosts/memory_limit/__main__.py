@@ -13,6 +13,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+from tests.broker.hosts.memory_limit.applications import applications
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
 from tests.broker.hosts.memory_limit.seeded import plan_of, seeded_crowd
@@ -27,6 +28,7 @@ LOADS: dict[str, Load] = {
     "3000-topics-15000-clients": partial(burst, topics=3000, clients=15_000),
     "30000-topics-1500-clients": partial(burst, topics=30_000, clients=1500),
     **EXAMPLES,
+    "applications": applications,
 }
 KEPT_LOGS = ROOT / "build/memory-limit"
 
@@ -75,7 +77,7 @@ def main() -> int:
     results = [passes(name, LOADS[name], given) for name in names]
     for seed in [*given.seed, *range(1, given.seeds + 1)]:
         print(f"     seed-{seed}: {plan_of(seed)}", flush=True)
-        results.append(passes(f"seed-{seed}", partial(seeded_crowd, seed=seed), given))
+        results.append(passes(f"seed-{seed}", partial(seeded_crowd, plan=plan_of(seed), seed=seed), given))
     print(f"{sum(results)} of {len(results)} passed")
     return 0 if all(results) else 1
 

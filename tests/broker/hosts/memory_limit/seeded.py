@@ -172,8 +172,8 @@ def plan_of(seed: int) -> Plan:
     return Plan.draw(random.Random(seed))
 
 
-def seeded_crowd(options: Options, seed: int) -> str:
-    plan = plan_of(seed)
+def seeded_crowd(options: Options, plan: Plan, seed: int) -> str:
+    """The seed draws what the plan leaves open."""
     settings = {"highwater.cores": plan.cores, "transaction.state.log.num.partitions": 6}
     cluster = LimitedCluster(options, plan.nodes, plan.limit_mib, settings, has_io_uring=plan.has_io_uring, has_tls=plan.tls_share > 0)
     return run(cluster, lambda crowd: SeededLoad(crowd, options, plan, random.Random(f"clients {seed}")).run())
