@@ -41,6 +41,7 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.tail_bytes = budget.tails;
   options.index_bytes = budget.indexes;
   options.scan_bytes = budget.scans;
+  options.fetch_bytes = budget.responses;
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
   options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
   options.journal_bytes = static_cast<std::uint64_t>(config.integer("highwater.journal.bytes"));
@@ -131,6 +132,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   doors_.cluster_id = std::move(cluster_id);
   doors_.metadata = &publisher_;
   doors_.partitions = &*partitions_;
+  doors_.fetch_memory = &host_.fetch_memory();
   doors_.groups = &*groups_;
   doors_.controller = &*controller_;
   doors_.producer_ids = &*producer_ids_;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "common/io/future.h"
@@ -61,6 +62,10 @@ class MemoryPool {
   MemoryPool(const MemoryPool&) = delete;
   MemoryPool& operator=(const MemoryPool&) = delete;
 
+  // Nothing if reserve() would wait.
+  std::optional<Lease> try_reserve(std::size_t bytes) {
+    return is_full() ? std::nullopt : std::optional(Lease(*this, bytes));
+  }
   // Dropping the future gives up the place in the queue.
   Future<Lease> reserve(std::size_t bytes) {
     if (!is_full()) return Future<Lease>::ready(Lease(*this, bytes));

@@ -32,6 +32,7 @@ class AbortTracker {
 
 bool FetchedBatches::add(const ReadOutcome& read) {
   const std::size_t before = batches_.size();
+  needs_bytes_ = read.needs_bytes;
   AbortTracker aborts(read.aborted);
   for (const Slice& slice : read.records) {
     slices_.push_back(slice);

@@ -21,6 +21,7 @@ class FetchedBatches {
   std::span<const share::LogBatch> batches() const { return batches_; }
   Offset next_offset() const { return next_offset_; }
   std::size_t bytes() const { return bytes_; }
+  std::size_t needs_bytes() const { return needs_bytes_; }  // as in the last ReadOutcome
   std::size_t bytes_left() const { return bytes_ < max_bytes_ ? max_bytes_ - bytes_ : 0; }
 
   // Sets the outcome's records to the batches that hold its acquired ranges.
@@ -37,6 +38,7 @@ class FetchedBatches {
   std::size_t max_bytes_;
   bool first_may_exceed_;
   std::size_t bytes_ = 0;
+  std::size_t needs_bytes_ = 0;
   std::vector<Slice> slices_;
   std::vector<share::LogBatch> batches_;
   std::vector<Place> places_;  // of batches_

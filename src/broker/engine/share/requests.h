@@ -34,17 +34,20 @@ struct ShareFetchOutcome {
   std::size_t bytes = 0;
   Offset next_offset = no_offset;  // where the fetch began; no_offset while loading and at the in-flight limit
   bool awaits_load = false;
+  std::size_t needs_bytes = 0;  // the first batch of the response would exceed ShareBudget::memory_bytes
 };
 
 // What the partitions of one fetch may still add to its response.
 struct ShareBudget {
   share::AcquireLimits limits;
   std::size_t max_bytes = 0;
-  bool is_untouched = true;  // the first batch of a response may exceed max_bytes (KIP-74)
+  bool is_untouched = true;             // the first batch of a response may exceed max_bytes (KIP-74)
+  std::size_t memory_bytes = SIZE_MAX;  // as in ReadOptions
 
   void spend(const ShareFetchOutcome& outcome) {
     for (const share::Acquired& range : outcome.acquired) limits.max_records -= range.last - range.first + 1;
     max_bytes -= outcome.bytes < max_bytes ? outcome.bytes : max_bytes;
+    if (outcome.needs_bytes != 0) max_bytes = 0;  // smaller batches must not keep overtaking it
     is_untouched = is_untouched && outcome.acquired.empty();
   }
   bool is_spent() const { return limits.max_records <= 0 || max_bytes == 0; }

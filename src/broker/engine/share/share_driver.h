@@ -114,7 +114,7 @@ class ShareDriver final : public std::enable_shared_from_this<ShareDriver>, priv
   // share_driver_read.cc
   Partition* led_partition();
   Offset readable_end(const Partition& partition) const;
-  io::Task<api::ErrorCode> read(FetchedBatches& fetched, Offset last);
+  io::Task<api::ErrorCode> read(FetchedBatches& fetched, Offset last, std::size_t memory_bytes);
   void wake_waiters();
   io::Task<void> wait_for_log(std::shared_ptr<ShareDriver> self, Offset end);
   io::Task<void> wait_for_remote(std::shared_ptr<ShareDriver> self);

@@ -60,12 +60,13 @@ io::Task<ShareFetchOutcome> ShareDriver::acquire(const ShareCaller& caller, Shar
   FetchedBatches fetched(from, budget);
   const Offset last = std::min(state_->last_wanted(budget.limits.max_records), end - 1);
   reading_.begin();
-  const ErrorCode error = co_await read(fetched, last);
+  const ErrorCode error = co_await read(fetched, last, budget.memory_bytes);
   reading_.end();
   if (fetched.batches().empty()) {
     // Out of range means that the log start has moved, which the next attempt handles.
     if (error != ErrorCode::offset_out_of_range) outcome.error = error;
-    if (error == ErrorCode::none && budget.is_untouched && remote_read_from_ != from) {
+    if (budget.is_untouched) outcome.needs_bytes = fetched.needs_bytes();
+    if (error == ErrorCode::none && budget.is_untouched && outcome.needs_bytes == 0 && remote_read_from_ != from) {
       empty_read_from_ = from;
       empty_read_end_ = end;
     }
@@ -80,8 +81,9 @@ io::Task<ShareFetchOutcome> ShareDriver::acquire(const ShareCaller& caller, Shar
 }
 
 // Consumers allow tens of megabytes and take a few hundred records, so the size of a read follows from the last one.
-io::Task<ErrorCode> ShareDriver::read(FetchedBatches& fetched, Offset last) {
-  const ReadOptions options{.isolation = isolation_of(settings_), .deadline = deps_.reactor.now()};
+io::Task<ErrorCode> ShareDriver::read(FetchedBatches& fetched, Offset last, std::size_t memory_bytes) {
+  const ReadOptions options{
+      .isolation = isolation_of(settings_), .deadline = deps_.reactor.now(), .memory_bytes = memory_bytes};
   for (bool goes_on = true; goes_on && fetched.next_offset() <= last;) {
     const auto wanted = static_cast<std::size_t>(std::min<Offset>(last - fetched.next_offset() + 1, INT32_MAX));
     const std::size_t estimate = std::max(wanted * record_bytes_ + batch_bytes_, share_read_bytes_min);

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/replication/replica_manager/partition_owner.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
+#include "broker/engine/replication/replica_manager/replica_manager.h"
 #include "broker/engine/share/share_leader.h"
 #include "broker/engine/share/share_node.h"
 
@@ -111,7 +113,11 @@ io::Task<std::vector<ShareFetchOutcome>> SharePartitions::fetch(ShareCaller call
       wait.reset();  // other fetches may need less
       co_await wait_for_min_bytes(call, options);
     }
-    co_await acquire(call, options.budget);
+    if (options.reservation != nullptr) {
+      co_await acquire_reserved(call, options.budget, *options.reservation);
+    } else {
+      co_await acquire(call, options.budget);
+    }
     wait.reset();
     call.takes_one_partition = false;
     const bool is_readable = std::ranges::any_of(
@@ -148,6 +154,26 @@ io::Task<void> SharePartitions::acquire(Fetch& fetch, ShareBudget budget) {
   }
 }
 
+// Afterwards the reservation covers the acquired records and no more.
+io::Task<void> SharePartitions::acquire_reserved(Fetch& fetch, ShareBudget budget, io::MemoryPool::Lease& reservation) {
+  FetchMemory& memory = deps_.replicas.fetch_memory();
+  const std::size_t max_bytes = budget.max_bytes;
+  std::size_t needs_bytes = 0;
+  do {
+    budget.memory_bytes = std::max(memory.allowance(no_node, max_bytes), needs_bytes);
+    budget.max_bytes = std::min(max_bytes, budget.memory_bytes);
+    reservation = co_await memory.reserve(no_node, budget.memory_bytes);
+    co_await acquire(fetch, budget);
+    std::size_t bytes = 0;
+    needs_bytes = 0;
+    for (ShareFetchOutcome& outcome : fetch.outcomes) {
+      bytes += outcome.bytes;
+      needs_bytes = std::max(needs_bytes, std::exchange(outcome.needs_bytes, 0));
+    }
+    reservation.resize(bytes);
+  } while (needs_bytes != 0 && !fetch.has_records);
+}
+
 // Finds where each partition would begin, and waits there like an ordinary fetch.
 io::Task<void> SharePartitions::wait_for_min_bytes(Fetch& fetch, const ShareFetchOptions& options) {
   const ShareBudget nothing;
@@ -159,11 +185,13 @@ io::Task<void> SharePartitions::wait_for_min_bytes(Fetch& fetch, const ShareFetc
       parts.push_back({.partition = fetch.parts[i], .offset = next, .max_bytes = options.min_bytes});
   }
   const bool only_committed = fetch.caller.settings.read_committed;
+  io::MemoryPool::Lease reservation;
   const ReadOptions read{.isolation = only_committed ? Isolation::read_committed : Isolation::read_uncommitted,
                          .min_bytes = options.min_bytes,
                          .max_bytes = options.min_bytes,
                          .deadline = options.deadline,
-                         .may_stay_in_file = true};
+                         .may_stay_in_file = true,
+                         .reservation = &reservation};
   co_await deps_.partitions.read(std::move(parts), read);
 }
 

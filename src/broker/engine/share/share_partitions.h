@@ -15,6 +15,7 @@
 #include "broker/engine/routing/cores.h"
 #include "broker/engine/share/requests.h"
 #include "common/foundation/base/log.h"
+#include "common/io/memory_pool.h"
 #include "common/machines/metadata/image.h"
 
 namespace highwater::engine {
@@ -30,6 +31,7 @@ struct ShareFetchOptions {
   ShareBudget budget;
   std::size_t min_bytes = 1;
   Instant deadline;
+  io::MemoryPool::Lease* reservation = nullptr;  // as in ReadOptions
 };
 
 class SharePartitions {
@@ -75,6 +77,7 @@ class SharePartitions {
 
   std::vector<CoreParts> split(const Fetch& fetch) const;
   io::Task<void> acquire(Fetch& fetch, ShareBudget budget);
+  io::Task<void> acquire_reserved(Fetch& fetch, ShareBudget budget, io::MemoryPool::Lease& reservation);
   io::Task<void> wait_for_min_bytes(Fetch& fetch, const ShareFetchOptions& options);
   io::Future<std::vector<ShareError>> acknowledge_on(CoreIndex core, const ShareCaller& caller,
                                                      std::vector<ShareAcks> parts);

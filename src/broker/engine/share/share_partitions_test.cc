@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/engine/coordination/share_persister.h"
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/share/share_leader.h"
 #include "broker/engine/share/share_node.h"
 #include "broker/engine/share/test_dead_letter_topics.h"
@@ -57,9 +58,10 @@ struct Worker {
                 on.router(), persister, dead_letters, Logger(silent_log_sink(), "test")}),
         caller{shares.node().begin_fetch({"group", "member"}, connection)->member, {}} {}
 
-  io::Task<ShareFetchOutcome> fetch(std::int64_t records) {
+  io::Task<ShareFetchOutcome> fetch(std::int64_t records, io::MemoryPool::Lease* reservation = nullptr) {
     const ShareFetchOptions options{.budget = {{.max_records = records, .batch_size = records}, 1 << 20},
-                                    .deadline = node.reactor().now() + Duration::from_seconds(10)};
+                                    .deadline = node.reactor().now() + Duration::from_seconds(10),
+                                    .reservation = reservation};
     std::vector<TopicPartition> parts{test_partition()};
     auto outcomes = co_await shares.fetch(caller, std::move(parts), options);
     co_return std::move(outcomes.front());
@@ -87,6 +89,39 @@ struct Worker {
 io::Task<void> start_with_records(TestNode& node, int records) {
   co_await node.start(1, 0);
   for (int i = 0; i < records; ++i) co_await node.append(one_record("job"));
+}
+
+io::Task<void> write_a_large_batch(TestNode& node) {
+  co_await node.start(1, 0);
+  co_await node.append(one_record(std::string(900'000, 'v')));
+  co_await node.stop();
+}
+
+io::Task<void> free_memory_later(TestNode& node, std::size_t unsent) {
+  co_await pause(node, Duration::from_seconds(20));
+  node.host().fetch_memory().set_unsent(unsent, 0);
+}
+
+io::Task<void> fetch_with_little_memory(TestNode& node) {
+  co_await node.start(1, 1);
+  Worker worker(node);
+  const std::size_t limit = ReplicaManagerOptions().fetch_bytes;
+  node.host().fetch_memory().set_unsent(limit, 0);
+  node.tasks.spawn(free_memory_later(node, limit - 1));
+  const Instant began = node.reactor().now();
+  io::MemoryPool::Lease reservation;
+  ShareFetchOutcome fetched = co_await worker.fetch(1, &reservation);
+  CHECK(node.reactor().now() - began >= Duration::from_seconds(20));
+  // The first fetch may have had to load the partition.
+  if (fetched.acquired.empty()) fetched = co_await worker.fetch(1, &reservation);
+  CHECK(fetched.acquired == Ranges{{0, 0, 1}});
+  CHECK((fetched.bytes > 900'000 && node.host().fetch_memory().reserved() == fetched.bytes));
+}
+
+TEST_CASE("a share fetch waits for memory, and then gets a batch that is larger than what is free") {
+  Rig rig;
+  rig.run(write_a_large_batch);
+  rig.run(fetch_with_little_memory);
 }
 
 io::Task<void> acknowledge_during_a_write(TestNode& node) {

@@ -97,6 +97,7 @@ void add_memory(const CoreComponents& core, Snapshot& out) {
   }
   if (core.replicas == nullptr) return;
   const engine::ReplicaManagerCounters counters = core.replicas->counters();
+  out.memory["responses"].bytes += counters.fetch_bytes;
   out.memory["scans"] += counters.scans;
   out.memory["tails"] += counters.tails;
   out.memory["indexes"] += counters.indexes;

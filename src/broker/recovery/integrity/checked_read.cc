@@ -122,6 +122,8 @@ io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolat
   if (limits.may_stay_in_file && found.bytes >= sent_from_file_min)
     found.file = (*file)->cached_part(run.position, found.bytes).value_or(FilePart{});
   if (found.file.length != 0) co_return found;
+  if (found.bytes > limits.memory_bytes)
+    co_return LogRead{.slices = {}, .file = {}, .next_offset = limits.from, .needs_bytes = found.bytes};
   const auto copy = (*file)->try_read(run.position, found.bytes).value_or(std::nullopt);
   if (!copy.has_value() || copy->size() != found.bytes) co_return std::nullopt;
   found.slices.push_back(*copy);
@@ -154,7 +156,7 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId
 
 io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimits limits, Isolation isolation) {
   const bool did_not_fit = found.bytes == 0 && limits.first == ReadLimits::FirstBatch::within_limit;
-  if (did_not_fit || (found.bytes != 0 && found.slices.size() != 1)) co_return found;
+  if (did_not_fit || found.needs_bytes != 0 || (found.bytes != 0 && found.slices.size() != 1)) co_return found;
   // Unless the read begins exactly at its offset, a wrong base offset or length may have hidden or moved a batch.
   const Offset first = found.bytes == 0 ? limits.upper - 1 : records::load_be<std::int64_t>(found.slices[0].data());
   if (found.bytes == 0 || first != limits.from) {

@@ -227,9 +227,8 @@ bool needs_watermark(const FetchRequest& request, const RequestContext& context)
          request.topics.front().partitions.front().high_watermark != replica::deferrable_watermark;
 }
 
-engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, const RequestContext& context) {
+engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, RequestContext& context) {
   std::size_t max_bytes = size_of(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes));
-  max_bytes = std::min(max_bytes, context.fetch_bytes_max);
   if (const QuotaShare* bytes = context.quota(QuotaType::fetch); bytes != nullptr && replica < 0) {
     // At least one byte, or a consumer at the end of the log would not wait.
     max_bytes = std::min(max_bytes,
@@ -250,7 +249,8 @@ engine::ReadOptions read_options(const FetchRequest& request, NodeId replica, co
           .replica_epoch = request.replica_state.replica_epoch,
           .may_read_from_follower = replica < 0 ? knows_followers : needs_watermark(request, context),
           .rack = knows_followers && context.doors.settings->fetch.by_rack ? request.rack_id.str() : "",
-          .may_stay_in_file = true};
+          .may_stay_in_file = true,
+          .reservation = &context.fetch_lease};
 }
 
 // docs/formats/wire.md, "Pipelined fetches".

@@ -54,9 +54,8 @@ Result<share::SessionFetch, ErrorCode> update_share_session(const ShareFetchRequ
                                                             context.peer.badge);
 }
 
-engine::ShareFetchOptions share_fetch_options(const ShareFetchRequest& request, const RequestContext& context) {
+engine::ShareFetchOptions share_fetch_options(const ShareFetchRequest& request, RequestContext& context) {
   std::int32_t max_bytes = std::max(std::min(request.max_bytes, context.doors.settings->fetch.max_bytes), 0);
-  max_bytes = static_cast<std::int32_t>(std::min(static_cast<std::size_t>(max_bytes), context.fetch_bytes_max));
   if (const QuotaShare* bytes = context.quota(QuotaType::fetch)) {
     const double headroom = std::clamp<double>(bytes->headroom(context.received), 1, INT32_MAX);
     max_bytes = std::min(max_bytes, static_cast<std::int32_t>(headroom));
@@ -65,7 +64,8 @@ engine::ShareFetchOptions share_fetch_options(const ShareFetchRequest& request, 
                                     request.batch_size};
   return {.budget = {limits, static_cast<std::size_t>(max_bytes)},
           .min_bytes = static_cast<std::size_t>(std::clamp(request.min_bytes, 0, max_bytes)),
-          .deadline = context.received + Duration::from_ms(std::max(request.max_wait_ms, 0))};
+          .deadline = context.received + Duration::from_ms(std::max(request.max_wait_ms, 0)),
+          .reservation = &context.fetch_lease};
 }
 
 // Collects what the response says of each partition.

@@ -25,6 +25,7 @@ io::Task<void> read_some(const std::vector<std::size_t>& numbers, const std::vec
   std::vector<engine::ReadPart> parts;
   for (const std::size_t i : numbers) parts.push_back(all[i]);
   if (parts.empty()) co_return;
+  context.fetch_lease = {};  // the next read may wait for memory
   auto read = co_await context.doors.partitions->read(std::move(parts), options);
   for (std::size_t at = 0; at < read.size(); ++at) outcomes[numbers[at]] = std::move(read[at]);
 }

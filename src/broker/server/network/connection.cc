@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/server/network/core_activity.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/login.h"
@@ -185,6 +186,8 @@ void Connection::account() {
     if (muted_) now.waiting_requests = 0;  // a throttled client must not use up the queue of the others
   }
   bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
+  if (engine::FetchMemory* const fetches = room_.doors.fetch_memory)
+    fetches->set_unsent(room_.memory.used().answer_bytes, room_.memory.used().other_answer_bytes);
   if (room_.finishing == this && (closed_ || muted_ || !frames_.frame_begun() || !room_.memory.bytes_full())) {
     room_.finishing = nullptr;
     others_may_read = true;

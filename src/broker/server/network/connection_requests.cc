@@ -11,10 +11,6 @@
 namespace highwater::server {
 namespace {
 
-// However little response memory is free. A follower needs whole spans of a compacted log (offset_gaps.h).
-constexpr std::size_t consumer_fetch_bytes_min = 64 << 10;
-constexpr std::size_t follower_fetch_bytes_min = 1 << 20;
-
 // Both wait for a disk, and what comes later takes effect later: their waits may overlap.
 bool may_overlap(const Handler& handler) {
   return handler.key == api::ApiKey::produce || handler.key == api::ApiKey::offset_commit;
@@ -140,14 +136,12 @@ inline void Connection::dispatch(Waiting& request, std::size_t slot) {
 
 // For the request that is being started.
 RequestContext Connection::context_of(Waiting request) {
-  const std::size_t fetch_bytes_min = peer_.is_follower ? follower_fetch_bytes_min : consumer_fetch_bytes_min;
   return {.frame = std::move(request.frame),
           .header = request.header,
           .peer = peer_,
           .doors = room_.doors,
           .image = room_.doors.metadata->image(),
           .received = room_.reactor.now(),
-          .fetch_bytes_max = std::max(room_.memory.fetch_bytes_max(), fetch_bytes_min),
           .usage = usage_.get(),
           .record = slots_.back().record.get(),
           .listings = &room_.listings};

@@ -17,6 +17,7 @@ namespace highwater::engine {
 class BrokerConnections;
 class ControllerChannel;
 class EndOffsetClient;
+class FetchMemory;
 class GroupDoor;
 class Markers;
 class MetadataPublisher;
@@ -52,6 +53,7 @@ struct Doors {
   std::string cluster_id;
   engine::MetadataPublisher* metadata = nullptr;
   engine::PartitionRouter* partitions = nullptr;        // null on a node that is no broker
+  engine::FetchMemory* fetch_memory = nullptr;          // likewise
   engine::GroupDoor* groups = nullptr;                  // likewise
   engine::TxnDoor* transactions = nullptr;              // likewise
   engine::TxnWrites* txn_writes = nullptr;              // likewise

@@ -92,13 +92,13 @@ struct RequestContext {
   // Set by handlers whose answer takes longer to encode than a turn of the loop may last.
   AnswerLength answer_length = AnswerLength::usual;
   bool request_quota_applies = true;
-  std::size_t fetch_bytes_max = SIZE_MAX;  // for which there is response memory
-  ClientUsage* usage = nullptr;            // null: it is not accounted
-  RequestRecord* record = nullptr;         // set if it may be logged
-  Duration requested_wait = {};            // such as a long poll, which does not make it slow
+  ClientUsage* usage = nullptr;     // null: it is not accounted
+  RequestRecord* record = nullptr;  // set if it may be logged
+  Duration requested_wait = {};     // such as a long poll, which does not make it slow
   api::ErrorCode first_error = api::ErrorCode::none;
   ListingMemory* listings = nullptr;  // null: nothing waits for memory
   io::MemoryPool::Lease listing = {};
+  io::MemoryPool::Lease fetch_lease = {};  // of engine::FetchMemory, until the response counts as unsent
 
   std::int16_t version() const { return header.version; }
   std::string_view client_id() const { return header.client_id.value_or(std::string_view()); }

@@ -40,8 +40,6 @@ class RequestMemory {
     return bytes_full() && (used_.other_bytes >= limits_.bytes / 4 || used_.bytes / 2 >= limits_.bytes);
   }
   bool other_answers_full() const { return answers_full() && used_.other_answer_bytes >= limits_.answer_bytes / 4; }
-  // For the next fetch. With a quarter of what is free, slow readers tend to equal shares and leave some.
-  std::size_t fetch_bytes_max() const { return answers_full() ? 0 : (limits_.answer_bytes - used_.answer_bytes) / 4; }
   // Below three quarters the pressure is over.
   bool bytes_relaxed() const { return used_.bytes < limits_.bytes / 4 * 3; }
   bool answers_relaxed() const { return used_.answer_bytes < limits_.answer_bytes / 4 * 3; }

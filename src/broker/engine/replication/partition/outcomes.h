@@ -13,6 +13,7 @@
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/slice.h"
 #include "common/foundation/base/time.h"
+#include "common/io/memory_pool.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/records/append_origin.h"
 
@@ -107,6 +108,10 @@ struct ReadOptions {
   std::uint64_t number = 0;      // likewise: of the read in its session, from 1
   bool is_window_full = false;   // of a pipelined fetch, which then gets no records
   Instant remote_deadline = {};  // a read that has only remote parts waits until then, even past `deadline`
+  // If set, the read takes its memory from FetchMemory, and leaves the lease for its records here when it completes.
+  // It must stay valid while the future is awaited.
+  io::MemoryPool::Lease* reservation = nullptr;
+  std::size_t memory_bytes = SIZE_MAX;  // that are reserved for one core's read; a batch from a file cannot exceed them
 };
 
 struct AbortedTransaction {
@@ -133,6 +138,7 @@ struct ReadOutcome {
   Offset next_offset = no_offset;           // behind the last batch of a local read
   // Bytes that count towards min_bytes, including those that did not fit the limits (DelayedFetch.tryComplete).
   std::size_t readable = 0;
+  std::size_t needs_bytes = 0;  // it has records, but ReadOptions::memory_bytes must be this large for the first batch
   NodeId preferred_replica = no_node;  // where the consumer should read instead
   bool has_offset_update = false;      // for followers: the high watermark or log start changed
   bool may_defer_update = false;       // that change may wait for records to go with

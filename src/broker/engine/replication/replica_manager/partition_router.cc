@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/partition/remote_reader.h"
@@ -96,11 +97,31 @@ AppendWait PartitionRouter::longest_wait(const AppendCall& call) const {
 io::Future<std::vector<ReadOutcome>> PartitionRouter::read_on(CoreIndex core, std::vector<ReadPart> parts,
                                                               ReadOptions options, std::uint64_t watch) {
   using Outcomes = std::vector<ReadOutcome>;
+  if (options.reservation != nullptr) {
+    HW_CHECK(core == self_);
+    auto [promise, future] = cores_.reactor(self_).make_future<Outcomes>();
+    tasks_.spawn(read_reserved(std::move(parts), std::move(options), std::move(promise)));
+    return std::move(future);
+  }
   return cores_.call<Outcomes>(
       self_, core,
       [manager = managers_[core], parts = std::move(parts), options, watch](Reply<Outcomes> reply) mutable {
         manager->read(std::move(parts), options, watch, std::move(reply));
       });
+}
+
+// The lease lasts as long as the read, even if the caller leaves.
+io::Task<void> PartitionRouter::read_reserved(std::vector<ReadPart> parts, ReadOptions options,
+                                              io::Promise<std::vector<ReadOutcome>> promise) {
+  using Outcomes = std::vector<ReadOutcome>;
+  FetchMemory::Lease lease;
+  FetchMemory::Lease* const reservation = std::exchange(options.reservation, &lease);
+  auto reading = cores_.call<Outcomes>(self_, self_, [&](Reply<Outcomes> reply) {
+    managers_[self_]->read(std::move(parts), std::move(options), 0, std::move(reply));
+  });
+  auto outcomes = co_await std::move(reading);
+  if (promise.wanted()) *reservation = std::move(lease);
+  promise.complete(std::move(outcomes));
 }
 
 io::Future<std::vector<OffsetResult>> PartitionRouter::find_on(CoreIndex core, std::vector<OffsetQuery> queries,
@@ -155,7 +176,8 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_in_session(ReadSessio
       sessions.begin(id, watch, core);
     });
   }
-  if (session.cores.size() == 1) return read_on(session.cores.front(), std::move(parts), std::move(options), 0);
+  if (session.cores.size() == 1 && session.cores.front() == self_)
+    return read_on(self_, std::move(parts), std::move(options), 0);
   if (session.cores.empty()) return io::Future<std::vector<ReadOutcome>>::ready({});
   // The end of the lease is no event of the partitions. Every core has a copy of the same lease.
   if (options.replica < 0 && !managers_[self_]->lease().is_held()) add_cores(sub_requests, session.cores);
@@ -164,13 +186,8 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_in_session(ReadSessio
 
 void PartitionRouter::recall(const ReadSession& session) {
   if (session.cores.empty()) return;
-  if (session.cores.size() > 1) return session.watch->recall(session.reads);
-  const CoreIndex core = session.cores.front();
-  auto work = [manager = managers_[core], id = session.id, number = session.reads] {
-    manager->recall_read(id, number);
-  };
-  if (core == self_) return work();
-  cores_.post(core, std::move(work));
+  if (session.cores.size() > 1 || session.cores.front() != self_) return session.watch->recall(session.reads);
+  managers_[self_]->recall_read(session.id, session.reads);
 }
 
 void PartitionRouter::forget(const ReadSession& session, const std::vector<TopicPartition>& idle) {
@@ -198,7 +215,8 @@ io::Future<std::vector<ReadOutcome>> PartitionRouter::read_split(std::vector<Sub
                                                                  std::shared_ptr<SessionWatch> session) {
   // Without parts there is nothing to wake it; Kafka answers such a fetch at once.
   if (session == nullptr && sub_requests.empty()) return io::Future<std::vector<ReadOutcome>>::ready({});
-  if (session == nullptr && sub_requests.size() == 1)
+  if (session == nullptr && sub_requests.size() == 1 &&
+      (options.reservation == nullptr || sub_requests.front().core == self_))
     return read_on(sub_requests.front().core, std::move(parts), options, 0);
   auto [promise, future] = cores_.reactor(self_).make_future<std::vector<ReadOutcome>>();
   tasks_.spawn(
@@ -272,11 +290,11 @@ io::Task<void> end_round_after(WatchRound& round, io::Future<io::Done> timer) {
 // In a session, the idle partitions that have changed are added to `parts` and `sub_requests`.
 io::Task<std::vector<ReadOutcome>> PartitionRouter::read_round(std::vector<SubRequest>& sub_requests,
                                                                std::vector<ReadPart>& parts, ReadOptions options,
-                                                               LastRound last) {
+                                                               LastRound last, FetchMemory::Lease* lease) {
   using Outcomes = std::vector<ReadOutcome>;
   // A core with records is read again, since apply_limits() may have dropped some.
   const auto is_empty = [&](std::size_t i) {
-    return last.outcomes[i].readable == 0 && !last.outcomes[i].awaits_remote;
+    return last.outcomes[i].readable == 0 && last.outcomes[i].needs_bytes == 0 && !last.outcomes[i].awaits_remote;
   };
   Outcomes outcomes(options.session == 0 ? parts.size() : 0);
   const auto add = [&](const SubRequest& sub_request, Outcomes share) {
@@ -286,7 +304,25 @@ io::Task<std::vector<ReadOutcome>> PartitionRouter::read_round(std::vector<SubRe
   std::vector<CoreWork<Outcomes>> reads;
   std::vector<const SubRequest*> asked;
   std::vector<CoreIndex> cores;
+  std::vector<std::size_t> allowances(sub_requests.size(), SIZE_MAX);
+  if (lease != nullptr) {
+    FetchMemory& memory = managers_[self_]->fetch_memory();
+    std::size_t sum = 0;
+    for (std::size_t i = 0; i < sub_requests.size(); ++i) {
+      const std::size_t wanted = FetchMemory::wanted_by(copy(parts, sub_requests[i].parts), options);
+      allowances[i] = memory.allowance(options.replica, wanted, sub_requests.size());
+      if (sub_requests[i].core == last.needy_core) allowances[i] += last.needs_bytes;
+      sum += allowances[i];
+    }
+    if (last.needs_bytes != 0) {
+      *lease = co_await memory.reserve(options.replica, sum);
+    } else {
+      *lease = memory.try_reserve(options.replica, sum).value_or(FetchMemory::Lease());
+    }
+    if (lease->bytes() == 0) std::ranges::fill(allowances, 0);
+  }
   for (const SubRequest& sub_request : sub_requests) {
+    options.memory_bytes = allowances[cores.size()];
     cores.push_back(sub_request.core);
     if (std::ranges::find(last.unchanged, sub_request.core) != last.unchanged.end() &&
         std::ranges::all_of(sub_request.parts, is_empty)) {
@@ -315,6 +351,8 @@ io::Task<void> PartitionRouter::gather_reads(std::vector<SubRequest> sub_request
                                              ReadOptions options, std::shared_ptr<SessionWatch> session,
                                              io::Promise<std::vector<ReadOutcome>> promise) {
   io::Reactor& reactor = cores_.reactor(self_);
+  FetchMemory::Lease* const reservation = std::exchange(options.reservation, nullptr);
+  FetchMemory::Lease lease;
   ReadOptions at_once = options;
   at_once.deadline = at_once.remote_deadline = reactor.now();
   const Instant deferred_until = reactor.now() + watermark_delay;
@@ -328,16 +366,30 @@ io::Task<void> PartitionRouter::gather_reads(std::vector<SubRequest> sub_request
       add_cores(sub_requests, reported);
       for (const CoreIndex core : reported) std::erase(last.unchanged, core);
     }
-    auto outcomes = co_await read_round(sub_requests, parts, at_once, std::move(last));
+    auto outcomes =
+        co_await read_round(sub_requests, parts, at_once, std::move(last), reservation != nullptr ? &lease : nullptr);
     at_once.has_arrived_now = options.has_arrived_now = false;
     const std::size_t bytes = apply_limits(outcomes, parts, options.max_bytes);
     update_due = std::min(update_due, updates_due(outcomes, deferred_until));
+    if (const ReadOutcome* const lacking = lacking_memory(outcomes); lacking != nullptr && promise.wanted()) {
+      const TopicPartition& partition = parts[static_cast<std::size_t>(lacking - outcomes.data())].partition;
+      last = {{}, {}, lacking->needs_bytes, owner_of(cores_, *image_, partition)};
+      lease = {};
+      continue;
+    }
     const Instant until = std::min(update_due, waits_until(outcomes, bytes, options, update_due));
     if (until <= reactor.now() || !promise.wanted() || (session != nullptr && session->is_recalled(options.number))) {
       if (session != nullptr) session->note_response(reactor.now());
+      lease.resize(size_of_all(outcomes));
+      if (reservation != nullptr && promise.wanted()) *reservation = std::move(lease);
       promise.complete(std::move(outcomes));
       co_return;
     }
+    for (ReadOutcome& outcome : outcomes) {
+      outcome.records.clear();
+      outcome.file = {};
+    }
+    lease = {};
     // A core whose parts have all become idle reports to the session.
     std::vector<CoreIndex> unchanged;
     std::vector<SubRequest> watched;
@@ -349,6 +401,7 @@ io::Task<void> PartitionRouter::gather_reads(std::vector<SubRequest> sub_request
       }
     }
     ReadOptions watching = options;
+    watching.memory_bytes = 0;
     watching.deadline = watching.remote_deadline = until;
     auto quiet =
         co_await wait_for_change(std::move(watched), parts_behind(parts, outcomes), std::move(watching), session);

@@ -102,6 +102,8 @@ class PartitionRouter {
   struct LastRound {
     std::vector<ReadOutcome> outcomes;
     std::vector<CoreIndex> unchanged;
+    std::size_t needs_bytes = 0;  // for the first batch on `needy_core`
+    CoreIndex needy_core = 0;
   };
   template <class Part>
   std::vector<SubRequest> split(const std::vector<Part>& parts) const;
@@ -112,12 +114,14 @@ class PartitionRouter {
   io::Future<std::vector<ReadOutcome>> read_split(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts,
                                                   ReadOptions options, std::shared_ptr<SessionWatch> session);
   io::Task<std::vector<ReadOutcome>> read_round(std::vector<SubRequest>& sub_requests, std::vector<ReadPart>& parts,
-                                                ReadOptions options, LastRound last);
+                                                ReadOptions options, LastRound last, io::MemoryPool::Lease* lease);
 
   io::Future<std::vector<AppendOutcome>> append_on(CoreIndex core, std::vector<AppendPart> parts,
                                                    AppendOptions options);
   io::Future<std::vector<ReadOutcome>> read_on(CoreIndex core, std::vector<ReadPart> parts, ReadOptions options,
                                                std::uint64_t watch);
+  io::Task<void> read_reserved(std::vector<ReadPart> parts, ReadOptions options,
+                               io::Promise<std::vector<ReadOutcome>> promise);
   io::Future<std::vector<OffsetResult>> find_on(CoreIndex core, std::vector<OffsetQuery> queries, Isolation isolation);
 
   // Calls `serve(manager, parts, reply)` on each core with its share of the parts.

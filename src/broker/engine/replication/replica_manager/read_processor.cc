@@ -26,11 +26,6 @@ std::size_t readable_in(const std::vector<ReadOutcome>& outcomes) {
   return sum;
 }
 
-// A limit or the end of a segment stopped the read: there is at least what the limit allows.
-std::size_t readable_of(const LogRead& found, const ReadLimits& limits) {
-  return found.next_offset < limits.upper ? std::max(found.bytes, limits.max_bytes) : found.bytes;
-}
-
 SeenPartition look_at(Partition& partition, NodeId reader) {
   return {.id = partition.identity().id,
           .partition = &partition,
@@ -44,31 +39,39 @@ SeenPartition look_at(Partition& partition, NodeId reader) {
 // Kafka's limits: the first partition that has data gives its first batch whole, later ones fit what is left (KIP-74).
 class Budget {
  public:
-  explicit Budget(const ReadOptions& options) : left_(options.max_bytes), may_stay_in_file_(options.may_stay_in_file) {}
+  explicit Budget(const ReadOptions& options)
+      : left_(options.max_bytes), memory_(options.memory_bytes), may_stay_in_file_(options.may_stay_in_file) {}
 
   ReadLimits limits(const ReadPart& part, Offset upper) const {
     ReadLimits limits;
     limits.from = part.offset;
     limits.upper = upper;
-    limits.max_bytes = std::min(part.max_bytes, left_);
+    limits.max_bytes = std::min({part.max_bytes, left_, memory_});
+    limits.memory_bytes = memory_;
     limits.may_stay_in_file = may_stay_in_file_;
     limits.first = used_ ? ReadLimits::FirstBatch::within_limit : ReadLimits::FirstBatch::whole;
     return limits;
   }
-  void took(std::size_t bytes) {
-    used_ = used_ || bytes != 0;
-    left_ -= std::min(left_, bytes);
+  // If a limit or the end of a segment stopped the read, there is at least what the client's limits allow.
+  std::size_t readable(const ReadPart& part, const LogRead& found, Offset upper) const {
+    return found.next_offset < upper ? std::max(found.bytes, std::min(part.max_bytes, left_)) : found.bytes;
+  }
+  void took(const LogRead& found) {
+    used_ = used_ || found.bytes != 0 || found.needs_bytes != 0;
+    left_ -= std::min(left_, found.bytes);
+    memory_ -= std::min(memory_, found.bytes);
   }
 
  private:
   std::size_t left_;
+  std::size_t memory_;
   bool may_stay_in_file_;
   bool used_ = false;
 };
 
 // Returns false if the read continues in the local log, from `limits.from`.
-bool read_remote(RemoteReader* reader, const Partition& partition, ReadLimits& limits, Isolation isolation,
-                 Budget& budget, ReadOutcome& outcome) {
+bool read_remote(RemoteReader* reader, const Partition& partition, const ReadPart& part, ReadLimits& limits,
+                 Isolation isolation, Budget& budget, ReadOutcome& outcome) {
   auto read = reader != nullptr ? reader->try_read(partition, limits, isolation)
                                 : std::unexpected(ErrorCode::kafka_storage_error);
   if (!read.has_value()) {
@@ -82,10 +85,17 @@ bool read_remote(RemoteReader* reader, const Partition& partition, ReadLimits& l
   }
   outcome.awaits_remote = read->state == RemoteRead::State::loading;
   if (outcome.awaits_remote) return true;
-  budget.took(read->found.bytes);
-  outcome.readable = readable_of(read->found, limits);
+  outcome.readable = budget.readable(part, read->found, limits.upper);
+  budget.took(read->found);
   outcome.records = std::move(read->found.slices);
   outcome.aborted = std::move(read->aborted);
+  return true;
+}
+
+// Without a reservation nothing is read. The size of the first batch is a guess.
+bool lacks_memory(const ReadPart& part, const ReadOptions& options, Offset upper, ReadOutcome& outcome) {
+  if (options.memory_bytes != 0 || part.offset >= upper) return false;
+  outcome.needs_bytes = std::clamp<std::size_t>(part.max_bytes, 1, 1 << 20);
   return true;
 }
 
@@ -119,13 +129,14 @@ bool skip_lone_gap(const Partition& partition, const ReadOptions& options, ReadP
 }  // namespace
 
 ReadProcessor::ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
-                             FollowerMonitor& followers, LeaderLease& lease)
+                             FollowerMonitor& followers, LeaderLease& lease, FetchMemory& memory)
     : reactor_(reactor),
       logger_(std::move(logger)),
       partitions_(partitions),
       deadlines_(deadlines),
       followers_(followers),
       lease_(lease),
+      memory_(memory),
       tasks_(reactor.ready()) {}
 
 void ReadProcessor::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -281,6 +292,12 @@ void ReadProcessor::serve(std::uint64_t id, When when) {
     if (call.watch != 0) return complete_or_park(id, {}, When::at_once);
     session->take_changed(call.parts);
   }
+  if (FetchMemory::Lease* const reservation = call.options.reservation; reservation != nullptr) {
+    const NodeId replica = call.options.replica;
+    const std::size_t bytes = memory_.allowance(replica, FetchMemory::wanted_by(call.parts, call.options));
+    if (reservation->bytes() == 0) *reservation = memory_.try_reserve(replica, bytes).value_or(FetchMemory::Lease());
+    call.options.memory_bytes = reservation->bytes();
+  }
   partitions_read_ += call.parts.size();
   note_seen(call);
   std::vector<ReadOutcome> outcomes;
@@ -290,6 +307,14 @@ void ReadProcessor::serve(std::uint64_t id, When when) {
   }
   call.reading = true;
   tasks_.spawn(read_from_files(id, when));
+}
+
+io::Task<void> ReadProcessor::serve_with_memory(std::uint64_t id, std::size_t needs_bytes, When when) {
+  Call& call = *calls_.at(id);
+  const std::size_t bytes = memory_.allowance(call.options.replica, FetchMemory::wanted_by(call.parts, call.options));
+  *call.options.reservation = co_await memory_.reserve(call.options.replica, bytes + needs_bytes);
+  call.reading = false;
+  serve(id, when);
 }
 
 bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>& outcomes) {
@@ -307,16 +332,17 @@ bool ReadProcessor::read_from_memory(const Call& call, std::vector<ReadOutcome>&
     const Partition::ReadBounds bounds = partition.prepare_read(part, call.options, outcomes[i]);
     if (call.options.replica >= 0 && outcomes[i].diverging.has_value()) return false;  // see check_divergence()
     if (!bounds.readable || is_throttled(partition, call.options)) continue;
+    if (lacks_memory(part, call.options, bounds.upper, outcomes[i])) continue;
     ReadLimits limits = budget.limits(part, bounds.upper);
-    if (bounds.is_remote &&
-        read_remote(partitions_.remote_reader(), partition, limits, call.options.isolation, budget, outcomes[i])) {
+    if (bounds.is_remote && read_remote(partitions_.remote_reader(), partition, part, limits, call.options.isolation,
+                                        budget, outcomes[i])) {
       if (end_of_lone_gap(partition, call.options, outcomes[i])) return false;
       continue;
     }
     auto found = partition.store().try_read(limits);
     if (!found.has_value()) return false;
-    budget.took(found->bytes);
-    outcomes[i].readable = readable_of(*found, limits);
+    outcomes[i].readable = budget.readable(part, *found, limits.upper);
+    budget.took(*found);
     outcomes[i].records = std::move(found->slices);
     outcomes[i].next_offset = found->next_offset;
     if (end_of_lone_gap(partition, call.options, outcomes[i])) return false;
@@ -359,8 +385,9 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       hosted.users.end();
     }
     if (!bounds.readable || is_throttled(partition, options)) continue;
+    if (lacks_memory(part, options, bounds.upper, outcome)) continue;
     ReadLimits limits = budget.limits(part, bounds.upper);
-    if (Budget after = budget; bounds.is_remote && read_remote(partitions_.remote_reader(), partition, limits,
+    if (Budget after = budget; bounds.is_remote && read_remote(partitions_.remote_reader(), partition, part, limits,
                                                                options.isolation, after, outcome)) {
       if (skip_lone_gap(partition, options, part, outcome)) {
         --next;
@@ -391,13 +418,14 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       if (outcome.error == ErrorCode::none) outcome.error = found.error();
       continue;
     }
-    outcome.readable = readable_of(*found, limits);
+    outcome.readable = budget.readable(part, *found, limits.upper);
+    outcome.needs_bytes = found->needs_bytes;
     outcome.records = std::move(found->slices);
     if (skip_lone_gap(partition, options, part, outcome)) {
       --next;
       continue;
     }
-    budget.took(found->bytes);
+    budget.took(*found);
     outcome.file = std::move(found->file);
     outcome.next_offset = found->next_offset;
     if (options.isolation == Isolation::read_committed) partition.add_aborted(part.offset, found->next_offset, outcome);
@@ -414,14 +442,25 @@ io::Task<void> ReadProcessor::read_from_files(std::uint64_t id, When when) {
 
 void ReadProcessor::complete_or_park(std::uint64_t id, std::vector<ReadOutcome> outcomes, When when) {
   Call& call = *calls_.at(id);
+  FetchMemory::Lease* const reservation = call.options.reservation;
+  if (const ReadOutcome* const lacking = reservation != nullptr ? lacking_memory(outcomes) : nullptr) {
+    const std::size_t needs_bytes = lacking->needs_bytes;
+    outcomes.clear();
+    *reservation = {};
+    call.reading = true;
+    return tasks_.spawn(serve_with_memory(id, needs_bytes, when));
+  }
   const std::size_t bytes = readable_in(outcomes);
   const bool has_parts = !call.parts.empty() || call.options.session != 0;
   const Instant until = waits_until(outcomes, bytes, call.options, first_update_due(call, outcomes));
+  if (call.watch != 0 && lacking_memory(outcomes) != nullptr) when = When::at_once;
   if (when == When::enough && !partitions_.is_stopping() && !call.cancelled && has_parts && until > reactor_.now() &&
       !is_recalled(call)) {
+    if (reservation != nullptr) *reservation = {};
     park(id, call, bytes, until);
     return;
   }
+  if (reservation != nullptr) reservation->resize(size_of_all(outcomes));
   if (call.options.replica >= 0) note_response(call, outcomes);
   if (call.options.session != 0 && call.watch == 0) note_idle(call, outcomes);
   Reply<std::vector<ReadOutcome>> reply = std::move(call.reply);

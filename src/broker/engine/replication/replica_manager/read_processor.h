@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/leader_lease.h"
 #include "broker/engine/replication/replica_manager/deadlines.h"
@@ -24,7 +25,7 @@ namespace highwater::engine {
 class ReadProcessor final : private io::TurnEndHook {
  public:
   ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
-                FollowerMonitor& followers, LeaderLease& lease);
+                FollowerMonitor& followers, LeaderLease& lease, FetchMemory& memory);
 
   // A non-zero `watch` identifies the read for cancel().
   void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
@@ -68,7 +69,7 @@ class ReadProcessor final : private io::TurnEndHook {
     Instant until;               // of the wait; a follower's update may bring it forward
     Instant watermark_deadline;  // until then, a deferrable update waits for records to go with
     bool parked = false;         // listed in Partition::parked
-    bool reading = false;        // a task is reading files for it, or waits for the lease
+    bool reading = false;        // a task is reading files for it, or waits for the lease or for memory
     bool is_due = false;         // at_turn_end() is about to serve it
     bool cancelled = false;
   };
@@ -81,6 +82,7 @@ class ReadProcessor final : private io::TurnEndHook {
   void note_fetches(const Call& call);
   void note_response(const Call& call, std::vector<ReadOutcome>& outcomes);
   void serve(std::uint64_t id, When when);
+  io::Task<void> serve_with_memory(std::uint64_t id, std::size_t needs_bytes, When when);
   bool read_from_memory(const Call& call, std::vector<ReadOutcome>& outcomes);
   io::Task<void> read_from_files(std::uint64_t id, When when);
   io::Task<std::vector<ReadOutcome>> read_parts(std::vector<ReadPart> parts, ReadOptions options);
@@ -103,6 +105,7 @@ class ReadProcessor final : private io::TurnEndHook {
   Deadlines& deadlines_;
   FollowerMonitor& followers_;
   LeaderLease& lease_;
+  FetchMemory& memory_;
   quota::ReplicationThrottle leader_throttle_;
   std::uint64_t reads_ = 0;
   std::uint64_t partitions_read_ = 0;

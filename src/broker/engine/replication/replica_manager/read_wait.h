@@ -26,4 +26,17 @@ inline Instant waits_until(const std::vector<ReadOutcome>& outcomes, std::size_t
   return is_all_remote ? std::max(until, options.remote_deadline) : until;
 }
 
+// Not null if the first partition with records has got none for lack of memory. Later ones may be left out (KIP-74).
+inline const ReadOutcome* lacking_memory(const std::vector<ReadOutcome>& outcomes) {
+  const auto first =
+      std::ranges::find_if(outcomes, [](const ReadOutcome& one) { return one.needs_bytes != 0 || one.size() != 0; });
+  return first != outcomes.end() && first->needs_bytes != 0 ? &*first : nullptr;
+}
+
+inline std::size_t size_of_all(const std::vector<ReadOutcome>& outcomes) {
+  std::size_t sum = 0;
+  for (const ReadOutcome& outcome : outcomes) sum += outcome.size();
+  return sum;
+}
+
 }  // namespace highwater::engine

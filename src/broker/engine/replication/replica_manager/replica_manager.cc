@@ -11,6 +11,7 @@
 #include "broker/engine/log/dirs/log_folders.h"
 #include "broker/engine/log/journal/journal_group.h"
 #include "broker/engine/log/journal/journal_spares.h"
+#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
 #include "broker/engine/replication/partition/schema_validator.h"
@@ -196,7 +197,8 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   AppendProcessor appends{reactor, partitions, deadlines};
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
-  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease};
+  FetchMemory fetch_memory{reactor.ready(), options.fetch_bytes};
+  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease, fetch_memory};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
@@ -455,6 +457,7 @@ ReplicaManagerCounters ReplicaManager::counters() const {
           .set_asides = impl_->set_aside.counters().truncations,
           .set_aside_failures = impl_->set_aside.counters().failures,
           .open_files = impl_->store.files.open_count(),
+          .fetch_bytes = impl_->fetch_memory.reserved(),
           .scans = scans,
           .tails = {impl_->store.tails.held(), impl_->options.tail_bytes},
           .indexes = {impl_->store.indexes.used(), impl_->options.index_bytes}};
@@ -516,6 +519,8 @@ void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watc
 void ReplicaManager::recall_read(ReadSessionId session, std::uint64_t number) { impl_->reads.recall(session, number); }
 
 ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); }
+
+FetchMemory& ReplicaManager::fetch_memory() const { return impl_->fetch_memory; }
 
 io::TaskGroup& ReplicaManager::tasks() { return impl_->tasks; }
 

@@ -31,6 +31,7 @@
 namespace highwater::engine {
 
 class AppendWaits;
+class FetchMemory;
 class JournalGroups;
 class ReadSessions;
 
@@ -40,6 +41,7 @@ struct ReplicaManagerOptions {
   std::size_t tail_bytes = std::size_t{32} << 20;   // memory for the newest bytes of all logs of this core
   std::size_t index_bytes = std::size_t{32} << 20;  // memory for indexes of inactive segments
   std::size_t scan_bytes = std::size_t{64} << 20;   // memory for scans of segments, divided among the directories
+  std::size_t fetch_bytes = std::size_t{1} << 30;   // FetchMemory
   std::size_t open_files = 4096;
   std::uint64_t large_write_bytes = 128 << 10;  // highwater.large.write.bytes
   std::uint64_t journal_bytes = 0;              // highwater.journal.bytes
@@ -72,7 +74,8 @@ struct ReplicaManagerCounters {
   std::uint64_t compactions = 0;  // completed passes
   std::uint64_t set_asides = 0;
   std::uint64_t set_aside_failures = 0;
-  std::size_t open_files = 0;  // of segments, now
+  std::size_t open_files = 0;   // of segments, now
+  std::size_t fetch_bytes = 0;  // reserved, now
   io::MemoryUse scans;
   io::MemoryUse tails;
   io::MemoryUse indexes;
@@ -222,6 +225,7 @@ class ReplicaManager {
   void cancel_read(std::uint64_t watch);
   void recall_read(ReadSessionId session, std::uint64_t number);
   ReadSessions& read_sessions();
+  FetchMemory& fetch_memory() const;
   // For tasks that wait for a reply of this object.
   io::TaskGroup& tasks();
   void find_offsets(std::vector<OffsetQuery> queries, Isolation isolation, Reply<std::vector<OffsetResult>> reply);

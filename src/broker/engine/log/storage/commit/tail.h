@@ -53,6 +53,7 @@ struct LogRead {
   FilePart file;  // instead of slices, when it is much and the page cache holds it
   std::size_t bytes = 0;
   Offset next_offset = no_offset;  // one past the last batch; of an empty read: where it looked
+  std::size_t needs_bytes = 0;     // of an empty read: the size of a batch that exceeded ReadLimits::memory_bytes
 };
 
 struct ReadLimits {
@@ -65,6 +66,8 @@ struct ReadLimits {
   // The caller checks the batches and has damage repaired, so an unreadable block does not fence the log.
   bool is_checked = false;
   bool must_copy = false;  // the caller has to see even the batches that this process wrote
+  // No larger batch is read from a file into memory, not even the first.
+  std::size_t memory_bytes = SIZE_MAX;
 };
 
 class Tail {

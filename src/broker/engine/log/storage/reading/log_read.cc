@@ -318,7 +318,9 @@ io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLi
     const Cut cut = cut_window(bytes.view(), limits);
     if (cut.end > cut.start) {
       result.bytes = cut.end - cut.start;
-      result.slices.push_back(bytes.part(cut.start, result.bytes));
+      const Slice batches = bytes.part(cut.start, result.bytes);
+      // A part keeps the whole window in memory, but is counted by its own size.
+      result.slices.push_back(result.bytes < bytes.size() / 2 ? Slice::copy_of(batches.view()) : batches);
       result.next_offset = cut.next_offset;
       co_return result;
     }
@@ -338,7 +340,11 @@ io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLi
       const std::size_t whole = static_cast<std::size_t>(declared) + records::log_overhead;
       if (whole > segment.written - position) co_return ends_too_early(segment, std::move(result));
       if (whole <= remaining) co_return damaged(segment, limits.from);  // it was here, and is none
-      slack = std::max(slack, whole);
+      if (whole > limits.memory_bytes) {
+        result.needs_bytes = whole;
+        co_return result;
+      }
+      slack = std::max(slack, whole - std::min(whole, limits.max_bytes));
     }
   }
   result.next_offset = no_offset;
