@@ -61,9 +61,15 @@ ConnectionParts Connection::accepted(const ConnectionRoom& room, std::unique_ptr
 
 io::Task<void> Connection::run() {
   while (!closed_ && !may_leave()) {
+    if (should_reserve()) {
+      consider_moving();
+      if (!destination_) reserving_.emplace(room_.reactor.ready()).spawn(reserve_frame());
+      continue;
+    }
     if (!may_read()) {
-      const Instant warn_at = memory_allows() ? Instant::never() : room_.reactor.now() + activity::slow_request_time;
-      const char* const limit = lacks_request_memory() ? "queued.max.request.bytes" : "queued.max.requests";
+      const bool is_limited = !memory_allows() || room_.memory.requests_full();
+      const Instant warn_at = is_limited ? room_.reactor.now() + activity::slow_request_time : Instant::never();
+      const char* const limit = room_.memory.requests_full() ? "queued.max.requests" : "queued.max.request.bytes";
       auto [promise, room_made] = room_.reactor.make_future<io::Done>();
       room_made_ = std::move(promise);
       co_await std::move(room_made);
@@ -96,6 +102,7 @@ ConnectionParts Connection::release() {
   HW_CHECK(may_leave());
   if (usage_ != nullptr) flush_usage();
   usage_.reset();
+  reserving_.reset();
   socket_->detach();
   ConnectionParts parts{std::move(socket_), std::move(peer_), std::move(frames_),
                         last_active_,       frame_begun_,     std::move(login_)};
@@ -109,6 +116,10 @@ void Connection::finish() {
   input_ended_ = true;
   // A parked fetch or a wait for the controller is the client's to repeat; a record on its way is worth the wait.
   if (in_flight_ > 0 && !only_produce_in_flight_) return close();
+  for (const Waiting& request : waiting_) {
+    waiting_bytes_ -= request.bytes();
+    reserved_bytes_ -= request.reservation.bytes();
+  }
   waiting_.clear();
   close_when_sent();
 }
@@ -119,6 +130,7 @@ void Connection::close() {
   if (usage_ != nullptr) flush_usage();
   socket_->close();
   unsent_.release_listings();
+  frame_reservation_ = {};
   account();
   if (room_made_.pending()) room_made_.complete({});
 }
@@ -137,6 +149,11 @@ void Connection::shed(std::string_view why) {
 bool Connection::is_stalled(Instant now) const {
   if (!sending_rest_ || write_blocked_ == Instant::never()) return false;
   return now - write_blocked_ > stall_time || now - sending_since_ > response_time_max;
+}
+
+bool Connection::has_stalled_request(Instant now) const {
+  if (frames_.memory() + waiting_bytes_ <= frame_head_bytes) return false;
+  return is_stalled(now) || (may_read() && frames_.frame_begun() && now - frame_begun_ > stall_time);
 }
 
 void Connection::check_deadlines(Instant now) {
@@ -164,34 +181,31 @@ void Connection::check_deadlines(Instant now) {
 // Produce ends by itself. What else is in flight may last, and only reading tells that its peer has gone.
 void Connection::consider_moving() {
   if (!room_.moves_connections || (in_flight_ > 0 && !only_produce_in_flight_)) return;
+  if (frame_reservation_.bytes() != 0) return;  // it belongs to this core
   destination_ = peer_.affinity.better_than(room_.core);
 }
 
 bool Connection::may_leave() const {
   return destination_ && !closed_ && !input_ended_ && in_flight_ == 0 && waiting_.empty() && slots_.empty() &&
-         unsent_.empty();
+         unsent_.empty() && frame_reservation_.bytes() == 0;
 }
 
 // Tells the room what the requests of this connection hold. Called wherever that changes and others may care.
 void Connection::account() {
   RequestMemory::Held now;
   if (!closed_) {
-    now = {frames_.memory() + waiting_bytes_ + in_flight_bytes_, waiting_.size(),
+    now = {unreserved_bytes() + (frame_reservation_.bytes() != 0 ? 0 : frames_.memory()), waiting_.size(),
            unsent_.memory() - std::min(unsent_.memory(), listing_memory())};
-    if (!is_produce(last_started_)) now.other_bytes = now.bytes;
-    if (!is_fetch(last_started_) || peer_.is_follower) now.other_answer_bytes = now.answer_bytes;
+    if (peer_.is_follower) now.follower_answer_bytes = now.answer_bytes;
+    if (!peer_.is_follower && !is_fetch(last_started_)) now.other_answer_bytes = now.answer_bytes;
     // The fetches of a pipeline count as one.
     if (peer_.is_follower && now.waiting_requests <= pipelined_fetches_max)
       now.waiting_requests = std::min<std::size_t>(now.waiting_requests, 1);
     if (muted_) now.waiting_requests = 0;  // a throttled client must not use up the queue of the others
   }
-  bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
+  const bool others_may_read = room_.memory.change(std::exchange(held_, now), now) == RequestMemory::Change::room_made;
   if (engine::FetchMemory* const fetches = room_.doors.fetch_memory)
-    fetches->set_unsent(room_.memory.used().answer_bytes, room_.memory.used().other_answer_bytes);
-  if (room_.finishing == this && (closed_ || muted_ || !frames_.frame_begun() || !room_.memory.bytes_full())) {
-    room_.finishing = nullptr;
-    others_may_read = true;
-  }
+    fetches->set_unsent(room_.memory.used().answer_bytes, room_.memory.used().follower_answer_bytes);
   if (others_may_read && room_.when_room_is_made != nullptr) room_.reactor.request_turn_end(*room_.when_room_is_made);
 }
 

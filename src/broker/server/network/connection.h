@@ -71,8 +71,6 @@ struct ConnectionRoom {
   engine::CoreIndex core = 0;
   bool moves_connections = false;                // to the cores of their partitions
   io::TurnEndHook* when_room_is_made = nullptr;  // lets those read that could not
-  // The only one whose begun frame is read on while the memory is full: one frame above the bound, not many.
-  const class Connection* finishing = nullptr;
 };
 
 class Connection final : private io::TurnEndHook, private DirectOwner {
@@ -103,10 +101,10 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool is_stalled(Instant now) const;
   std::size_t response_memory() const { return unsent_.memory(); }
   std::size_t listing_memory() const { return unsent_.listing_memory(); }  // the part of it that ListingMemory counts
-  std::size_t incomplete_request_memory() const { return frames_.memory(); }
+  // Whether it holds memory for a request that its peer has stopped sending, or that waits behind an unread response.
+  bool has_stalled_request(Instant now) const;
 
   Instant last_active() const { return last_active_; }
-  Instant frame_begun() const { return frame_begun_; }
   const Peer& peer() const { return peer_; }
   std::size_t queued_requests() const { return waiting_.size(); }
   // Those behind an unfinished request, and one if the socket is full.
@@ -122,6 +120,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     bool in_scratch = false;
     Instant received = {};
     Instant first_byte = {};
+    io::MemoryPool::Lease reservation = {};
 
     std::size_t bytes() const { return frame.size(); }
     void leave_scratch();
@@ -129,6 +128,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   };
   struct Slot {
     Answer answer;
+    io::MemoryPool::Lease reservation;  // of the request
     io::MemoryPool::Lease listing;
     std::unique_ptr<DirectRequest> direct;
     std::size_t request_bytes = 0;
@@ -159,11 +159,16 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   // In connection_input.cc.
   bool may_read() const;
+  bool wants_requests() const;
   bool memory_allows() const;
-  bool lacks_request_memory() const;
+  bool needs_reservation() const { return frames_.needs_reservation(room_.memory.block_bytes_max()); }
+  bool should_reserve() const { return !reserving_ && needs_reservation() && wants_requests(); }
+  io::Task<void> reserve_frame();
+  std::size_t unreserved_bytes() const { return waiting_bytes_ + in_flight_bytes_ - reserved_bytes_; }
   enum class Left : std::uint8_t { nothing, perhaps_more };
   Left read_what_is_there();
   void take_frame(Slice frame);
+  void enqueue(Waiting request);
   void end_of_stream();
 
   // In connection_requests.cc.
@@ -225,7 +230,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::unique_ptr<io::Socket> socket_;
   Peer peer_;
   FrameBuffer frames_;
-  std::shared_ptr<Login> login_;  // null unless the listener uses SASL
+  io::MemoryPool::Lease frame_reservation_;  // if it has bytes, frames_ has a block for just the begun frame
+  std::shared_ptr<Login> login_;             // null unless the listener uses SASL
 
   const RequestLog* request_log_ = nullptr;  // null: clients are not accounted
   std::unique_ptr<ClientUsage> usage_;       // of the last request that was started
@@ -235,7 +241,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   VectorQueue<Waiting> waiting_;
   std::size_t waiting_bytes_ = 0;
-  RequestMemory::Held held_;  // as the room knows it
+  std::size_t reserved_bytes_ = 0;  // the part of waiting_bytes_ and in_flight_bytes_ that has reservations
+  RequestMemory::Held held_;        // as the room knows it
 
   std::vector<Slot> slots_;  // of requests in flight or answered but not yet released, oldest first
   std::size_t first_slot_ = 0;
@@ -262,6 +269,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool input_ended_ = false;
   bool closing_when_sent_ = false;
   bool closed_ = false;
+  std::optional<io::TaskGroup> reserving_;  // set once the begun frame has asked for a reservation
   std::optional<io::TaskGroup> hold_timer_;
   Instant held_until_;   // while there is a timer
   io::TaskGroup tasks_;  // last: its frames go first

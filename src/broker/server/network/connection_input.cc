@@ -35,35 +35,51 @@ std::string report_removed_version(CoreActivity* core, const Peer& peer, const R
 
 }  // namespace
 
+// A frame with a reservation is read to its end, because others may be waiting for that memory.
 bool Connection::may_read() const {
+  return frame_reservation_.bytes() != 0 ? !input_ended_ : wants_requests() && memory_allows();
+}
+
+bool Connection::wants_requests() const {
   if (awaits_login() && !waiting_.empty()) return false;
-  return !input_ended_ && !muted_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
-         in_flight_bytes_ < in_flight_bytes_max && in_flight_ < in_flight_requests_max &&
-         unsent_.bytes() < unsent_bytes_max && memory_allows();
-}
-
-bool Connection::lacks_request_memory() const {
-  return is_produce(last_started_) ? room_.memory.bytes_full() : room_.memory.other_bytes_full();
-}
-
-bool Connection::memory_allows() const {
   // Writes wait for the report that follows a pipelined fetch.
   const bool is_occupied = (in_flight_ > 0 && !peer_.waiting_fetch) || !waiting_.empty();
   if (room_.memory.requests_full() && is_occupied) return false;
-  if (!lacks_request_memory() || room_.finishing == this) return true;
-  return room_.finishing == nullptr && frames_.frame_begun();
+  return !input_ended_ && !muted_ && !destination_ && waiting_bytes_ < waiting_bytes_max &&
+         in_flight_bytes_ < in_flight_bytes_max && in_flight_ < in_flight_requests_max &&
+         unsent_.bytes() < unsent_bytes_max;
+}
+
+bool Connection::memory_allows() const {
+  if (frames_.has_room()) return true;
+  if (needs_reservation()) return false;
+  return !room_.memory.unreserved_full() || unreserved_bytes() < frame_head_bytes || peer_.is_follower;
+}
+
+// Meanwhile the frame may still grow without a reservation. If it is completed that way, this task is destroyed.
+io::Task<void> Connection::reserve_frame() {
+  const std::size_t bytes = frames_.frame_bytes();
+  const RequestHeader header = read_request_header(frames_.received()).value_or(RequestHeader{});
+  const RequestClass request_class = awaits_login() ? RequestClass::login : classify(header, bytes, peer_);
+  io::MemoryPool::Lease reservation = co_await room_.memory.reserve(request_class, bytes);
+  if (closed_ || input_ended_) co_return;
+  frame_reservation_ = std::move(reservation);
+  frames_.allocate_whole_frame();
+  account();
+  if (room_made_.pending()) room_made_.complete({});
 }
 
 Connection::Left Connection::read_what_is_there() {
   std::size_t total = 0;
-  if (lacks_request_memory()) room_.finishing = this;
-  while (total < turn_bytes_max && !input_ended_) {
+  const bool is_reserved = frame_reservation_.bytes() != 0;
+  while (total < turn_bytes_max && !input_ended_ && memory_allows()) {
+    const std::size_t block_bytes_max = room_.memory.block_bytes_max();
     if (!room_.scratch.sole_owner()) room_.scratch = Slice::allocate(scratch_bytes);
-    MutableBytes space = frames_.space(room_.scratch);
+    MutableBytes space = frames_.space(room_.scratch, block_bytes_max);
     if (awaits_login()) space = space.first(std::min(space.size(), read_bytes_before_login));
     const io::IoResult<std::optional<std::size_t>> got = socket_->try_read(space);
     if (!got || !got->has_value() || **got == 0) {
-      frames_.settle();
+      frames_.settle(block_bytes_max);
       if (!got) {
         close();
       } else if (got->has_value()) {
@@ -81,7 +97,7 @@ Connection::Left Connection::read_what_is_there() {
       take_frame(std::move(*frame));
       completed = true;
     }
-    frames_.settle();
+    frames_.settle(block_bytes_max);
     if (frames_.broken()) {
       refuse(size_refused(frames_.broken_size()) +
              (awaits_login() ? " (the limit before a login is sasl.server.max.receive.size)" : ""));
@@ -92,19 +108,18 @@ Connection::Left Connection::read_what_is_there() {
       frame_begun_ = room_.reactor.now();
     }
     if (count < space.size()) return Left::nothing;
-    if (completed && awaits_login()) break;
+    if (completed && (awaits_login() || is_reserved)) break;
   }
   return Left::perhaps_more;
 }
 
 void Connection::take_frame(Slice frame) {
   const Instant first_byte = std::min(std::exchange(frame_begun_, Instant::never()), last_active_);
+  reserving_.reset();
   if (input_ended_) return;
   // Raw messages alternate with responses. What follows one directly is a request: GSSAPI's last has no response.
   if (login_ != nullptr && login_->expects_raw_message() && in_flight_ == 0 && waiting_.empty()) {
-    waiting_bytes_ += frame.size();
-    return waiting_.push_back(
-        {.frame = Slice::copy_of(frame.view()), .received = last_active_, .first_byte = first_byte});
+    return enqueue({.frame = Slice::copy_of(frame.view()), .received = last_active_, .first_byte = first_byte});
   }
   std::optional<RequestHeader> header = read_request_header(frame.view());
   if (!header) return refuse("a request header cannot be read");
@@ -121,6 +136,12 @@ void Connection::take_frame(Slice frame) {
   }
   // What may last keeps its own bytes and not those of its neighbours.
   if (request.handler == nullptr || request.handler->direct == nullptr) request.leave_scratch();
+  enqueue(std::move(request));
+}
+
+void Connection::enqueue(Waiting request) {
+  request.reservation = std::exchange(frame_reservation_, {});
+  reserved_bytes_ += request.reservation.bytes();
   waiting_bytes_ += request.bytes();
   waiting_.push_back(std::move(request));
 }

@@ -48,14 +48,15 @@ void Connection::start_what_may_start() {
   }
   starting_ = false;
   close_when_sent();
-  if (room_made_.pending() && (may_read() || may_leave())) room_made_.complete({});
+  if (!room_made_.pending()) return;
+  if (may_read() || may_leave() || should_reserve()) room_made_.complete({});
 }
 
-// Produce and the nodes' probes have small responses, and writes wait for the followers' fetches.
+// Writes have small responses, and so have the requests that they wait for. A follower's fetch has memory of its own.
 bool Connection::lacks_response_memory(const Waiting& request) const {
   if (!room_.memory.answers_full() || request.handler == nullptr) return false;
-  if (is_produce(request.handler) || request.handler->key == api::ApiKey::api_versions) return false;
-  return (is_fetch(request.handler) && !peer_.is_follower) || room_.memory.other_answers_full();
+  if (classify(request.header, request.bytes(), peer_) != RequestClass::other) return false;
+  return is_fetch(request.handler) || room_.memory.other_answers_full();
 }
 
 bool Connection::awaits_window() {
@@ -100,6 +101,7 @@ void Connection::start(Waiting request) {
   const std::size_t slot = slot_base_ + slots_.size();
   Slot& place = slots_.emplace_back();
   place.request_bytes = request.bytes();
+  place.reservation = std::move(request.reservation);
   place.received = request.received;
   place.first_byte = request.first_byte;
   place.kind = request.kind();
@@ -192,6 +194,7 @@ Connection::Slot& Connection::fill(std::size_t slot) {
   if (trace_ && trace_->slot == slot) trace_->completed = room_.doors.metrics->clock();
   --in_flight_;
   in_flight_bytes_ -= place.request_bytes;
+  reserved_bytes_ -= std::exchange(place.reservation, {}).bytes();
   last_active_ = room_.reactor.now();
   if (only_produce_in_flight_) window_.note_response(last_active_);
   if (in_flight_ == 0) only_produce_in_flight_ = true;

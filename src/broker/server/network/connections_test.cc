@@ -209,12 +209,11 @@ TEST_CASE("requests that are begun and do not end are bounded in all, and given 
   }
   stage.client_process->reactor(0).kick();
   stage.run(Duration::from_ms(500));
-  CHECK(stage.program->server->request_bytes() <= (64 << 10) + (8 << 10));
+  CHECK(stage.program->server->request_bytes() <= (1 << 20) + (16 << 10) + 60 * frame_head_bytes);
   CHECK(stage.program->server->counters().bytes_in < 60 * 2000);
   stage.send(old, fetch(2, "a"));
-  CHECK(old.correlations() == Correlations{1});
-  stage.run(Duration::from_seconds(4));
   CHECK(old.correlations() == Correlations{1, 2});
+  stage.run(Duration::from_seconds(4));
   CHECK(stage.program->server->counters().shed > 0);
   CHECK_FALSE(old.ended);
   for (const auto& client : hostile)

@@ -21,23 +21,32 @@ std::int32_t load_size(const std::uint8_t* bytes) {
 
 }  // namespace
 
-MutableBytes FrameBuffer::space(const Slice& scratch) {
-  HW_CHECK(!in_scratch_ && !broken_);
+MutableBytes FrameBuffer::space(const Slice& scratch, std::size_t block_bytes_max) {
+  HW_CHECK(!in_scratch_ && !broken_ && !needs_reservation(block_bytes_max));
   if (!frame_begun() && trusted_ <= small_frame_bytes) {
     in_scratch_ = true;
     block_ = {};
     begin_ = end_ = 0;
     scratch_ = scratch;
-    return scratch_.writable();
+    return scratch_.writable().first(std::min(scratch.size(), block_bytes_max));
   }
   const std::size_t room = block_.size() - end_;
   const std::size_t missing = announced() > end_ - begin_ ? announced() - (end_ - begin_) : 0;
   // A frame that starts behind others and does not fit moves at once; one that has the block to itself fills it first.
-  if (block_.empty() || room == 0 || (missing > room && begin_ > 0)) {
-    move_to_new_block();
+  if (room == 0 || (missing > room && begin_ > 0)) {
+    const std::size_t bytes = next_block_bytes(block_bytes_max);
+    if (room == 0 || bytes <= block_bytes_max) move_to_block(std::min(bytes, block_bytes_max));
   }
   return block_.writable().subspan(end_);
 }
+
+bool FrameBuffer::needs_reservation(std::size_t block_bytes_max) const {
+  return end_ - begin_ >= frame_head_bytes && !has_room() && next_block_bytes(block_bytes_max) > block_bytes_max;
+}
+
+std::size_t FrameBuffer::frame_bytes() const { return announced() - size_field; }
+
+ByteView FrameBuffer::received() const { return {data() + begin_ + size_field, end_ - begin_ - size_field}; }
 
 std::optional<Slice> FrameBuffer::next() {
   if (broken_ || end_ - begin_ < size_field) return std::nullopt;
@@ -56,12 +65,12 @@ std::optional<Slice> FrameBuffer::next() {
   return (in_scratch_ ? scratch_ : block_).part(at, length);
 }
 
-void FrameBuffer::settle() {
+void FrameBuffer::settle(std::size_t block_bytes_max) {
   if (broken_ || end_ == begin_) {
     block_ = {};
     begin_ = end_ = 0;
   } else if (in_scratch_) {
-    move_to_new_block();
+    move_to_block(std::min(next_block_bytes(block_bytes_max), block_bytes_max));
   }
   in_scratch_ = false;
   scratch_ = {};
@@ -72,14 +81,19 @@ std::size_t FrameBuffer::announced() const {
   return static_cast<std::size_t>(load_size(data() + begin_)) + size_field;
 }
 
-void FrameBuffer::move_to_new_block() {
+std::size_t FrameBuffer::next_block_bytes(std::size_t block_bytes_max) const {
   const std::size_t have = end_ - begin_;
   // Room for several frames when they are small beside a block, so that one read takes many.
-  const std::size_t proven =
+  const std::size_t usual =
       trusted_ <= small_frame_bytes ? frame_first_bytes : std::min(4 * trusted_, trusted_frame_bytes_max + size_field);
-  const std::size_t allowed = std::max(have * frame_growth_factor, proven);
-  const std::size_t wanted = std::max(announced(), proven);
-  Slice block = Slice::allocate(std::max(std::min(wanted, allowed), have + 1));
+  const std::size_t proven = std::min(usual, block_bytes_max);
+  return std::min(std::max(announced(), proven), std::max(have * frame_growth_factor, proven));
+}
+
+void FrameBuffer::move_to_block(std::size_t bytes) {
+  const std::size_t have = end_ - begin_;
+  HW_CHECK(bytes >= have);
+  Slice block = Slice::allocate(bytes);
   if (have > 0) std::memcpy(block.writable().data(), data() + begin_, have);
   block_ = std::move(block);
   begin_ = 0;

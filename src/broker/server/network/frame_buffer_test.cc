@@ -27,14 +27,19 @@ struct Feed {
   void take(std::string_view stream, std::size_t chunk) {
     while (!stream.empty() && !buffer.broken()) {
       if (!scratch.sole_owner()) scratch = Slice::allocate(server::scratch_bytes);
-      MutableBytes space = buffer.space(scratch);
+      if (buffer.needs_reservation(block_bytes_max)) {
+        CHECK(buffer.received().size() < buffer.frame_bytes());
+        reserved.push_back(buffer.frame_bytes());
+        buffer.allocate_whole_frame();
+      }
+      MutableBytes space = buffer.space(scratch, block_bytes_max);
       const std::size_t count = std::min({space.size(), chunk, stream.size()});
       std::memcpy(space.data(), stream.data(), count);
       stream.remove_prefix(count);
       received += count;
       buffer.filled(count);
       while (auto frame = buffer.next()) frames.push_back(std::move(*frame));
-      buffer.settle();
+      buffer.settle(block_bytes_max);
       memory_peak = std::max(memory_peak, buffer.memory());
       ratio_kept = ratio_kept && buffer.memory() <= std::max(received * server::frame_growth_factor,
                                                              server::trusted_frame_bytes_max + 4);
@@ -44,6 +49,8 @@ struct Feed {
   FrameBuffer buffer;
   Slice scratch;
   std::vector<Slice> frames;
+  std::size_t block_bytes_max = SIZE_MAX;
+  std::vector<std::size_t> reserved;
   std::size_t received = 0;
   std::size_t memory_peak = 0;
   bool ratio_kept = true;
@@ -66,6 +73,26 @@ TEST_CASE("frames come out whole however the stream is cut") {
       CHECK(std::ranges::all_of(view, [&](std::uint8_t byte) { return byte == 'a' + i; }));
     }
     CHECK_FALSE(feed.buffer.frame_begun());
+  }
+}
+
+TEST_CASE("only a frame that exceeds the largest block needs a reservation, and only one") {
+  const std::vector<std::size_t> sizes = {0, 1020, 1021, 3, 70'000, 900, 900, 5000, 300'000, 40'000, 40'000, 5};
+  std::string stream;
+  for (std::size_t i = 0; i < sizes.size(); ++i) stream += frame_of(sizes[i], static_cast<char>('a' + i));
+  for (const std::size_t largest : {1024U, 1025U, 5000U, 65'536U, 100'000U}) {
+    for (const std::size_t chunk : {1U, 7U, 1024U, 4097U, 1U << 30}) {
+      Feed feed(100 << 20);
+      feed.block_bytes_max = largest;
+      feed.take(stream, chunk);
+      REQUIRE(feed.frames.size() == sizes.size());
+      std::vector<std::size_t> too_large;
+      for (std::size_t i = 0; i < sizes.size(); ++i) {
+        CHECK(as_text(feed.frames[i].view()) == std::string(sizes[i], static_cast<char>('a' + i)));
+        if (sizes[i] + 4 > largest) too_large.push_back(sizes[i]);
+      }
+      CHECK(feed.reserved == too_large);
+    }
   }
 }
 

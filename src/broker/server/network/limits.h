@@ -16,6 +16,8 @@ inline constexpr std::size_t turn_bytes_max = 1 << 20;
 // Memory that a begun frame may have ahead of the bytes that arrived: factor, and a floor.
 inline constexpr std::size_t frame_growth_factor = 4;
 inline constexpr std::size_t frame_first_bytes = 4 << 10;
+// What a connection may read while the memory for requests is full.
+inline constexpr std::size_t frame_head_bytes = 1 << 10;
 // A peer that sent frames of some size gets room for the next one of that size at once, up to this.
 inline constexpr std::size_t trusted_frame_bytes_max = 1 << 20;
 // Frames up to this size come out of the scratch; a connection with larger ones reads into blocks of its own.

@@ -47,7 +47,7 @@ Server::Server(const HandlerTable& handlers, Doors& doors, ServerOptions options
             log_.named("org.apache.kafka.server.quota.ClientQuotaManager$ThrottledChannelReaper"),
             {},
             {},
-            RequestMemory(options_.limits.memory),
+            RequestMemory(doors.reactor->ready(), options_.limits.memory),
             ListingMemory(doors.reactor->ready(), options_.limits.memory.listing_bytes)},
       background_(doors.reactor->ready()),
       serving_(doors.reactor->ready()) {
@@ -254,29 +254,21 @@ io::Task<void> Server::watch_deadlines() {
     co_await reactor_.next_tick(interval);
     const Instant now = reactor_.now();
     for (const Seat& seat : seats_) seat.connection->check_deadlines(now);
-    if (room_.memory.bytes_full()) shed_begun_requests();
+    if (room_.memory.has_waiters()) {
+      shed_stalled_requests();
+      reactor_.request_turn_end(*this);  // frames that wait for a reservation may find room without one by now
+    }
     if (room_.memory.answers_full()) shed_stuck_answers();
     if (room_.listings.has_waiters()) shed_stuck_listings();
   }
 }
 
-// Requests that were begun and do not end may not keep the others out: the oldest go first.
-void Server::shed_begun_requests() {
-  const Instant now = reactor_.now();
-  std::vector<Connection*> begun;
-  std::size_t bytes = 0;
+// Requests that were begun and do not end may not keep the others out.
+void Server::shed_stalled_requests() {
   for (const Seat& seat : seats_) {
-    const Instant since = seat.connection->frame_begun();
-    if (since == Instant::never() || now - since <= stall_time) continue;
-    begun.push_back(seat.connection);
-    bytes += seat.connection->incomplete_request_memory();
-  }
-  // Otherwise they are incomplete because we do not read them, until the requests that are being served have ended.
-  if (bytes < room_.memory.used().bytes / 2) return;
-  std::ranges::sort(begun, {}, &Connection::frame_begun);
-  for (Connection* connection : begun) {
-    if (room_.memory.bytes_relaxed()) return;
-    connection->shed("requests use too much memory on this node, and this connection's request is incomplete");
+    if (!room_.memory.has_waiters()) return;
+    if (seat.connection->has_stalled_request(reactor_.now()))
+      seat.connection->shed("requests use too much memory on this node, and this connection's request has stalled");
   }
 }
 

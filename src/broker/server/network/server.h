@@ -73,8 +73,8 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   const ServerMetrics* metrics() const { return metrics_.get(); }
   const NetworkCounters& counters() const { return room_.counters; }
   // What requests of all connections hold: begun, waiting, being served.
-  std::size_t request_bytes() const { return room_.memory.used().bytes; }
-  io::MemoryUse request_memory() const { return {request_bytes(), options_.limits.memory.bytes}; }
+  std::size_t request_bytes() const { return request_memory().bytes; }
+  io::MemoryUse request_memory() const { return room_.memory.request_use(); }
   io::MemoryUse response_memory() const {
     return {room_.memory.used().answer_bytes, options_.limits.memory.answer_bytes};
   }
@@ -113,7 +113,7 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   void make_room(ConnectionOwner& owner, std::size_t count) override;
   std::vector<ConnectionOwner*> owners() const;
   void at_turn_end() override;
-  void shed_begun_requests();
+  void shed_stalled_requests();
   void shed_stuck_answers();
   void shed_stuck_listings();
   io::Task<void> watch_deadlines();

@@ -90,6 +90,7 @@ inline constexpr Handler scripted_handlers[] = {
     {api::ApiKey::list_groups, 0, 2, scripted},
     {api::ApiKey::offset_commit, 2, 10, scripted},
     {api::ApiKey::api_versions, 0, 4, scripted},
+    {api::ApiKey::add_partitions_to_txn, 0, 2, scripted},
 };
 
 inline std::string number(std::int32_t value) {

@@ -106,6 +106,7 @@ Future<IoStatus> TlsSocket::readable() {
 
 std::size_t TlsSocket::pull(MutableBytes buffer) {
   if (transport_drained_ || transport_ended_ || read_error_ || pull_budget_ == 0) return 0;
+  buffer = buffer.first(std::min(buffer.size(), pull_budget_));
   const auto result = transport_->try_read(buffer);
   if (!result) {
     read_error_ = result.error();
@@ -114,7 +115,7 @@ std::size_t TlsSocket::pull(MutableBytes buffer) {
   const std::size_t count = result->value_or(0);
   transport_ended_ = result->has_value() && count == 0;
   transport_drained_ = count < buffer.size();
-  pull_budget_ -= std::min(pull_budget_, count);
+  pull_budget_ -= count;
   return count;
 }
 
@@ -122,7 +123,8 @@ IoResult<std::optional<std::size_t>> TlsSocket::try_read(MutableBytes buffer) {
   if (closed_) return std::unexpected(IoError::closed);
   HW_CHECK(established_);
   transport_drained_ = false;
-  pull_budget_ = 2 * (buffer.size() + record_bytes);
+  // What is read ahead stays in memory for as long as the caller reads no more.
+  pull_budget_ = 2 * buffer.size() + record_bytes + record_overhead_max;
   std::size_t total = 0;
   bool starved = false;
   for (std::size_t records = 0; total < buffer.size() && !starved && records < records_per_read_max; ++records) {

@@ -125,6 +125,22 @@ class MemoryPressure(NodeTest):
             follower.process.send(signal.SIGCONT)
             self.assertEqual(list(errors), [{0}] * 4)
 
+    def test_a_burst_of_new_producers_does_not_stop_replication(self):
+        settings = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB, "min.insync.replicas": 2}
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}, settings))
+        cluster.create_topic("busy", [[1, 2]])
+        damage.write(cluster, "busy", 0, [BATCH])
+        number = damage.wait_in_sync(cluster, "busy")[0].leader
+        leader, follower = cluster.nodes[number], cluster.nodes[3 - number]
+        producers = [self.enterContext(Connection(leader.port)) for _ in range(150)]
+        batch = record_batch([b"v" * 70_000])
+        follower.process.send(signal.SIGSTOP)
+        for producer in producers:
+            producer.socket.sendall(producer.produce_frame("busy", 0, batch))
+        follower.process.send(signal.SIGCONT)
+        self.assertEqual({producer.produced(producer.correlation)[0] for producer in producers}, {0})
+        self.assertEqual(damage.wait_in_sync(cluster, "busy")[0].leader, number)
+
 
 if __name__ == "__main__":
     unittest.main()
