@@ -153,7 +153,8 @@ bool Connection::is_stalled(Instant now) const {
 
 bool Connection::has_stalled_request(Instant now) const {
   if (frames_.memory() + waiting_bytes_ <= frame_head_bytes) return false;
-  return is_stalled(now) || (may_read() && frames_.frame_begun() && now - frame_begun_ > stall_time);
+  if (is_stalled(now)) return true;
+  return may_read() && frames_.frame_begun() && now - std::max(frame_begun_, frame_progressed_) > frame_stall_time;
 }
 
 void Connection::check_deadlines(Instant now) {
@@ -163,6 +164,10 @@ void Connection::check_deadlines(Instant now) {
         peer_.address,
         shown(peer_.principal.name) + " is no longer in the LDAP directory or is disabled; connection closed", now);
     return close();
+  }
+  if (bytes_since_progress_ >= frame_progress_bytes || !may_read()) {
+    bytes_since_progress_ = 0;
+    frame_progressed_ = now;
   }
   const ConnectionLimits& limits = room_.limits;
   const bool frame_late = may_read() && frame_begun_ != Instant::never() && now - frame_begun_ > limits.frame_time_max;

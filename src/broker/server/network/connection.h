@@ -259,6 +259,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   Instant last_active_;
   Instant frame_begun_ = Instant::never();
+  Instant frame_progressed_;  // by frame_progress_bytes, as check_deadlines() saw it
+  std::size_t bytes_since_progress_ = 0;
   Instant write_blocked_ = Instant::never();
   Instant sending_since_;  // while sending_rest_
   std::optional<engine::CoreIndex> destination_;

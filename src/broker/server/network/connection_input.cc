@@ -89,6 +89,7 @@ Connection::Left Connection::read_what_is_there() {
     }
     const std::size_t count = **got;
     total += count;
+    bytes_since_progress_ += count;
     room_.counters.bytes_in += count;
     last_active_ = room_.reactor.now();
     frames_.filled(count);

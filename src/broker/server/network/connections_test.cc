@@ -213,7 +213,7 @@ TEST_CASE("requests that are begun and do not end are bounded in all, and given 
   CHECK(stage.program->server->counters().bytes_in < 60 * 2000);
   stage.send(old, fetch(2, "a"));
   CHECK(old.correlations() == Correlations{1, 2});
-  stage.run(Duration::from_seconds(4));
+  stage.run(frame_stall_time + Duration::from_seconds(2));
   CHECK(stage.program->server->counters().shed > 0);
   CHECK_FALSE(old.ended);
   for (const auto& client : hostile)

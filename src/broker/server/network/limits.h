@@ -29,8 +29,12 @@ inline constexpr std::size_t in_flight_bytes_max = 8 << 20;
 inline constexpr std::size_t in_flight_requests_max = 1024;
 // Answers that the peer does not take: above this its requests wait.
 inline constexpr std::size_t unsent_bytes_max = 1 << 20;
-// While memory is full, a connection may be closed after making no progress for so long.
+// While memory is full, a connection may be closed after reading nothing of its response for so long.
 inline constexpr Duration stall_time = Duration::from_seconds(3);
+// While others wait for memory, a request must grow by this much in this time. Clients pause for seconds in routine
+// operation, and give up after 30.
+inline constexpr std::size_t frame_progress_bytes = 64 << 10;
+inline constexpr Duration frame_stall_time = Duration::from_seconds(10);
 // Room for the first answers that are written one behind the other.
 inline constexpr std::size_t written_first_bytes = 4 << 10;
 // Pieces of one gathered write.

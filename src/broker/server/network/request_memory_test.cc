@@ -84,6 +84,47 @@ TEST_CASE("a client that leaves while it waits for memory gives up its place") {
   CHECK(crowd.stage.program->server->request_bytes() == 0);
 }
 
+TEST_CASE("slow producers that need several times the memory take turns, and none is closed") {
+  Stage stage(small_budget());
+  const std::string frame = padded(produce(1, "slow"), 400'000);
+  std::array<Client, 8> producers;
+  std::array<std::size_t, 8> sent{};
+  for (Client& producer : producers) stage.connect(producer, "");
+  // 20 kB each second, with a pause of five seconds.
+  for (int second = 0; second < 150; ++second) {
+    for (std::size_t i = 0; i < producers.size() && (second < 8 || second >= 13); ++i) {
+      const ByteView piece = as_bytes(std::string_view(frame).substr(sent[i], 20'000));
+      if (!piece.empty()) sent[i] += producers[i].socket->try_write({&piece, 1}).value_or(0);
+    }
+    stage.run(Duration::from_seconds(1));
+    CHECK(stage.program->server->request_bytes() < limit + frame.size() + producers.size() * frame_head_bytes);
+  }
+  CHECK(stage.program->server->request_memory().waits > 0);
+  for (const Client& producer : producers) CHECK(producer.correlations() == Correlations{1});
+  CHECK(stage.program->server->counters().shed == 0);
+}
+
+TEST_CASE("a request that stops or drips is closed only when another one waits for its memory") {
+  for (const std::string_view drip : {"", "x"}) {
+    Stage stage(small_budget());
+    Client stalled;
+    stage.connect(stalled, padded(produce(1, "a"), limit).substr(0, 200'000));
+    const auto go_on_for = [&](int seconds) {
+      for (int i = 0; i < seconds; ++i) {
+        if (!stalled.ended) stage.send(stalled, drip);
+        stage.run(Duration::from_seconds(1));
+      }
+    };
+    go_on_for(60);
+    CHECK_FALSE(stalled.ended);
+    Client next;
+    stage.connect(next, padded(produce(1, "b"), 500'000));
+    go_on_for(3);
+    CHECK(stalled.ended);
+    CHECK(next.correlations() == Correlations{1});
+  }
+}
+
 TEST_CASE("unread responses hold up neither a follower's first fetch nor a verification") {
   ConnectionLimits limits;
   limits.memory.answer_bytes = 1 << 20;
