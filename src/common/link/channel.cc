@@ -14,6 +14,10 @@ namespace highwater::link {
 namespace {
 
 constexpr std::size_t pieces_per_write = 64;
+// Until the handshake has succeeded, the size may be the first bytes of another protocol.
+constexpr std::size_t handshake_answer_bytes_max = std::size_t{128} << 20;
+// Where a response may have any size, no timeout fits it. So the timeouts start again after each of these.
+constexpr std::size_t answer_step_bytes = std::size_t{8} << 20;
 constexpr Duration throttle_max = Duration::from_seconds(600);
 constexpr std::size_t read_ahead_bytes = (32 << 10) - 64;  // jemalloc caches blocks of up to 32 KiB for each thread
 
@@ -205,9 +209,16 @@ io::Task<void> Channel::read_loop() {
       if (!is_whole) is_whole = co_await read_exactly(missing);
       if (!is_whole) co_return fail(read_error());
       const std::int32_t size = wire::Reader(prefix).i32();
-      if (size < 4 || static_cast<std::size_t>(size) > options_.answer_bytes_max) co_return fail(LinkError::malformed);
+      const std::size_t bytes_max =
+          std::min(options_.answer_bytes_max, usable() ? SIZE_MAX : handshake_answer_bytes_max);
+      if (size < 4 || static_cast<std::size_t>(size) > bytes_max) co_return fail(LinkError::malformed);
       Slice frame = take_frame(*ahead, static_cast<std::size_t>(size), missing);
-      if (!missing.empty()) is_whole = co_await read_exactly(missing);
+      while (is_whole && bytes_max >= INT32_MAX && missing.size() > answer_step_bytes) {
+        is_whole = co_await read_exactly(missing.first(answer_step_bytes));
+        missing = missing.subspan(answer_step_bytes);
+        for (Pending& each : pending_) each.queued = reactor_->now();
+      }
+      if (is_whole && !missing.empty()) is_whole = co_await read_exactly(missing);
       if (!is_whole) co_return fail(read_error());
       if (!deliver(std::move(frame))) co_return fail(LinkError::malformed);
     }

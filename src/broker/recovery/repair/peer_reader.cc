@@ -27,6 +27,7 @@ link::ChannelOptions repair_channel_options(const RepairOptions& options) {
   channel.client_id = fmt::format("broker-{}-repair", options.node_id);
   channel.connect_timeout = Duration::from_seconds(2);
   channel.request_timeout = Duration::from_seconds(10);
+  channel.answer_bytes_max = INT32_MAX;  // the first batch comes whole, whatever its size
   channel.security = options.security;
   return channel;
 }

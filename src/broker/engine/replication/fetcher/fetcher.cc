@@ -16,6 +16,7 @@ link::ChannelOptions channel_options(const FetcherOptions& options) {
   channel.connect_timeout = connect_timeout;
   channel.request_timeout = options.answer_timeout;
   channel.in_flight_max = replica::FetchPipeline::in_flight_max + 1;  // a lookup, or the first fetch of a new session
+  channel.answer_bytes_max = INT32_MAX;  // a batch may be as large as the leader's settings have ever allowed
   channel.security = options.security;
   return channel;
 }
