@@ -46,27 +46,27 @@ io::Task<void> fill_ten_segments(TestNode& node) {
 }
 
 io::Task<void> upload_until(TestNode& node, Offset end) {
-  tiered_log(node).set_uploaded_end(end);
+  tiered_log(node).tiered().set_uploaded_end(end);
   co_await pause(node, one_check);
 }
 
 io::Task<void> drop_five_segments(TestNode& node) {
   co_await fill_ten_segments(node);
   co_await pause(node, initial_delay);
-  CHECK(tiered_log(node).segment_count() == 10);
+  CHECK(tiered_log(node).segments().count() == 10);
   co_await upload_until(node, 22);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(0, 20));
-  CHECK(tiered_log(node).segment_count() == 5);
+  CHECK(tiered_log(node).segments().count() == 5);
 }
 
 io::Task<void> drop_all_that_is_due(TestNode& node) {
   co_await drop_five_segments(node);
   co_await upload_until(node, 36);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(0, 32));
-  CHECK(tiered_log(node).closed_segment_at(0)->base == 32);
-  CHECK_FALSE(tiered_log(node).closed_segment_at(36).has_value());
-  CHECK(tiered_log(node).backlog_from(33).closed_segments == 1);
-  CHECK(tiered_log(node).backlog_from(36).closed_bytes == 0);
+  CHECK(tiered_log(node).segments().closed_at(0)->base == 32);
+  CHECK_FALSE(tiered_log(node).segments().closed_at(36).has_value());
+  CHECK(tiered_log(node).segments().backlog_from(33).closed_segments == 1);
+  CHECK(tiered_log(node).segments().backlog_from(36).closed_bytes == 0);
   co_await node.stop();
 }
 
@@ -78,7 +78,7 @@ TEST_CASE("local retention removes only uploaded segments, and the start is chec
 
 io::Task<void> upload_everything(TestNode& node) {
   co_await fill_ten_segments(node);
-  tiered_log(node).set_uploaded_end(36);
+  tiered_log(node).tiered().set_uploaded_end(36);
 }
 
 io::Task<void> lead_again(TestNode& node) {
@@ -112,12 +112,12 @@ io::Task<void> expire_active_segment(TestNode& node) {
   co_await node.start(1, 0);
   co_await node.append(one_record("old"));
   co_await pause(node, initial_delay);
-  CHECK(tiered_log(node).closed_segment_at(0)->end == 1);
+  CHECK(tiered_log(node).segments().closed_at(0)->end == 1);
   co_await pause(node, one_check);
-  CHECK(tiered_log(node).segment_count() == 2);
+  CHECK(tiered_log(node).segments().count() == 2);
   co_await upload_until(node, 1);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(0, 1));
-  CHECK(tiered_log(node).size_bytes() == 0);
+  CHECK(tiered_log(node).segments().size_bytes() == 0);
 }
 
 TEST_CASE("an expired active segment is rolled, and stays until it is uploaded") {
@@ -137,7 +137,7 @@ io::Task<void> expire_without_uploads(TestNode& node) {
   reconfigure(node, settings);
   co_await pause(node, one_check);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(40, 40));
-  CHECK(tiered_log(node).size_bytes() == 0);
+  CHECK(tiered_log(node).segments().size_bytes() == 0);
 }
 
 // KAFKA-19952
@@ -170,7 +170,7 @@ io::Task<void> delete_in_both_tiers(TestNode& node) {
   co_await delete_before(node, 29);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(29, 29));
   CHECK(tiered_log(node).first_segment_base() == 28);
-  CHECK(tiered_log(node).closed_segment_at(22)->base == 28);
+  CHECK(tiered_log(node).segments().closed_at(22)->base == 28);
 }
 
 io::Task<void> find_deleted(TestNode& node) {
@@ -192,7 +192,7 @@ io::Task<void> disable_and_enable(TestNode& node) {
   reconfigure(node, plain);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(20, 20));
   reconfigure(node, tiered());
-  CHECK_FALSE(tiered_log(node).uploaded_end().has_value());
+  CHECK_FALSE(tiered_log(node).tiered().uploaded_end().has_value());
   co_await pause(node, one_check);
 }
 
@@ -217,7 +217,7 @@ io::Task<void> enable_later(TestNode& node) {
   CHECK(starts_of(node) == std::pair<Offset, Offset>(24, 24));
   reconfigure(node, tiered());
   co_await pause(node, one_check);
-  CHECK(tiered_log(node).segment_count() == 4);
+  CHECK(tiered_log(node).segments().count() == 4);
   co_await upload_until(node, 36);
 }
 
@@ -258,7 +258,7 @@ io::Task<void> move_tiered_log(TestNode& node) {
   REQUIRE(node.host().find(test_partition())->identity().directory == 1);
   CHECK(starts_of(node) == std::pair<Offset, Offset>(6, 20));
   CHECK(tiered_log(node).admission().epochs().epoch_at(6) == 0);
-  CHECK(tiered_log(node).closed_segment_at(22)->end == 24);
+  CHECK(tiered_log(node).segments().closed_at(22)->end == 24);
   co_await upload_until(node, 24);
 }
 

@@ -34,7 +34,7 @@ io::Task<void> roll_on_full_disk(LogStore& store) {
   constexpr std::uint64_t bytes_per_index_byte = 128;  // the roll writes the indexes
   DiskBudget* const budget = store.disk().budget;
   if (budget == nullptr || !budget->refuses_producers()) co_return;
-  const std::uint64_t bytes = store.bytes_of_segment(store.segment_base_of(store.end()));
+  const std::uint64_t bytes = store.segments().bytes_of(store.segment_base_of(store.end()));
   const std::uint64_t needed = bytes / bytes_per_index_byte;
   if (bytes < bytes_min || std::cmp_less(budget->free_bytes() - budget->rewrite_floor(), needed)) co_return;
   budget->charge(needed);
@@ -90,7 +90,7 @@ io::Task<std::optional<LogCleaner::Choice>> LogCleaner::choose() {
   for (auto at = all.begin(); at != all.end();) {
     const TopicPartition id = *at;
     const HostedPartition& hosted = *partitions_.find(id);
-    visited += hosted.has_open_log() ? hosted.partition->store().segment_count() : 1;
+    visited += hosted.has_open_log() ? hosted.partition->store().segments().count() : 1;
     std::optional<log::DirtyPart> dirty;
     if (hosted.has_open_log()) dirty = co_await evaluate(id);
     if (dirty.has_value() && (!dirtiest.has_value() || dirty->ratio() > dirtiest->dirty.ratio()))
@@ -173,10 +173,10 @@ bool LogCleaner::may_continue() const {
 
 // A pass may use the disk reserve, since it frees space, but must leave some for coordinators and metadata.
 io::Task<bool> LogCleaner::has_space() {
-  const LogStore& store = partitions_.all().at(*current_).partition->store();
-  const DiskBudget* const budget = store.disk().budget;
+  const Partition& partition = *partitions_.all().at(*current_).partition;
+  const DiskBudget* const budget = partition.store().disk().budget;
   if (budget == nullptr || !budget->is_near_full()) co_return true;
-  const auto space = co_await reactor_.files().space(store.directory());
+  const auto space = co_await reactor_.files().space(partition.identity().path);
   co_return !space.has_value() || std::cmp_greater(space->usable_bytes, budget->rewrite_floor());
 }
 
@@ -229,7 +229,7 @@ io::Task<void> LogCleaner::compact(Choice choice) {
       budget == nullptr ? 0 : std::clamp<std::int64_t>(budget->free_bytes(), 0, INT64_MAX / 2);
   {
     const log::NewestOffsets::Limits table{settings_.table_bytes, settings_.load_factor};
-    CompactionPass pass(partition.store(), *this, {choice.dirty, table});
+    CompactionPass pass = partition.store().compaction_pass(*this, {choice.dirty, table});
     CompactionPass::Report report = co_await pass.run();
     if (std::exchange(lacks_space_, false)) {
       report.end = CompactionPass::End::no_room;

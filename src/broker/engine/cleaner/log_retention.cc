@@ -21,9 +21,9 @@ constexpr Duration reclaim_pause_max = Duration::from_seconds(30);
 constexpr Duration eviction_interval = Duration::from_seconds(1);
 
 // The end of the last segment that goes because it has a remote copy, or no_offset.
-Offset relied_end(const std::vector<LogStore::Leaving>& segments) {
+Offset relied_end(const std::vector<LogStore::Deletable>& segments) {
   Offset end = no_offset;
-  for (const LogStore::Leaving& segment : segments)
+  for (const LogStore::Deletable& segment : segments)
     if (segment.keeps_start && segment.why != log::Fate::below_start && segment.why != log::Fate::awaits_upload)
       end = segment.end;
   return end;
@@ -94,7 +94,7 @@ io::Task<void> LogRetention::check(std::size_t directory, Logs logs) {
     const TopicPartition id = at->first;
     const LogStore* store = is_online_in(at->second, directory) ? &at->second.partition->store() : nullptr;
     if (store != nullptr && (logs == Logs::all || is_reclaiming(store->disk())) && !deleting_.contains(id)) {
-      visited += store->segment_count();
+      visited += store->segments().count();
       Due one = co_await find_due(id);
       if (const Offset end = relied_end(one.segments); end != no_offset && guard() != nullptr) {
         if (deleting_.insert(id).second) tasks_.spawn(delete_confirmed(id, end));
@@ -140,8 +140,9 @@ io::Task<LogRetention::Due> LogRetention::find_due(TopicPartition id, Offset evi
     due.segments = evictable_segments(partition, evicted_end);
   } else {
     // The leader decides where a tiered log starts.
-    if (partition.leads()) due.segments = co_await partition.store().find_expired_uploads(partition.high_watermark());
-    if (due.segments.empty()) due.segments = co_await partition.store().find_leaving(partition.high_watermark());
+    if (partition.leads())
+      due.segments = co_await partition.store().tiered().find_expired_uploads(partition.high_watermark());
+    if (due.segments.empty()) due.segments = co_await partition.store().find_deletable(partition.high_watermark());
   }
   hosted->users.end();
   co_return due;
@@ -158,7 +159,7 @@ io::Task<void> LogRetention::delete_confirmed(TopicPartition id, Offset end, Off
     Due one = co_await find_due(id, evicted_end);
     end = relied_end(one.segments);
     if (end > confirmed)
-      std::erase_if(one.segments, [confirmed](const LogStore::Leaving& segment) {
+      std::erase_if(one.segments, [confirmed](const LogStore::Deletable& segment) {
         return segment.why != log::Fate::below_start && segment.end > confirmed;
       });
     if (one.segments.empty()) {

@@ -33,7 +33,7 @@ class LogRetention {
  private:
   struct Due {
     TopicPartition id;
-    std::vector<LogStore::Leaving> segments;
+    std::vector<LogStore::Deletable> segments;
   };
 
   // One for each log directory, so that a disk that hangs does not let the others fill.

@@ -63,8 +63,8 @@ io::Task<void> grow_beyond_the_size(TestNode& node) {
   CHECK(log_of(node).start() == 0);
   co_await pause(node, first_check);
   co_await check_from(node, start_by_size);
-  CHECK(log_of(node).size_bytes() >= 3 * segment_bytes);
-  CHECK(log_of(node).size_bytes() < 4 * segment_bytes);
+  CHECK(log_of(node).segments().size_bytes() >= 3 * segment_bytes);
+  CHECK(log_of(node).segments().size_bytes() < 4 * segment_bytes);
 }
 
 io::Task<void> look_again(TestNode& node) {
@@ -130,8 +130,8 @@ io::Task<void> grow_old(TestNode& node) {
   co_await pause(node, next_check);
   // All of them, the last segment too; offsets go on.
   CHECK(log_of(node).start() == records);
-  CHECK(log_of(node).segment_count() == 1);
-  CHECK(log_of(node).size_bytes() == 0);
+  CHECK(log_of(node).segments().count() == 1);
+  CHECK(log_of(node).segments().size_bytes() == 0);
   const AppendOutcome next = co_await node.append(one_record("next", now));
   CHECK(next.base_offset == records);
 }

@@ -41,15 +41,10 @@ io::Task<void> ProducerExpiry::expire_producers() {
 std::size_t ProducerExpiry::expire_some(const TopicPartition& id, ProducerId& last) {
   HostedPartition* hosted = partitions_.find(id);
   if (hosted == nullptr || !hosted->is_online()) return 0;
-  const WallTime now = reactor_.expiry_now();
-  const std::int64_t expiration_ms = options_.expiration_ms;
-  log::ProducerTable& producers = hosted->partition->store().admission().mutable_producers();
-  if (last == INT64_MIN) producers.remove_expired_verifications(now, expiration_ms);
-  const std::vector<ProducerId> ids = producers.ids_after(last, entries_per_slice);
-  if (ids.empty()) return 0;
-  last = ids.back();
-  producers_expired_ += producers.remove_expired(ids, now, expiration_ms);
-  return ids.size();
+  const auto expired = hosted->partition->store().expire_producers(last, entries_per_slice, options_.expiration_ms);
+  last = expired.last;
+  producers_expired_ += expired.removed;
+  return expired.checked;
 }
 
 }  // namespace highwater::engine

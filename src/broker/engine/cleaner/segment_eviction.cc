@@ -21,14 +21,14 @@ constexpr Duration pass_over_time = Duration::from_seconds(5);
 
 }  // namespace
 
-std::vector<LogStore::Leaving> evictable_segments(Partition& partition, Offset end) {
+std::vector<LogStore::Deletable> evictable_segments(Partition& partition, Offset end) {
   const LogStore& store = partition.store();
-  std::vector<LogStore::Leaving> segments;
-  if (!store.has_local_retention()) return segments;
-  end = std::min({end, store.uploaded_end().value_or(0), partition.high_watermark()});
-  for (auto span = store.closed_segment_at(store.local_start());
+  std::vector<LogStore::Deletable> segments;
+  if (!store.tiered().has_local_retention()) return segments;
+  end = std::min({end, store.tiered().uploaded_end().value_or(0), partition.high_watermark()});
+  for (auto span = store.segments().closed_at(store.local_start());
        span.has_value() && span->end <= end && segments.size() < evicted_segments_max;
-       span = store.closed_segment_at(span->end))
+       span = store.segments().closed_at(span->end))
     segments.push_back({span->base, span->end, log::Fate::needs_space, true});
   return segments;
 }
@@ -72,13 +72,13 @@ io::Task<std::map<TopicPartition, Offset>> SegmentEviction::choose() {
 io::Task<void> SegmentEviction::add_candidates(HostedPartition& hosted, std::vector<Candidate>& candidates) {
   const LogUse use(hosted);
   LogStore& store = hosted.partition->store();
-  TieredLog tiered(store);
+  TieredLog& tiered = store.tiered();
   std::int64_t newest_ms = INT64_MIN;
   std::int64_t wanted = store.disk().budget->shortage();
-  const std::vector<LogStore::Leaving> segments = evictable_segments(*hosted.partition, INT64_MAX);
-  for (const LogStore::Leaving& segment : segments) {
+  const std::vector<LogStore::Deletable> segments = evictable_segments(*hosted.partition, INT64_MAX);
+  for (const LogStore::Deletable& segment : segments) {
     if (wanted <= 0 || !store.ready()) break;
-    const std::uint64_t bytes = store.bytes_of_segment(segment.base);
+    const std::uint64_t bytes = store.segments().bytes_of(segment.base);
     const auto newest = co_await tiered.newest_timestamp(segment.base);
     newest_ms = std::max(newest_ms, newest.value_or(INT64_MIN));
     candidates.push_back({{newest_ms, bytes}, hosted.assignment.partition, segment.end});

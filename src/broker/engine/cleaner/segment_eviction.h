@@ -13,7 +13,7 @@
 namespace highwater::engine {
 
 // The oldest local segments that are uploaded and end at or below `end`; at most as many as one confirmation covers.
-std::vector<LogStore::Leaving> evictable_segments(Partition& partition, Offset end);
+std::vector<LogStore::Deletable> evictable_segments(Partition& partition, Offset end);
 
 class SegmentEviction {
  public:

@@ -71,7 +71,7 @@ void GroupCoordinator::end_transaction(const Marker& marker, std::move_only_func
                               .connection = marker.connection};
   if (const auto reject = partition().store().admission().producers().check(facts, terms))
     return done(log::kafka_error(*reject));
-  partition().store().admission().mutable_producers().note_marker(marker.producer_id, marker.connection);
+  partition().store().note_marker(marker.producer_id, marker.connection);
   groups().replay_marker(marker.producer_id, marker.end);
   log().add_marker(batch, marker.transaction_version, std::move(done));
   after_step();

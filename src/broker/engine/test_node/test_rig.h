@@ -41,7 +41,7 @@ inline io::Task<void> pause(TestNode& node, Duration time) {
 // Until the segments no longer depend on the journal, so that the recovery point is at the log's end.
 inline io::Task<void> wait_until_synced(TestNode& node, std::int32_t index = 0) {
   const LogStore& store = node.host_of(index).find(test_partition(index))->store();
-  while (store.synced_end() != store.end()) co_await pause(node, Duration::from_ms(100));
+  while (store.segments().synced_end() != store.end()) co_await pause(node, Duration::from_ms(100));
 }
 
 inline io::Task<io::IoStatus> copy_directory(TestNode& node, std::string from, std::string to) {

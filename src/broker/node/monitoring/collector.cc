@@ -161,12 +161,13 @@ std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition&
   const engine::LogStore& store = partition.store();
   const auto& producers = store.admission().producers();
   out.replicas.push_back({id, partition.leads(), hosted.settings.min_insync_replicas, store.start(),
-                          partition.high_watermark(), store.end(), store.size_bytes(), store.segment_count(),
-                          partition.last_stable_offset(), producers.size(), producers.oldest_open_txn_timestamp()});
-  const engine::Segment& active = *store.segment_at(store.end());
+                          partition.high_watermark(), store.end(), store.segments().size_bytes(),
+                          store.segments().count(), partition.last_stable_offset(), producers.size(),
+                          producers.oldest_open_txn_timestamp()});
+  const engine::Segment& active = store.segments().holding(store.end());
   out.memory["active_indexes"].bytes += active.offsets.memory() + active.times.memory();
   out.follower_lag_max = std::max(out.follower_lag_max, partition.follower_lag());
-  return 1 + store.segment_count() / 8;
+  return 1 + store.segments().count() / 8;
 }
 
 std::size_t add_group(const group::Group& source, const group::Offsets& offsets, Snapshot& out) {

@@ -96,9 +96,9 @@ struct Unthrottled final : engine::CompactionGuide {
 // Every third record has the same key. Offsets 0 to 9 may be two interleaved transactions, of which one is aborted.
 template <LogKind Kind>
 io::Task<void> write_random_log(engine::StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, engine::unclean(0));
+  const auto opened = co_await p.store.open(engine::unclean(0));
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, engine::unclean(0));
+  co_await p.store.distrust_files(engine::unclean(0));
   for (int offset = 0; offset < 20; ++offset) {
     records::BatchOptions options{.base_offset = offset, .leader_epoch = offset / 5};
     if (Kind == LogKind::transactional && offset < 10) {
@@ -122,7 +122,8 @@ io::Task<void> write_random_log(engine::StoreProgram& p) {
   REQUIRE(flushed.has_value());
   if (Kind == LogKind::compacted) {
     Unthrottled guide;
-    engine::CompactionPass pass(p.store, guide, {{.begin = 0, .end = p.store.segment_base_of(19)}, {.bytes = 1 << 12}});
+    engine::CompactionPass pass =
+        p.store.compaction_pass(guide, {{.begin = 0, .end = p.store.segment_base_of(19)}, {.bytes = 1 << 12}});
     const auto report = co_await pass.run();
     REQUIRE(report.end == engine::CompactionPass::End::done);
   }
@@ -137,7 +138,7 @@ inline io::Task<Result<Offset>> open_and_close(io::Reactor& reactor, engine::Ope
   engine::Listener listener;
   const configs::TopicSettings settings = engine::small_segments();
   engine::LogStore store({reactor, shared, counters, Logger(errors, "test")}, node_log, settings, listener);
-  HW_CO_TRY(co_await open_log(store, plan));
+  HW_CO_TRY(co_await store.open(plan));
   (void)co_await store.close();
   co_return store.end();
 }

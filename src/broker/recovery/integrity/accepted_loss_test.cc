@@ -15,7 +15,7 @@ namespace {
 // One letter for each offset. `a` and `b` are records of two producers, `A` and `B` their commit markers, `x` and `y`
 // their abort markers, and `.` is a record outside of transactions. A segment ends at `|`.
 io::Task<void> write_history(StoreProgram& p, std::string_view history) {
-  const auto opened = co_await open_log(p.store, unclean(0));
+  const auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const char letter : history) {
     const ProducerId producer = std::string_view("aAx").contains(letter) ? 1 : 2;

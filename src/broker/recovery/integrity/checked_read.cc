@@ -5,7 +5,6 @@
 
 #include "broker/engine/log/storage/reading/log_send.h"
 #include "broker/engine/replication/partition/log_use.h"
-#include "broker/recovery/integrity/segment_access.h"
 #include "broker/recovery/integrity/segment_scan.h"
 
 namespace highwater::engine {
@@ -43,7 +42,7 @@ bool is_cached(const Segment& segment, const ReadLimits& limits) {
 
 BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment) {
   Partition& partition = *hosted.partition;
-  BatchRules rules{.base = segment.base, .limit = SegmentAccess(partition.store()).limit_of(segment)};
+  BatchRules rules{.base = segment.base, .limit = partition.store().segments().limit_of(segment)};
   rules.is_compacted = partition.store().settings().cleanup_compact || partition.compacted_to.has_value();
   rules.log_start = partition.store().local_start();
   if (segment.extent == Segment::Extent::unknown && segment.sealed)
@@ -56,12 +55,12 @@ BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment)
 }
 
 io::Task<void> check_origin(HostedPartition& hosted, Offset base) {
-  const SegmentAccess access(hosted.partition->store());
-  Segment* const segment = access.find(base);
+  const SegmentView segments = hosted.partition->store().segments();
+  const Segment* const segment = segments.find(base);
   if (segment == nullptr || segment->origin != Segment::Origin::unchecked || !segment->sealed) co_return;
   const LogUse use(hosted);
   const Segment::Pin pin(*segment);
-  (void)co_await access.load_indexes(*segment);
+  (void)co_await hosted.partition->store().load_indexes(*segment);
 }
 
 // Records with a valid checksum are served if their epoch cannot be corrected.
@@ -81,23 +80,23 @@ bool CheckedRead::is_repeated(Offset from, NodeId reader) const {
 
 std::optional<ErrorCode> CheckedRead::refusal_at(Offset from) const {
   if (partition_.integrity.is_being_replaced) return ErrorCode::kafka_storage_error;
-  const Segment& segment = SegmentAccess(partition_.store()).holding(from);
+  const Segment& segment = partition_.store().segments().holding(from);
   if (segment.extent == Segment::Extent::changed) return refuse(segment.base).error();
   return std::nullopt;
 }
 
 bool CheckedRead::may_use_run(Offset from, std::uint64_t version) const {
   const LogStore& store = partition_.store();
-  return store.ready() && store.version() == version && !store.is_replacing() && from >= store.local_start() &&
-         from < store.written_end() && !partition_.integrity.is_being_replaced &&
-         store.segment_at(from)->extent != Segment::Extent::changed;
+  return store.ready() && store.segments().version() == version && !store.segments().is_replacing() &&
+         from >= store.local_start() && from < store.written_end() && !partition_.integrity.is_being_replaced &&
+         store.segments().holding(from).extent != Segment::Extent::changed;
 }
 
 // A part of the file, or a copy if the caller needs the bytes. Nothing if they must be checked on the loop.
 io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolation isolation) {
   LogStore& store = partition_.store();
-  const std::uint64_t version = store.version();
-  Segment& segment = *store.segment_at(limits.from);
+  const std::uint64_t version = store.segments().version();
+  const Segment& segment = store.segments().holding(limits.from);
   const bool is_small = std::min<std::uint64_t>(limits.max_bytes, segment.written) < sent_from_file_min;
   if (is_small || !may_use_run(limits.from, version)) co_return std::nullopt;
   // A read on the loop that misses the cache would start the kernel's read-ahead, which nothing can pace.
@@ -105,10 +104,10 @@ io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolat
   const Segment::Pin pin(segment);
   const auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::nullopt;
-  const auto indexed = co_await store.reader().load_indexes(segment);
+  const auto indexed = co_await store.load_indexes(segment);
   if (!indexed.has_value() || !may_use_run(limits.from, version)) co_return std::nullopt;
   segment.log.note_disk_read();
-  const CheckedRun run = co_await segment.runs.take(store, segment, limits, rules_for(segment));
+  const CheckedRun run = co_await store.take_checked_run(segment, limits, rules_for(segment));
   if (run.batches.bytes == 0 || !may_use_run(limits.from, version)) co_return std::nullopt;
   // As in check(), only a read that begins exactly at its offset is sure to have left nothing out.
   if (run.first_offset != limits.from) {
@@ -164,11 +163,11 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
     if (damaged.has_value()) co_return refuse(*damaged);
     if (found.bytes == 0) co_return found;
   }
-  Segment& segment = SegmentAccess(partition_.store()).holding(std::max(first, limits.from));
+  const Segment& segment = partition_.store().segments().holding(std::max(first, limits.from));
   BatchRules rules = rules_for(segment);
   rules.base = std::min(rules.base, first);  // retention may have removed its segment meanwhile
   const SoundPrefix sound = sound_prefix(found.slices[0].view(), rules);
-  partition_.store().counters().checked_bytes += sound.bytes;
+  partition_.store().count_checked_bytes(sound.bytes);
   if (sound.bytes == 0) co_return refuse(segment.base);
   if (sound.has_fault) partitions_.report_suspect(partition_.identity().id, segment.base);
   found.slices[0] = found.slices[0].part(0, sound.bytes);
@@ -181,18 +180,18 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::check(LogRead found, ReadLimit
 
 // The response names the aborted transactions from the fetch offset on, so a gap before the first batch is checked too.
 io::Task<Result<LogRead, ErrorCode>> CheckedRead::keep_confirmed_transactions(LogRead found, Offset from) {
-  const SegmentAccess access(partition_.store());
-  const std::uint64_t replacements = access.replacements();
+  const SegmentView segments = partition_.store().segments();
+  const std::uint64_t replacements = segments.replacements();
   const Slice batches = found.slices[0];
   const auto first = records::load_be<std::int64_t>(batches.data());
   const Instant deadline = reactor_.now() + txn_check_wait;
   TxnIndexCheck::Checked checked{std::min(from, first)};
   for (Offset before = no_offset; checked.until <= first && checked.until != before;) {
     before = checked.until;
-    checked = co_await partition_.store().txn_index_check().check(before, deadline);
+    checked = co_await partition_.store().check_txn_index(before, deadline);
   }
   // The indexes may have forgotten transactions that these bytes still hold.
-  if (replacements != access.replacements()) co_return std::unexpected(ErrorCode::kafka_storage_error);
+  if (replacements != segments.replacements()) co_return std::unexpected(ErrorCode::kafka_storage_error);
   if (checked.until >= found.next_offset) co_return found;
   found.bytes = 0;
   records::BatchScanner scanner(batches.view());
@@ -209,8 +208,8 @@ io::Task<Result<LogRead, ErrorCode>> CheckedRead::keep_confirmed_transactions(Lo
 }
 
 io::Task<std::optional<Offset>> CheckedRead::find_damage(Offset from, Offset until) {
-  const SegmentAccess access(partition_.store());
-  for (Segment* segment = &access.holding(from); segment != nullptr && segment->base <= until;) {
+  const SegmentView segments = partition_.store().segments();
+  for (const Segment* segment = &segments.holding(from); segment != nullptr && segment->base <= until;) {
     const Offset base = segment->base;
     if (segment->extent == Segment::Extent::changed) co_return base;
     const Segment::Pin pin(*segment);
@@ -222,7 +221,7 @@ io::Task<std::optional<Offset>> CheckedRead::find_damage(Offset from, Offset unt
     for (const DamagedRange& range : report->damage)
       if (range.past > from && range.first <= until) co_return base;
     if (report->next_offset > std::max(from, base)) break;
-    segment = access.after(base);
+    segment = segments.after(base);
   }
   co_return std::nullopt;
 }

@@ -78,8 +78,7 @@ io::Task<CheckedDivergence> check_divergence(Partition& leader, ReadPart fetch, 
     epochs = join_epochs(store.admission().epochs(), store.local_start(), *epochs);
   epochs->truncate_from_start(store.start());
   if (is_outvoted) {
-    store.admission().mutable_epochs() = std::move(*epochs);
-    store.note_epochs_changed();
+    store.replace_epochs(std::move(*epochs));
     co_return CheckedDivergence{.has_corrected_epochs = true};
   }
   // Either may be wrong. To truncate too little is safe, because the follower's next fetch is checked again.

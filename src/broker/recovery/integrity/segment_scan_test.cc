@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include "broker/engine/log/storage/test_store.h"
-#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 namespace {
@@ -12,9 +11,9 @@ constexpr const char* first_segment = "/log/00000000000000000000.log";
 constexpr std::size_t small_batch = 69;  // of a record with one byte
 
 io::Task<ScanReport> scan_first(StoreProgram& p) {
-  const SegmentAccess access(p.store);
-  Segment& segment = access.holding(0);
-  const BatchRules rules{.limit = access.limit_of(segment), .epochs = p.store.admission().epochs()};
+  const SegmentView segments = p.store.segments();
+  const Segment& segment = segments.holding(0);
+  const BatchRules rules{.limit = segments.limit_of(segment), .epochs = p.store.admission().epochs()};
   const ScanExtent extent{.end = segment.written, .window_bytes = 100};
   ScanObserver observer;
   auto report = co_await scan_segment(p.reactor, segment.log, extent, rules, observer);
@@ -23,7 +22,7 @@ io::Task<ScanReport> scan_first(StoreProgram& p) {
 }
 
 io::Task<void> open_empty(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, unclean(0));
+  const auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
 }
 
@@ -31,7 +30,7 @@ io::Task<void> flip_every_bit(StoreProgram& p) {
   co_await open_empty(p);
   p.append(4, 3, 1);
   (void)co_await p.store.flush();
-  REQUIRE(p.store.size_bytes() == 4 * small_batch);
+  REQUIRE(p.store.segments().size_bytes() == 4 * small_batch);
   ScanReport report = co_await scan_first(p);
   CHECK(report.damage.empty());
   for (std::size_t bit = 0; bit < 4 * small_batch * 8; ++bit) {
@@ -199,14 +198,14 @@ TEST_CASE("a read ends before a batch whose offset follows a gap and is not conf
 }
 
 io::Task<void> refuse_after_crash(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, unclean(20));
+  const auto opened = co_await p.store.open(unclean(20));
   REQUIRE(!opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }
 
 io::Task<void> refuse_after_stop(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = true, .recovery_point = 20};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(!opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }

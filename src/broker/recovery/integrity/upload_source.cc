@@ -16,7 +16,6 @@
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/checked_read.h"
-#include "broker/recovery/integrity/segment_access.h"
 #include "broker/recovery/integrity/segment_scan.h"
 
 namespace highwater::engine {
@@ -33,9 +32,9 @@ class UploadPreparation {
         id_(partition.identity().id),
         directory_(partition.identity().path),
         leader_epoch_(partition.leader_epoch()),
-        replacements_(SegmentAccess(partition.store()).replacements()) {}
+        replacements_(partition.store().segments().replacements()) {}
 
-  io::Task<Result<UploadSource>> run(LogStore::SegmentSpan span) {
+  io::Task<Result<UploadSource>> run(SegmentView::Span span) {
     UploadSource source{.span = span};
     auto file = co_await files_.open(path_of(span.base, suffix::log), io::OpenMode::read);
     if (!file.has_value()) co_return unreadable(span.base, file.error());
@@ -85,10 +84,10 @@ class UploadPreparation {
     HostedPartition* hosted = partitions_.serving(id_).value_or(nullptr);
     if (hosted == nullptr || !hosted->is_online()) return nullptr;
     Partition& partition = *hosted->partition;
-    const SegmentAccess access(partition.store());
+    const SegmentView segments = partition.store().segments();
     const bool is_same = partition.identity().path == directory_ && partition.leader_epoch() == leader_epoch_ &&
-                         access.replacements() == replacements_ && !access.is_replacing();
-    return is_same && access.find(base) != nullptr ? hosted : nullptr;
+                         segments.replacements() == replacements_ && !segments.is_replacing();
+    return is_same && segments.find(base) != nullptr ? hosted : nullptr;
   }
 
   // Empty if the file is missing or damaged.
@@ -129,7 +128,7 @@ class UploadPreparation {
       const HostedPartition* hosted = find_unchanged(base);
       if (hosted == nullptr) co_return changed();
       LogStore& store = hosted->partition->store();
-      if (!TieredLog(store).starts_below_first_segment()) co_return Result<void>{};
+      if (!store.tiered().starts_below_first_segment()) co_return Result<void>{};
       if (missing == store.first_segment_base()) co_return lost_snapshot(store);
       missing = store.first_segment_base();
       log::ProducerTable producers;
@@ -139,7 +138,7 @@ class UploadPreparation {
   }
 
   std::unexpected<Failure> lost_snapshot(LogStore& store) const {
-    TieredLog(store).distrust_remote_aborts();
+    store.tiered().distrust_remote_aborts();
     return failure(fmt::format("{} cannot be read, and uploads wait until it is restored from remote storage",
                                path_of(store.first_segment_base(), suffix::snapshot)));
   }
@@ -149,8 +148,8 @@ class UploadPreparation {
     if (hosted != nullptr) co_await check_origin(*hosted, base);
     hosted = find_unchanged(base);
     if (hosted == nullptr) co_return changed();
-    const SegmentAccess access(hosted->partition->store());
-    const Segment& stored = *access.find(base);
+    const SegmentView segments = hosted->partition->store().segments();
+    const Segment& stored = *segments.find(base);
     BatchRules rules = batch_rules_of(*hosted, stored);
     // As for readers: records with a valid checksum count if their epoch cannot be corrected.
     const auto& damaged = hosted->partition->integrity.damaged;
@@ -164,7 +163,7 @@ class UploadPreparation {
     auto segment = std::make_unique<Segment>(Segment::Deps{files_, indexes_}, directory_, base, WallTime{});
     segment->reset();
     // Derives what appending the batches has put into the segment's other files.
-    ScanObserver observer([&, index_rules = access.index_rules()](const log::BatchFacts& batch, std::uint64_t) {
+    ScanObserver observer([&, index_rules = segments.index_rules()](const log::BatchFacts& batch, std::uint64_t) {
       segment->note(batch, index_rules);
       const auto txn = producers_.apply(batch);
       if (!txn.has_value()) return;
@@ -203,7 +202,7 @@ class UploadPreparation {
 io::Task<Result<UploadSource>> UploadSources::prepare(TopicPartition id, Offset offset) {
   HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
   if (hosted == nullptr || !hosted->is_online()) co_return failure("the log is offline");
-  const auto span = hosted->partition->store().closed_segment_at(offset);
+  const auto span = hosted->partition->store().segments().closed_at(offset);
   if (!span.has_value()) co_return failure(fmt::format("no closed segment holds offset {}", offset));
   UploadPreparation preparation(reactor_, partitions_, files_, *hosted->partition);
   auto source = co_await preparation.run(*span);

@@ -20,7 +20,7 @@ namespace highwater::engine {
 // Independent of its log, which may be closed or moved meanwhile. If the segment is deleted, reads of `log` may come
 // short. Only a truncation changes its bytes, so an upload counts if the replica still leads in the same epoch.
 struct UploadSource {
-  LogStore::SegmentSpan span;
+  SegmentView::Span span;
   std::int64_t max_timestamp_ms = -1;   // the file's time if no record has one
   std::vector<log::EpochEntry> epochs;  // not empty; the first is at the base offset, or at a log start above it
   std::unique_ptr<io::File> log;

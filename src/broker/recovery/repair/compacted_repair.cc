@@ -43,9 +43,10 @@ io::Task<bool> CompactedRepair::plan_open_log() {
   const bool is_closed = co_await targets_.close(damaged_);
   HostedPartition* hosted = targets_.find_unchanged(damaged_);
   if (!is_closed || hosted == nullptr) co_return false;
-  const SegmentAccess access(hosted->partition->store());
-  for (Segment* at = access.after(no_offset); at != nullptr && access.is_closed(*at); at = access.after(at->base)) {
-    if (access.limit_of(*at) > hosted->partition->high_watermark()) break;
+  const SegmentView segments = hosted->partition->store().segments();
+  for (const Segment* at = segments.after(no_offset); at != nullptr && segments.is_closed(*at);
+       at = segments.after(at->base)) {
+    if (segments.limit_of(*at) > hosted->partition->high_watermark()) break;
     SegmentTarget target = targets_.of_open_log(*hosted, *at);
     const DamagedRange range = target.whole(Fault::changed);
     if (range.past > target.log_start) parts_.push_back({std::move(target), range});

@@ -66,8 +66,9 @@ class Repairer::Impl final : public DamageListener {
   void on_suspect(const TopicPartition& id, Offset segment) override {
     HostedPartition* hosted = targets_.find_online(id);
     if (segment != no_offset || hosted == nullptr) return add({id, segment});
-    const SegmentAccess access(hosted->partition->store());
-    for (const Segment* at = access.after(no_offset); at != nullptr; at = access.after(at->base)) add({id, at->base});
+    const SegmentView segments = hosted->partition->store().segments();
+    for (const Segment* at = segments.after(no_offset); at != nullptr; at = segments.after(at->base))
+      add({id, at->base});
   }
 
  private:
@@ -166,7 +167,7 @@ class Repairer::Impl final : public DamageListener {
     io::IoResult<SegmentTarget> target = std::unexpected(io::IoError::not_found);
     if (base == no_offset) {
       target = co_await targets_.of_refused_log(*hosted);
-    } else if (Segment* segment = SegmentAccess(hosted->partition->store()).find(base)) {
+    } else if (const Segment* segment = hosted->partition->store().segments().find(base)) {
       target = targets_.of_open_log(*hosted, *segment);
     }
     if (!target.has_value()) co_return target.error() == io::IoError::not_found ? Next::done : Next::again_later;

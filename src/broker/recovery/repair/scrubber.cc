@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "broker/recovery/integrity/checked_read.h"
-#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 
@@ -19,7 +18,7 @@ constexpr std::size_t logs_per_slice = 200;  // between yields (rule L1)
 
 // A pass over many idle logs must not leave their files open. See OpenFiles::begin_sweep() for unsynced writes.
 void close_again(HostedPartition* hosted, Offset base) {
-  Segment* const segment = hosted == nullptr ? nullptr : SegmentAccess(hosted->partition->store()).find(base);
+  const Segment* const segment = hosted == nullptr ? nullptr : hosted->partition->store().segments().find(base);
   if (segment != nullptr && !segment->log.in_use() && segment->synced == segment->written) segment->log.close();
 }
 
@@ -64,18 +63,18 @@ io::Task<void> Scrubber::scrub_log(TopicPartition id) {
   if (hosted == nullptr) co_return;
   LogStore& store = hosted->partition->store();
   const Offset end = store.written_end();
-  const SegmentTarget first = targets_.of_open_log(*hosted, *SegmentAccess(store).after(no_offset));
+  const SegmentTarget first = targets_.of_open_log(*hosted, *store.segments().after(no_offset));
   const bool is_checked = store.txn_index_check().checked_until(first.rules.base) == INT64_MAX;
   outcomes_end_ = is_checked ? 0 : store.txn_index_check().distrusted_end();
   bool is_sound = true;
   for (Offset base = no_offset; hosted != nullptr; hosted = targets_.find_online(id)) {
-    Segment* segment = SegmentAccess(hosted->partition->store()).after(base);
+    const Segment* segment = hosted->partition->store().segments().after(base);
     if (segment == nullptr || segment->base >= end) break;
     base = segment->base;
     const bool was_closed = segment->log.if_open() == nullptr;
     co_await check_origin(*hosted, base);
     hosted = targets_.find_online(id);
-    segment = hosted != nullptr ? SegmentAccess(hosted->partition->store()).find(base) : nullptr;
+    segment = hosted != nullptr ? hosted->partition->store().segments().find(base) : nullptr;
     bool passed = false;
     if (segment != nullptr) passed = co_await scrub_segment(targets_.of_open_log(*hosted, *segment));
     if (was_closed) close_again(targets_.find_online(id), base);
@@ -84,7 +83,7 @@ io::Task<void> Scrubber::scrub_log(TopicPartition id) {
   TxnOutcomes outcomes = std::exchange(outcomes_, TxnOutcomes(0));
   outcomes.cover(outcomes_end_);
   hosted = targets_.find_unchanged(first);
-  if (hosted != nullptr && is_sound && !is_checked) hosted->partition->store().txn_index_check().check_with(outcomes);
+  if (hosted != nullptr && is_sound && !is_checked) hosted->partition->store().editor().check_txn_index_with(outcomes);
 }
 
 void Scrubber::on_sound_batch(const log::BatchFacts& batch, std::uint64_t /*position*/) {

@@ -282,8 +282,7 @@ io::Task<void> SegmentRepair::add_segment(Offset base) {
   HostedPartition* hosted = targets_.find_unchanged(target_);
   if (hosted == nullptr || hosted->future.has_value()) co_return (void) log_changed();
   const LogUse use(*hosted);
-  SegmentAccess access(hosted->partition->store());
-  const bool is_added = co_await access.add_empty(base);
+  const bool is_added = co_await hosted->partition->store().editor().add_empty(base);
   if (!is_added) co_return (void) log_changed();
   result_.outcome = Outcome::segment_added;
   targets_.partitions().report_suspect(target_.id, base);
@@ -351,10 +350,10 @@ io::Task<bool> SegmentRepair::copy(io::File& from, io::File& to, std::uint64_t b
 io::Task<bool> SegmentRepair::check_new_file() {
   HostedPartition* hosted = targets_.find_unchanged(target_);
   if (hosted == nullptr) co_return log_changed();
-  const SegmentAccess access(hosted->partition->store());
-  if (target_.is_open()) new_segment_ = access.make_segment(target_.rules.base);
+  const SegmentView segments = hosted->partition->store().segments();
+  if (target_.is_open()) new_segment_ = hosted->partition->store().editor().make_segment(target_.rules.base);
   ScanObserver builder(
-      [this, index_rules = access.index_rules()](const log::BatchFacts& batch, std::uint64_t position) {
+      [this, index_rules = segments.index_rules()](const log::BatchFacts& batch, std::uint64_t position) {
         if (new_segment_ == nullptr) return;
         new_segment_->size = position;
         new_segment_->note(batch, index_rules);
@@ -394,17 +393,17 @@ io::Task<bool> SegmentRepair::install_in_open_log(std::optional<std::uint64_t>& 
   // A move to another directory copies the files as they are.
   if (hosted == nullptr || hosted->future.has_value()) co_return log_changed();
   const LogUse use(*hosted);
-  SegmentAccess access(hosted->partition->store());
+  const SegmentView segments = hosted->partition->store().segments();
   new_segment_->size = new_size_;
   new_segment_->finish_times();
   const bool has_all = unrepaired_ == 0 && !patches_.back().patch.is_shortened();
-  if (!has_all) new_segment_->extent = access.find(target_.rules.base)->extent;
+  if (!has_all) new_segment_->extent = segments.find(target_.rules.base)->extent;
   if (!has_all) new_segment_->check_times_from = new_segment_->times.safely_before(INT64_MAX);
-  SegmentAccess::Rewritten fresh{std::move(new_segment_), std::move(*file), new_path_, version.value_or(0)};
+  SegmentEditor::Rewritten fresh{std::move(new_segment_), std::move(*file), new_path_, version.value_or(0)};
   fresh.has_gaps = result_.leaves_gap;
-  const bool exchanged = co_await access.exchange(std::move(fresh));
+  const bool exchanged = co_await hosted->partition->store().editor().exchange(std::move(fresh));
   if (!exchanged) co_return log_changed();
-  version = access.version();
+  version = segments.version();
   update_log_state(*hosted->partition);
   co_return true;
 }
@@ -414,8 +413,7 @@ void SegmentRepair::update_log_state(Partition& partition) const {
   for (const StoredPatch& stored : patches_) {
     if (auto corrected = corrected_epochs(store.admission().epochs(), stored.patch)) {
       corrected->truncate_from_start(store.start());
-      store.admission().mutable_epochs() = std::move(*corrected);
-      store.note_epochs_changed();
+      store.replace_epochs(std::move(*corrected));
     }
   }
   partition.is_uncleanable = false;

@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/recovery/integrity/segment_access.h"
 #include "broker/recovery/repair/patch.h"
 #include "broker/recovery/repair/peer_reader.h"
 #include "broker/recovery/repair/segment_target.h"

@@ -7,7 +7,6 @@
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/integrity/checked_read.h"
 #include "broker/recovery/integrity/refused_read.h"
-#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 
@@ -49,9 +48,9 @@ HostedPartition* SegmentTargets::find_unchanged(const SegmentTarget& target) {
   HostedPartition* hosted = target.is_open() ? find_online(target.id) : find_refused(target.id);
   if (hosted == nullptr || hosted->partition->integrity.generation != target.generation) return nullptr;
   if (!target.is_open()) return hosted;
-  const SegmentAccess access(hosted->partition->store());
-  if (access.version() != target.version || access.is_replacing()) return nullptr;
-  return access.find(target.rules.base) != nullptr ? hosted : nullptr;
+  const SegmentView segments = hosted->partition->store().segments();
+  if (segments.version() != target.version || segments.is_replacing()) return nullptr;
+  return segments.find(target.rules.base) != nullptr ? hosted : nullptr;
 }
 
 SegmentTarget SegmentTargets::begin_target(HostedPartition& hosted) {
@@ -64,17 +63,17 @@ SegmentTarget SegmentTargets::begin_target(HostedPartition& hosted) {
   return target;
 }
 
-SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, Segment& segment) {
+SegmentTarget SegmentTargets::of_open_log(HostedPartition& hosted, const Segment& segment) {
   segment.log.note_disk_read();
-  const SegmentAccess access(hosted.partition->store());
+  const SegmentView segments = hosted.partition->store().segments();
   SegmentTarget target = begin_target(hosted);
   // During a truncation the file is already shorter than `written`, and the version does not change again.
-  target.version = hosted.partition->store().ready() ? access.version() : outdated_version;
+  target.version = hosted.partition->store().ready() ? segments.version() : outdated_version;
   target.size = segment.written;
   target.log_start = hosted.partition->store().local_start();
   target.rules = batch_rules_of(hosted, segment);
   if (hosted.settings.remote_storage) target.remote_epochs = hosted.partition->store().admission().epochs();
-  target.is_last = access.after(segment.base) == nullptr;
+  target.is_last = segments.after(segment.base) == nullptr;
   target.is_changed = segment.extent == Segment::Extent::changed;
   target.is_foreign = segment.origin == Segment::Origin::foreign;
   target.segment_bytes = static_cast<std::uint64_t>(hosted.partition->store().settings().segment_bytes);
@@ -124,14 +123,14 @@ io::Task<bool> SegmentTargets::close(SegmentTarget& target) {
   for (const Instant deadline = reactor_.now() + roll_timeout; reactor_.now() < deadline;) {
     HostedPartition* hosted = find_unchanged(target);
     if (hosted == nullptr) break;
-    SegmentAccess access(hosted->partition->store());
-    const Segment& segment = *access.find(target.rules.base);
-    if (access.is_closed(segment)) {
+    const SegmentView segments = hosted->partition->store().segments();
+    const Segment& segment = *segments.find(target.rules.base);
+    if (segments.is_closed(segment)) {
       target.size = segment.written;
-      target.rules.limit = access.limit_of(segment);
+      target.rules.limit = segments.limit_of(segment);
       co_return true;
     }
-    access.begin_closing(segment);
+    if (segments.after(segment.base) == nullptr) hosted->partition->store().begin_roll();
     co_await reactor_.sleep_until(reactor_.now() + roll_pause);
   }
   co_return false;

@@ -48,7 +48,7 @@ class SegmentTargets {
   // Null if the log was closed or the segment has changed other than by appends.
   HostedPartition* find_unchanged(const SegmentTarget& target);
 
-  SegmentTarget of_open_log(HostedPartition& hosted, Segment& segment);
+  SegmentTarget of_open_log(HostedPartition& hosted, const Segment& segment);
   // The segment whose damage kept the log from opening.
   io::Task<io::IoResult<SegmentTarget>> of_refused_log(HostedPartition& hosted);
   // Segment `number` of the refused log that `other` belongs to.

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "broker/engine/test_node/test_rig.h"
-#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 namespace {
@@ -14,7 +13,7 @@ namespace {
 // Returns whether the result counts.
 io::Task<bool> scan_finds_no_damage(SegmentTargets& targets) {
   HostedPartition& hosted = *targets.find_online(test_partition());
-  const SegmentTarget target = targets.of_open_log(hosted, *SegmentAccess(hosted.partition->store()).find(0));
+  const SegmentTarget target = targets.of_open_log(hosted, *hosted.partition->store().segments().find(0));
   ScanObserver unthrottled;
   const auto damage = co_await targets.find_damage(target, unthrottled);
   if (targets.find_unchanged(target) == nullptr) co_return false;

@@ -73,7 +73,7 @@ io::Task<IoStatus> copy_rest(io::FileSystem& files, std::string from, const LogS
   std::set<Offset> whole;
   for (const auto& [file, bytes] : gone) {
     const auto name = parse_offset_file_name(file);
-    if (name->suffix == suffix::log && closed.bytes_of_segment(name->offset) == bytes) whole.insert(name->offset);
+    if (name->suffix == suffix::log && closed.segments().bytes_of(name->offset) == bytes) whole.insert(name->offset);
   }
   for (const io::DirectoryEntry& file : *listed) {
     const bool is_there = gone.erase(file.name) != 0 && whole.contains(parse_offset_file_name(file.name)->offset);

@@ -13,7 +13,7 @@ namespace {
 
 // The index points below the offset that is asked for; with batches larger than its interval that is a whole batch.
 io::Task<void> read_large_batches(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(16, 0, 8'000);
   auto flushed = co_await p.store.flush();
@@ -64,7 +64,7 @@ TEST_CASE("a truncated log goes on at its new end") {
 }
 
 io::Task<void> after_truncation(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 15);
   co_await check_all(p, 0, 15);
@@ -129,7 +129,8 @@ io::Task<void> restart_beside_appends(StoreProgram& p) {
   co_await twenty_one_batches(p);
   p.append(2, 4);
   auto flushed = p.store.flush();
-  auto restarted = co_await p.store.restart_at(500);
+  const RemoteHistory empty{500, 500};
+  auto restarted = co_await p.store.restart_at(empty);
   CHECK(restarted.has_value());
   auto ended = co_await std::move(flushed);
   CHECK(ended.has_value());
@@ -148,7 +149,7 @@ TEST_CASE("what was appended right before a log begins anew is gone") {
 
 io::Task<void> cut_an_empty_epoch(StoreProgram& p) {
   co_await twenty_batches(p);
-  CHECK(p.store.admission().become_leader(7));
+  p.store.become_leader(7);
   CHECK(p.store.admission().epochs().latest()->epoch == 7);
   auto cut = co_await p.store.truncate_to(20);
   CHECK(cut.has_value());
@@ -191,7 +192,7 @@ io::Task<void> cut_within_a_batch(StoreProgram& p) {
 }
 
 io::Task<void> after_cut_within_a_batch(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(23));
+  auto opened = co_await p.store.open(unclean(23));
   CHECK(opened.has_value());
   CHECK(p.store.end() == 23);
   p.append(2, 9);
@@ -241,7 +242,8 @@ io::Task<void> advance(StoreProgram& p) {
   auto read = co_await p.store.read(below);
   CHECK(read == std::unexpected(StoreError::out_of_range));
   co_await check_all(p, 11, 20);
-  auto restarted = co_await p.store.restart_at(500);
+  const RemoteHistory empty{500, 500};
+  auto restarted = co_await p.store.restart_at(empty);
   CHECK(restarted.has_value());
   CHECK(p.store.end() == 500);
   p.append(2, 9);
@@ -258,7 +260,7 @@ TEST_CASE("segments below the start go away and a log can begin anew elsewhere")
 }
 
 io::Task<void> advance_past_tail(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(16, 0, 8'000);
   auto flushed = co_await p.store.flush();
@@ -276,7 +278,7 @@ TEST_CASE("the tail frees the records of deleted segments") {
 }
 
 io::Task<void> page_cache(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(4);
   while (p.store.written_end() < 4) co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_ms(1));
@@ -297,7 +299,7 @@ TEST_CASE("page-cache durability counts what is written and syncs only when aske
 }
 
 io::Task<void> fails_to_sync(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.disk.conditions().sync_error_ppm = 1'000'000;
   p.append(1);
@@ -317,7 +319,7 @@ TEST_CASE("a log that could not be synced stays fenced") {
 }
 
 io::Task<void> opened_and_closed(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   auto closed = co_await p.store.close();
   CHECK(closed.has_value());
@@ -329,7 +331,7 @@ io::Task<void> opened_and_closed(StoreProgram& p) {
 }
 
 io::Task<void> closed_with_nothing_to_write(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   std::vector<io::NewFile> last;
   auto closed = co_await p.store.close_but_for(last);
@@ -344,7 +346,7 @@ TEST_CASE("closing a log that nothing was written to writes what Kafka expects, 
 }
 
 io::Task<void> closed_after_no_append(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   std::vector<io::NewFile> last;
   auto closed = co_await p.store.close_but_for(last);
@@ -382,7 +384,7 @@ io::Task<void> runs_out_of_space(StoreProgram& p) {
 }
 
 io::Task<void> look_again(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(20));
+  auto opened = co_await p.store.open(unclean(20));
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes == 0);
   co_await check_all(p, 0, p.store.end());
@@ -423,7 +425,7 @@ TEST_CASE("old segments may go while the log is cut back for want of space") {
 }
 
 io::Task<void> asks_again_and_again(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.disk.conditions().capacity = p.disk.used();
   for (int i = 0; i < 110; ++i) {
@@ -444,7 +446,7 @@ TEST_CASE("a full disk is told of every ten seconds, not at each attempt") {
 }
 
 io::Task<void> begin_to_run_out_of_space(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(2);
   auto flushed = co_await p.store.flush();
@@ -456,7 +458,7 @@ io::Task<void> begin_to_run_out_of_space(StoreProgram& p) {
 
 io::Task<void> find_two(StoreProgram& p) {
   p.disk.conditions().capacity = 1ull << 40;
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 2);
 }
@@ -479,7 +481,7 @@ TEST_CASE("who hears that an append was taken back finds it absent also after a 
 }
 
 io::Task<void> fails_to_write_epochs(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(5);
   auto flushed = co_await p.store.flush();
@@ -499,7 +501,7 @@ TEST_CASE("epochs that cannot be written for another reason than space fence the
 }
 
 io::Task<void> reopen_and_find_all(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   REQUIRE(p.store.end() == 20);
   co_await check_all(p, 0, 20);
@@ -536,7 +538,7 @@ TEST_CASE("a closed log whose index is not of this log is opened with a new one"
 }
 
 io::Task<void> reopen_and_read_all(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   co_await check_all(p, 0, 20);
 }
@@ -559,7 +561,7 @@ TEST_CASE("an index of a sealed segment that points astray hides no record") {
 int disk_reads = 0;
 
 io::Task<void> count_reads(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   co_await check_all(p, 0, 20);
   disk_reads = 0;
@@ -584,7 +586,7 @@ std::vector<std::string> snapshots_of(Machine& machine) {
 }
 
 io::Task<void> add_one_and_close(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   p.append(1, 4, 10);
   auto closed = co_await p.store.close();
@@ -617,7 +619,7 @@ io::Task<void> move_start(StoreProgram& p) {
 }
 
 io::Task<void> look_up_while_the_start_moves(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   p.tasks.spawn(move_start(p));
   auto found = co_await p.store.find_by_time(1012, 20);
@@ -650,7 +652,7 @@ std::vector<std::uint8_t> batch_of(ProducerId producer, Offset offset) {
 
 // Segments end while batches of new producers, and of old ones, keep coming.
 io::Task<void> roll_with_many_producers(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (Offset at = 0; at < 5000; ++at) {
     p.add(batch_of(at < 4000 ? at : at - 4000, at));
@@ -658,12 +660,12 @@ io::Task<void> roll_with_many_producers(StoreProgram& p) {
   }
   auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
-  CHECK(p.store.segment_count() > 10);
+  CHECK(p.store.segments().count() > 10);
 }
 
 // The disk is full when a segment begins whose snapshot is not made yet, and later it is not.
 io::Task<void> roll_without_space(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const std::uint64_t capacity = p.disk.conditions().capacity;
   const auto add_producer = [&p] { p.add(batch_of(p.store.end(), p.store.end())); };
@@ -674,9 +676,9 @@ io::Task<void> roll_without_space(StoreProgram& p) {
     }
     auto flushed = co_await p.store.flush();
     REQUIRE(flushed.has_value());
-    const std::size_t segments = p.store.segment_count();
+    const std::size_t segments = p.store.segments().count();
     p.disk.conditions().capacity = p.disk.used() + static_cast<std::uint64_t>(times) * 4000;
-    while (p.store.segment_count() < segments + 1 + static_cast<std::size_t>(times % 2)) add_producer();
+    while (p.store.segments().count() < segments + 1 + static_cast<std::size_t>(times % 2)) add_producer();
     flushed = co_await p.store.flush();
     CHECK(flushed == std::unexpected(StoreError::rolled_back));
     while (!p.store.ready()) co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_ms(1));

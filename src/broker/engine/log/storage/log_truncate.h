@@ -4,10 +4,18 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/engine/log/storage/store_control.h"
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/machines/log/epochs.h"
 
 namespace highwater::engine {
+
+class LogCommitter;
+class LogFailures;
+class LogReader;
+class LogRoller;
+class RetiredSegments;
+class TimeLookup;
+class TxnIndexCheck;
 
 // What a tiered log needs to continue behind records that are only in remote storage.
 struct RemoteHistory {
@@ -19,7 +27,25 @@ struct RemoteHistory {
 
 class LogTruncation {
  public:
-  explicit LogTruncation(LogStore& store) : store_(store) {}
+  struct Deps {
+    LogState& state;
+    LogCommitter& committer;
+    LogRoller& roller;
+    LogReader& reader;
+    TimeLookup& times;
+    RetiredSegments& retired;
+    TxnIndexCheck& txn_index_check;
+    LogFailures& failures;
+  };
+  explicit LogTruncation(Deps deps)
+      : state_(deps.state),
+        committer_(deps.committer),
+        roller_(deps.roller),
+        reader_(deps.reader),
+        times_(deps.times),
+        retired_(deps.retired),
+        txn_index_check_(deps.txn_index_check),
+        failures_(deps.failures) {}
 
   io::Task<Result<void, StoreError>> truncate_to(Offset end);
   io::Task<Result<void, StoreError>> restart_at(RemoteHistory history);
@@ -31,7 +57,14 @@ class LogTruncation {
   io::Task<io::IoResult<Offset>> cut_whole(Offset end_offset);
   io::Task<io::IoStatus> begin_behind_remote(Slice producers);
 
-  LogStore& store_;
+  LogState& state_;
+  LogCommitter& committer_;
+  LogRoller& roller_;
+  LogReader& reader_;
+  TimeLookup& times_;
+  RetiredSegments& retired_;
+  TxnIndexCheck& txn_index_check_;
+  LogFailures& failures_;
   Instant no_room_warned_at_;
 };
 

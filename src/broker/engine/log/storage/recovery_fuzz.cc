@@ -120,7 +120,7 @@ struct Life {
 };
 
 io::Task<void> write_twenty(Store& store) {
-  auto opened = co_await open_log(store.log, store.plan);
+  auto opened = co_await store.log.open(store.plan);
   HW_CHECK(opened.has_value());
   for (Offset at = 0; at < batches; ++at) store.append();
   auto flushed = co_await store.log.flush();
@@ -152,7 +152,7 @@ io::Task<void> read_all(Store& store) {
 }
 
 io::Task<void> open_and_use(Store& store) {
-  auto opened = co_await open_log(store.log, store.plan);
+  auto opened = co_await store.log.open(store.plan);
   store.opened = opened.has_value();
   if (!opened) {
     store.refusal = opened.error().text;
@@ -175,7 +175,7 @@ io::Task<void> open_and_use(Store& store) {
 }
 
 io::Task<void> open_and_read(Store& store) {
-  auto opened = co_await open_log(store.log, store.plan);
+  auto opened = co_await store.log.open(store.plan);
   store.opened = opened.has_value();
   if (opened) co_await read_all(store);
 }

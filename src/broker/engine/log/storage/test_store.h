@@ -127,7 +127,7 @@ inline io::Task<void> check_all(StoreProgram& p, Offset from, Offset to) {
 
 // Of four epochs in four segments, each batch of 370 bytes.
 inline io::Task<void> twenty_batches(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (int i = 0; i < 4; ++i) {
     p.append(5, i);
@@ -135,7 +135,7 @@ inline io::Task<void> twenty_batches(StoreProgram& p) {
     CHECK(flushed.has_value());
   }
   CHECK(p.store.durable_end() == 20);
-  CHECK(p.store.segment_count() == 4);
+  CHECK(p.store.segments().count() == 4);
   CHECK(p.counters.writes < 20);
   co_await check_all(p, 0, 20);
 }
@@ -147,7 +147,7 @@ inline io::Task<void> twenty_batches_closed(StoreProgram& p) {
 }
 
 inline io::Task<void> reopen_unclean(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes == 0);
   CHECK(opened->recovered_segments == 4);
@@ -157,7 +157,7 @@ inline io::Task<void> reopen_unclean(StoreProgram& p) {
 }
 
 inline io::Task<void> reopen_clean(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(opened->recovered_segments == 0);
   CHECK(p.store.end() == 20);

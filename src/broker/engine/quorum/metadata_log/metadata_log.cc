@@ -95,7 +95,7 @@ io::Task<Result<void, OpenFailure>> MetadataLog::open(SnapshotId snapshot) {
   const raft::LogEnd acknowledged = voter.is_log_lost ? raft::LogEnd{} : voter.log_end;
   plan.recovery_point = std::max(recovery_point_, acknowledged.offset);
   plan.covered = snapshot.end_offset;
-  auto opened = co_await open_log(*store_, plan);
+  auto opened = co_await store_->open(plan);
   if (!opened.has_value()) co_return std::unexpected(opened.error());
   // The log is useless when it ends before the snapshot, or when the snapshot was fetched because the log had diverged
   // from the leader's. Kafka: KafkaRaftLog.truncateToLatestSnapshot.
@@ -175,7 +175,8 @@ io::Task<Result<void>> MetadataLog::truncate_to(Offset offset) {
 
 io::Task<Result<void>> MetadataLog::restart_at(Offset offset) {
   const TimedWrite timed(*this);
-  auto restarted = co_await store_->restart_at(offset);
+  const RemoteHistory empty{offset, offset};
+  auto restarted = co_await store_->restart_at(empty);
   if (!restarted.has_value()) co_return failure(fmt::format("{} cannot be reset", directory_));
   replay_start_ = next_offset_ = offset;
   co_return Result<void>{};

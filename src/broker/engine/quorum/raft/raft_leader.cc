@@ -44,7 +44,7 @@ io::Task<Result<void>> RaftLeader::begin_epoch(raft::EpochStart begin) {
   }
   auto known = replayer_.check_features();
   if (!known.has_value()) co_return known;
-  metadata_log_.store().admission().become_leader(driver_.raft().epoch());
+  metadata_log_.store().become_leader(driver_.raft().epoch());
   const BatchPlace place = next_place();
   BatchBytes bytes = encode_epoch_start(place, begin);
   if (begin.kraft_version.has_value()) replayer_.loader().on_kraft_version(*begin.kraft_version);

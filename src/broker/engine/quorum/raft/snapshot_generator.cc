@@ -81,8 +81,9 @@ io::Task<void> SnapshotGenerator::run_cleaner() {
 // Segments are deleted first. A crash in between leaves snapshots below the log start, which recovery removes.
 io::Task<void> SnapshotGenerator::clean() {
   while (status_.running() && metadata_log_.store().ready()) {
-    const auto why = metadata::why_delete_oldest(metadata_log_.snapshots().facts(), metadata_log_.store().size_bytes(),
-                                                 limits_, reactor_.expiry_now());
+    const auto why =
+        metadata::why_delete_oldest(metadata_log_.snapshots().facts(), metadata_log_.store().segments().size_bytes(),
+                                    limits_, reactor_.expiry_now());
     if (!why.has_value()) co_return;
     const SnapshotId oldest = metadata_log_.snapshots().all()[0].id;
     const SnapshotId next = metadata_log_.snapshots().all()[1].id;

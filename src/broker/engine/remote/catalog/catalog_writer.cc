@@ -10,7 +10,6 @@
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/engine/replication/partition/remote_guard.h"
-#include "broker/recovery/integrity/segment_access.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/machines/configs/values.h"
@@ -39,9 +38,8 @@ bool has_remote_storage(const metadata::MetadataImage& image, const metadata::To
 bool roll_for_upload(HostedPartition& hosted) {
   if (!hosted.is_online() || !hosted.partition->leads()) return false;
   LogStore& store = hosted.partition->store();
-  if (!store.has_local_retention() || store.segments().back()->size == 0) return false;
-  SegmentAccess access(store);
-  access.begin_closing(access.holding(store.end()));
+  if (!store.tiered().has_local_retention() || store.segments().holding(store.end()).size == 0) return false;
+  store.begin_roll();
   return true;
 }
 
@@ -240,7 +238,7 @@ io::Task<void> CatalogWriter::keep_partitions() {
 std::optional<SavedPartition> CatalogWriter::describe(const HostedPartition& hosted) const {
   const metadata::TopicImage* topic = deps_.image->find_topic(hosted.assignment.partition.topic_id);
   const LogStore& store = hosted.partition->store();
-  const std::optional<Offset> uploaded_end = store.uploaded_end();
+  const std::optional<Offset> uploaded_end = store.tiered().uploaded_end();
   if (topic == nullptr || !uploaded_end.has_value()) return std::nullopt;
   // The store has more than this log, and its saved end must go on saying so.
   if (hosted.partition->end_check() == Partition::EndCheck::blocked) return std::nullopt;

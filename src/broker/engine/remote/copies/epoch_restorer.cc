@@ -62,7 +62,8 @@ EpochRestorer::EpochRestorer(Cores& cores, CoreIndex self, Logger logger, Replic
 
 HostedPartition* EpochRestorer::find_lacking(const TopicPartition& id) {
   HostedPartition* const hosted = host_.hosted().serving(id).value_or(nullptr);
-  const bool lacks = hosted != nullptr && hosted->is_online() && hosted->partition->store().lacks_remote_epochs();
+  const bool lacks =
+      hosted != nullptr && hosted->is_online() && hosted->partition->store().tiered().lacks_remote_epochs();
   return lacks && hosted->partition->store().ready() ? hosted : nullptr;
 }
 
@@ -114,7 +115,7 @@ io::Task<Result<void>> EpochRestorer::restore(TopicPartition id) {
   if (first_known(hosted->partition->store()) != known) co_return Result<void>{};
   logger_.warn("Restored the leader epochs of {} below offset {} from remote storage",
                hosted->partition->identity().path, known.start_offset);
-  TieredLog(hosted->partition->store()).restore_epochs(std::move(*epochs), known.start_offset);
+  hosted->partition->store().tiered().restore_epochs(std::move(*epochs), known.start_offset);
   co_return Result<void>{};
 }
 

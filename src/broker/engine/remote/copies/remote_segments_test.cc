@@ -60,7 +60,7 @@ io::Task<void> write_log(TestNode& node) {
     const auto outcomes = co_await node.router().append(std::move(parts), AppendOptions());
     REQUIRE(outcomes.front().error == ErrorCode::none);
   }
-  REQUIRE(log_of(node).closed_segment_at(9)->end == 13);
+  REQUIRE(log_of(node).segments().closed_at(9)->end == 13);
 }
 
 struct Tiered {
@@ -111,7 +111,7 @@ io::Task<RepairResult> repair_segment(TestNode& node, Offset base) {
   const metadata::ImageHandle image = std::make_shared<const metadata::MetadataImage>();
   PeerReader peers(node.reactor(), image, {});
   const SegmentTarget target =
-      targets.of_open_log(*targets.find_online(test_partition()), *SegmentAccess(log_of(node)).find(base));
+      targets.of_open_log(*targets.find_online(test_partition()), *log_of(node).segments().find(base));
   ScanObserver observer;
   auto damage = co_await targets.find_damage(target, observer);
   REQUIRE_FALSE(damage.value().empty());
@@ -130,7 +130,7 @@ io::Task<void> repair_from_remote(TestNode& node) {
   disk_of(node).flip_bit(path, 2500, 0);
   co_await tier.uploader.upload_all();
   node.host().hosted().set_damage_listener(nullptr);
-  CHECK(log_of(node).uploaded_end() == 4);
+  CHECK(log_of(node).tiered().uploaded_end() == 4);
   CHECK(suspects.last == 4);
   RepairResult result = co_await repair_segment(node, 4);
   CHECK(result.outcome == RepairResult::Outcome::no_good_copy);
@@ -138,7 +138,7 @@ io::Task<void> repair_from_remote(TestNode& node) {
 
   disk_of(node).flip_bit(path, 2500, 0);
   co_await tier.uploader.upload_all();
-  CHECK(log_of(node).uploaded_end() == 17);
+  CHECK(log_of(node).tiered().uploaded_end() == 17);
   disk_of(node).flip_bit(path, 2500, 0);
   const std::string key = main_path({"topic", test_partition(), 4, Uuid::from_halves(1, 2), ""}) + ".log";
   tier.remote.bucket.damage(key, 2600);
@@ -196,7 +196,7 @@ io::Task<void> restore_snapshot(TestNode& node) {
   co_await write_log(node);
   Tiered tier(node);
   co_await tier.uploader.upload_all();
-  TieredLog tiered_log(log_of(node));
+  TieredLog& tiered_log = log_of(node).tiered();
   const bool is_dropped = co_await tiered_log.drop_local(4);
   REQUIRE(is_dropped);
   co_await log_of(node).remove_below_start();
@@ -232,7 +232,7 @@ io::Task<void> restart_without_epochs(TestNode& node, Offset local_start) {
   const ErrorCode error = co_await std::move(restarted);
   REQUIRE(error == ErrorCode::none);
   co_await lead_in(node, 4);
-  REQUIRE(log_of(node).lacks_remote_epochs());
+  REQUIRE(log_of(node).tiered().lacks_remote_epochs());
   co_await pause(node, Duration::from_seconds(3));
 }
 

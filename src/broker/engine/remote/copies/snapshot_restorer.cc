@@ -40,7 +40,7 @@ SnapshotRestorer::SnapshotRestorer(io::Reactor& reactor, Logger logger, HostedPa
 HostedPartition* SnapshotRestorer::find_unchecked(const TopicPartition& id) const {
   HostedPartition* const hosted = partitions_.serving(id).value_or(nullptr);
   if (hosted == nullptr || !stays_open(*hosted) || !hosted->partition->store().ready()) return nullptr;
-  const TieredLog tiered(hosted->partition->store());
+  const TieredLog& tiered = hosted->partition->store().tiered();
   return tiered.starts_below_first_segment() && !tiered.are_remote_aborts_checked() ? hosted : nullptr;
 }
 
@@ -83,14 +83,14 @@ io::Task<Result<bool>> SnapshotRestorer::restore(TopicPartition id) {
   HostedPartition* hosted = find_unchecked(id);
   {
     const LogUse use(*hosted);
-    TieredLog tiered(hosted->partition->store());
+    TieredLog& tiered = hosted->partition->store().tiered();
     log::ProducerTable producers;
     const TieredLog::Snapshot snapshot = co_await tiered.load_first_snapshot(producers);
     if (snapshot != TieredLog::Snapshot::lost) co_return snapshot == TieredLog::Snapshot::sound;
   }
   const auto find_query = [this, id]() -> std::optional<RemoteCopies::HistoryQuery> {
     const HostedPartition* const unchecked = find_unchecked(id);
-    if (unchecked == nullptr || unchecked->partition->store().lacks_remote_epochs()) return std::nullopt;
+    if (unchecked == nullptr || unchecked->partition->store().tiered().lacks_remote_epochs()) return std::nullopt;
     const LogStore& store = unchecked->partition->store();
     const Offset end = store.first_segment_base();
     return RemoteCopies::HistoryQuery{id, store.start(), end,
@@ -105,7 +105,7 @@ io::Task<Result<bool>> SnapshotRestorer::restore(TopicPartition id) {
 
   hosted = find_unchecked(id);
   const LogUse use(*hosted);
-  TieredLog tiered(hosted->partition->store());
+  TieredLog& tiered = hosted->partition->store().tiered();
   std::function<bool()> is_wanted = [this, hosted] { return stays_open(*hosted) && !partitions_.is_stopping(); };
   auto is_restored = co_await tiered.restore_producers(std::move(*history), std::move(is_wanted));
   if (is_restored.value_or(false))

@@ -47,8 +47,8 @@ class TestUploader {
     for (Partition* partition = find(); partition != nullptr; partition = find()) {
       LogStore& store = partition->store();
       const Offset uploaded = remote_.index.covered_end(store.start(), {store.admission().epochs(), store.end()});
-      store.set_uploaded_end(uploaded);
-      const auto next = store.closed_segment_at(uploaded);
+      store.tiered().set_uploaded_end(uploaded);
+      const auto next = store.segments().closed_at(uploaded);
       if (!partition->leads() || !next.has_value() || next->end > partition->last_stable_offset()) co_return;
       const bool is_uploaded = co_await upload(uploaded);
       if (!is_uploaded) co_return;

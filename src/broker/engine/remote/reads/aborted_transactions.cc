@@ -95,7 +95,7 @@ io::Task<RemoteLog::Status> RemoteLog::add_aborted(Source source, const RangeReq
     }
     const Status covered = check_covered(*replica, from, std::min(begin, store.local_start()));
     if (!covered.has_value()) co_return covered;
-    if (begin >= store.local_start() && !TieredLog(store).are_remote_aborts_checked()) {
+    if (begin >= store.local_start() && !store.tiered().are_remote_aborts_checked()) {
       if (std::exchange(has_checked_local_index, true))
         co_return std::unexpected(RemoteFault{RemoteFault::Kind::not_ready});
       co_await check_local_index(request.partition);
@@ -213,7 +213,7 @@ io::Task<void> RemoteLog::check_local_index(TopicPartition partition) {
   HostedPartition& hosted = **partitions_.serving(partition);
   LogStore& store = hosted.partition->store();
   hosted.users.begin();
-  co_await store.txn_index_check().check(TieredLog(store).txn_check_offset(), reactor_.now() + local_check_wait);
+  co_await store.check_txn_index(store.tiered().txn_check_offset(), reactor_.now() + local_check_wait);
   hosted.users.end();
 }
 

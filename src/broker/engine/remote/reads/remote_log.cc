@@ -67,7 +67,8 @@ Result<RemoteLog::Replica, RemoteFault> RemoteLog::find_replica(const RangeReque
   Partition& partition = *(*serving)->partition;
   if (LogVersion::of(partition) != request.version) return outdated_fault();
   const tiering::SegmentIndex* const index = indexes_.find_index(request.partition);
-  if (index == nullptr || partition.store().lacks_remote_epochs()) return std::unexpected(RemoteFault{Kind::not_ready});
+  if (index == nullptr || partition.store().tiered().lacks_remote_epochs())
+    return std::unexpected(RemoteFault{Kind::not_ready});
   return Replica{partition, *index, {partition.store().admission().epochs(), partition.store().end()}};
 }
 

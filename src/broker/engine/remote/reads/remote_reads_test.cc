@@ -580,7 +580,7 @@ io::Task<void> list_offsets(TestNode& node) {
   std::vector<Lookup> cases{{-2, 0, 0}, {-3, 20, 9}, {-4, 20, 9},  {-5, -1, -1}, {-6, -1, -1}, {0, 0, 0},
                             {71, 8, 0}, {91, 10, 2}, {190, 19, 2}, {191, 20, 9}, {196, -1, -1}};
   co_await check_lookups(node, cases);
-  tier.store().set_uploaded_end(20);
+  tier.store().tiered().set_uploaded_end(20);
   std::vector<DeleteQuery> queries{{test_partition(), 5, node.reactor().now()}};
   co_await node.router().delete_records(std::move(queries));
   cases = {{-2, 5, 0}, {-5, 19, 2}, {-6, 20, 9}, {0, 5, 0}};

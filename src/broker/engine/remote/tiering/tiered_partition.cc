@@ -117,7 +117,7 @@ api::ReplicaFault TieredPartition::fault() const {
   if (partition == nullptr) return Fault::none;
   const LogStore& store = partition->store();
   const bool depends_on_it =
-      store.start() < store.local_start() || store.closed_segment_at(store.local_start()).has_value();
+      store.start() < store.local_start() || store.segments().closed_at(store.local_start()).has_value();
   return depends_on_it ? Fault::unchecked : Fault::none;
 }
 
@@ -136,7 +136,7 @@ std::optional<TieredPartition::Leading> TieredPartition::leading() const {
   if (partition == nullptr || partition->check_leader(role_.leader_epoch) != ErrorCode::none) return std::nullopt;
   if (partition->end_check() == Partition::EndCheck::blocked) return std::nullopt;  // its retention may be outdated
   const LogStore& store = partition->store();
-  if (!store.is_tiered() || store.lacks_remote_epochs()) return std::nullopt;
+  if (!store.is_tiered() || store.tiered().lacks_remote_epochs()) return std::nullopt;
   const tiering::History history{store.admission().epochs(), store.end()};
   return Leading{*partition, index(), {history, store.start(), store.local_start(), partition->high_watermark()}};
 }
@@ -171,7 +171,7 @@ void TieredPartition::lower_uploaded_end() {
   using Cover = tiering::SegmentIndex::Cover;
   const Offset covered = segments->covered_end(store.local_start(), {store.admission().epochs(), store.end()},
                                                role_.kind == Kind::leader ? Cover::whole_segments : Cover::any_segment);
-  if (store.uploaded_end() > covered) store.set_uploaded_end(covered);
+  if (store.tiered().uploaded_end() > covered) store.tiered().set_uploaded_end(covered);
 }
 
 // A segment that an unclean election has cut counts here: an Apache leader does not upload its records again.
@@ -179,16 +179,16 @@ void TieredPartition::update_follower() {
   Partition* partition = is_loaded() ? find_online(shared_.replicas, name_.id) : nullptr;
   if (partition == nullptr || !partition->store().is_tiered()) return;
   LogStore& store = partition->store();
-  store.set_uploaded_end(index().covered_end(store.local_start(), {store.admission().epochs(), store.end()}));
+  store.tiered().set_uploaded_end(index().covered_end(store.local_start(), {store.admission().epochs(), store.end()}));
 }
 
 void TieredPartition::update_leader(const Leading& leader) {
   LogStore& store = leader.partition.store();
   const Offset uploaded = upload_position(leader.index, leader.log);
-  store.set_uploaded_end(uploaded);
+  store.tiered().set_uploaded_end(uploaded);
   warn_about_unused_lag(leader);
   const bool is_intended = store.settings().remote_copy_disabled || copy_time(leader) == tiering::CopyTime::later;
-  const LogStore::Backlog lag = is_intended ? LogStore::Backlog() : store.backlog_from(uploaded);
+  const SegmentView::Backlog lag = is_intended ? SegmentView::Backlog() : store.segments().backlog_from(uploaded);
   stats_.copy_lag_bytes = lag.closed_bytes;
   stats_.copy_lag_segments = lag.closed_segments;
   const tiering::Due due = find_due(leader, 0, tiering::Count::all);

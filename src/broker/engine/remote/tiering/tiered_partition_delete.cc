@@ -50,10 +50,10 @@ Offset TieredPartition::retained_start(const Leading& leader) const {
   std::uint64_t unuploaded = 0;
   if (limits.size_bytes >= 0) {
     const Offset uploaded = upload_position(leader.index, leader.log);
-    const LogStore::Backlog backlog = store.backlog_from(uploaded);
+    const SegmentView::Backlog backlog = store.segments().backlog_from(uploaded);
     unuploaded = backlog.closed_bytes + backlog.active_bytes;
     if (const Offset base = store.segment_base_of(uploaded); base < uploaded)
-      unuploaded -= std::min(unuploaded, store.bytes_of_segment(base));
+      unuploaded -= std::min(unuploaded, store.segments().bytes_of(base));
   }
   return tiering::retained_start(leader.index, leader.log, limits, unuploaded, shared_.reactor.expiry_now());
 }

@@ -22,7 +22,7 @@ constexpr std::size_t unfinished_max = 1000;
 tiering::CopyLag copy_lag_of(LogStore& store) {
   const configs::TopicSettings& settings = store.settings();
   const tiering::CopyLag lag{settings.remote_copy_lag_ms, settings.remote_copy_lag_bytes};
-  const tiering::CopyLag local = lag.within(TieredLog(store).local_retention());
+  const tiering::CopyLag local = lag.within(store.tiered().local_retention());
   return settings.cleanup_delete ? local.within({settings.retention_ms, settings.retention_bytes}) : local;
 }
 
@@ -43,13 +43,13 @@ void TieredPartition::warn_about_unused_lag(const Leading& leader) {
 std::optional<tiering::CopyTime> TieredPartition::copy_time(const Leading& leader) const {
   LogStore& store = leader.partition.store();
   if (store.settings().remote_copy_disabled) return std::nullopt;
-  const std::optional<LogStore::SegmentSpan> span = store.closed_segment_at(upload_position(leader.index, leader.log));
+  const std::optional<SegmentView::Span> span = store.segments().closed_at(upload_position(leader.index, leader.log));
   if (!span.has_value() || span->end > leader.partition.last_stable_offset()) return std::nullopt;
   const tiering::CopyLag lag = copy_lag_of(store);
   // Only uploaded segments can make room on a disk.
   if (!lag.delays() || shared_.settings.upload_interval.has_value() || is_reclaiming(store.disk()))
     return tiering::CopyTime::now;
-  const LogStore::Backlog newer = store.backlog_from(span->end);
+  const SegmentView::Backlog newer = store.segments().backlog_from(span->end);
   tiering::WaitingSegment segment{.newer_bytes = newer.closed_bytes + newer.active_bytes};
   if (waiting_.segment_end == span->end) segment.newest_ms = waiting_.ms;
   return tiering::copy_time(lag, segment, shared_.reactor.wall_now());
@@ -64,12 +64,12 @@ std::optional<Offset> TieredPartition::next_upload(const Leading& leader) const 
 io::Task<void> TieredPartition::read_newest_timestamp() {
   const std::optional<Leading> leader = leading();
   LogStore& store = leader->partition.store();
-  const LogStore::SegmentSpan span = *store.closed_segment_at(upload_position(leader->index, leader->log));
+  const SegmentView::Span span = *store.segments().closed_at(upload_position(leader->index, leader->log));
   io::WaitGroup& users = shared_.replicas.hosted().at(name_.id).users;
   users.begin();
   const auto end_use = [](io::WaitGroup* group) { group->end(); };
   const std::unique_ptr<io::WaitGroup, decltype(end_use)> use(&users);
-  TieredLog tiered(store);
+  TieredLog& tiered = store.tiered();
   const auto newest = co_await tiered.newest_timestamp(span.base);
   waiting_ = {span.end, newest.value_or(INT64_MIN)};
 }
@@ -122,7 +122,7 @@ io::Task<Result<void>> TieredPartition::upload(Offset offset) {
     co_return failure(fmt::format(
         "uploads are paused until the objects of unfinished uploads are deleted; the limit is {} unfinished segments",
         unfinished_max));
-  shared_.upload_quota.record(store.closed_segment_at(offset)->size_bytes, shared_.reactor.now());
+  shared_.upload_quota.record(store.segments().closed_at(offset)->size_bytes, shared_.reactor.now());
   const Result<UploadSource> source = co_await shared_.sources.prepare(name_.id, offset);
   if (!source.has_value()) co_return std::unexpected(source.error());
   tiering::RemoteSegment segment = segment_of(*source);

@@ -90,7 +90,7 @@ io::Task<void> LeaderLoop::ask_resume_offsets(Ranges& ranges) {
     range.resume_at = range.local_start;
     const Partition* const partition = find(id);
     if (!may_skip_uploaded || partition == nullptr || followed_.at(id).copies_local_log) continue;
-    if (partition->store().size_bytes() == 0) empty_logs[id] = {};
+    if (partition->store().segments().size_bytes() == 0) empty_logs[id] = {};
   }
   // A leader that does not know this offset yet, or this query, is followed from its local start.
   co_await ask_offsets(earliest_pending_upload_timestamp, &LeadersRange::resume_at, empty_logs);

@@ -64,7 +64,7 @@ TEST_CASE("a follower continues behind the remote records, and keeps the start w
   cluster.start(1);
   cluster.run(1);
   CHECK(cluster.log_of(1).local_start() >= local_start);
-  CHECK(cluster.log_of(1).segment_count() > 2);
+  CHECK(cluster.log_of(1).segments().count() > 2);
   CHECK(cluster.find(1)->node.host().counters().set_asides == 0);
   while (cluster.led(0).leader != 1) cluster.elect_another(0);
   cluster.check_same_history();
@@ -76,7 +76,7 @@ TEST_CASE("an empty follower can skip all that is uploaded") {
   cluster.start_all();
   cluster.kill(1);
   cluster.run(34);
-  const Offset uploaded = cluster.log_of(cluster.led(0).leader).uploaded_end().value();
+  const Offset uploaded = cluster.log_of(cluster.led(0).leader).tiered().uploaded_end().value();
   REQUIRE(uploaded > cluster.log_of(cluster.led(0).leader).local_start());
   cluster.start(1);
   cluster.run(1);

@@ -226,8 +226,7 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
       placed.max_timestamp = verdict.max_timestamp;
       store_.append(batch, placed, followers());
       if (DiskBudget* const budget = store_.disk().budget) budget->charge(batch.size());
-      if (job.right.marker_connection != Instant{})
-        store_.admission().mutable_producers().note_marker(facts.producer_id, job.right.marker_connection);
+      if (job.right.marker_connection != Instant{}) store_.note_marker(facts.producer_id, job.right.marker_connection);
       appended_bytes_ += batch.size();
       above_watermark_.push_back({decision.last_offset + 1, appended_bytes_});
       break;
@@ -238,7 +237,7 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
   appends_.on_admitted(ticket, std::move(outcome));
   switch (job.options.acks) {
     case Acks::none:
-      if (store_.unwritten_bytes() <= unwritten_max) {
+      if (store_.segments().unwritten_bytes() <= unwritten_max) {
         note_acks_one(decision.last_offset + 1);
         settle();
         appends_.on_completed(ticket, ErrorCode::none);
@@ -282,7 +281,7 @@ void Partition::on_lease_renewed() {
 TransactionResult Partition::begin_transaction(const TransactionQuery& query) {
   if (const ErrorCode error = check_leader(no_epoch); error != ErrorCode::none) return {.error = error};
   if (!store_.settings().mirror.empty()) return {.error = ErrorCode::policy_violation};
-  log::ProducerTable& producers = store_.admission().mutable_producers();
+  const log::ProducerTable& producers = store_.admission().producers();
   const log::ProducerEntry* const known = producers.find(query.producer_id);
   if (known != nullptr && query.epoch < known->epoch) return {.error = ErrorCode::invalid_producer_epoch};
   if (producers.has_open_transaction(query.producer_id, query.epoch)) return {};
@@ -290,7 +289,7 @@ TransactionResult Partition::begin_transaction(const TransactionQuery& query) {
   facts.producer_id = query.producer_id;
   facts.producer_epoch = query.epoch;
   facts.base_sequence = query.base_sequence;
-  const log::VerificationGuard guard = producers.start_verification(
+  const log::VerificationGuard guard = store_.start_verification(
       facts, query.bumps_epochs ? log::EpochBump::supported : log::EpochBump::unsupported, reactor_.wall_now());
   // Too many verifications are pending. Clients retry on this error.
   if (guard == log::no_guard) return {.error = ErrorCode::not_enough_replicas};

@@ -38,7 +38,10 @@ void Partition::follow(NodeId leader) {
   notify_waiters();
   if (leader == no_node) return;
   // Drops an epoch in which this replica was leader but appended nothing.
-  if (is_new && store_.admission().mutable_epochs().truncate_from_end(store_.end())) store_.note_epochs_changed();
+  if (is_new) {
+    log::EpochCache epochs = store_.admission().epochs();
+    if (epochs.truncate_from_end(store_.end())) store_.replace_epochs(std::move(epochs));
+  }
   events_.on_following(*this);
 }
 

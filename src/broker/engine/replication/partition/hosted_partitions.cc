@@ -67,7 +67,7 @@ LogPosition position_of(const Partition& partition) {
   position.high_watermark = partition.high_watermark();
   position.log_start = std::min(store.start(), partition.kept_end());
   // The first segment of a tiered log does not show its start (KAFKA-15351).
-  position.first_segment = store.is_tiered() ? no_offset : store.files_begin();
+  position.first_segment = store.is_tiered() ? no_offset : store.segments().files_begin();
   position.compacted_to = partition.compacted_to;
   return position;
 }

@@ -40,16 +40,16 @@ Partition::~Partition() {
 io::Task<Result<OpenReport, OpenFailure>> Partition::open(OpenPlan plan, std::optional<Offset> high_watermark) {
   store_.use_journal(identity_.id);
   store_.seal_in_background();
-  auto opened = co_await open_log(store_, plan);
+  auto opened = co_await store_.open(plan);
   if (!opened.has_value()) {
     logger_.error("Partition {}-{} is offline: {}", identity_.topic, identity_.id.index, opened.error().text);
     if (opened.error().cause == OpenFailure::Cause::no_room) store_.disk().wants_check = true;
     integrity.failed_to_open = opened.error().cause == OpenFailure::Cause::damage;
     co_return opened;
   }
-  co_await distrust_files(store_, plan);
+  co_await store_.distrust_files(plan);
   high_watermark_ = std::clamp(high_watermark.value_or(0), store_.local_start(), store_.end());
-  store_.admission().mutable_producers().on_high_watermark(high_watermark_);
+  store_.on_high_watermark(high_watermark_);
   if (failed_)
     co_return std::unexpected(
         OpenFailure{{fmt::format("the directory of {} failed while it was being opened", name_)}});
@@ -75,8 +75,8 @@ void Partition::assign(const Assignment& assignment) {
   if (!keeps_leading) stop_leading();
   update_end_check(assignment, former_epoch);
   if (assignment.leader == identity_.self && !is_suspect && end_check_ != EndCheck::resuming) {
-    if (follows_others) store_.admission().mutable_producers().on_leading_after_others(reactor_.now());
-    if (store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
+    if (follows_others) store_.on_leading_after_others(reactor_.now());
+    store_.become_leader(leader_epoch_);
     replica::Leader::Start start;
     start.self = identity_.self;
     start.members = members;
@@ -93,7 +93,7 @@ void Partition::assign(const Assignment& assignment) {
     }
     high_watermark_ = leader_->high_watermark();
     // A sole replica's high watermark jumps to the log end at once, and no further update may follow.
-    store_.admission().mutable_producers().on_high_watermark(high_watermark_);
+    store_.on_high_watermark(high_watermark_);
     skip_used_offsets();
     settle();
     events_.on_leading(*this);
@@ -120,7 +120,7 @@ ErrorCode Partition::begin_truncation(Offset end, LeaderHas leader) {
 void Partition::end_truncation() {
   truncating_to_.reset();
   // Truncation rebuilt the producer state as if nothing were committed.
-  store_.admission().mutable_producers().on_high_watermark(high_watermark_);
+  store_.on_high_watermark(high_watermark_);
 }
 
 void Partition::forget_above(Offset end) {
@@ -213,7 +213,7 @@ void Partition::on_progress() {
 
 // Restores the leader's epoch entry, which a rollback of the epoch's first records removes.
 void Partition::on_ready() {
-  if (leader_.has_value() && store_.admission().become_leader(leader_epoch_)) store_.note_epochs_changed();
+  if (leader_.has_value()) store_.become_leader(leader_epoch_);
   skip_used_offsets();
 }
 
@@ -258,7 +258,7 @@ void Partition::note_watermark(Offset high_watermark) {
     visible_bytes_ = above_watermark_.front().bytes;
     above_watermark_.pop_front();
   }
-  store_.admission().mutable_producers().on_high_watermark(high_watermark);
+  store_.on_high_watermark(high_watermark);
   events_.on_change(*this);
 }
 

@@ -256,7 +256,7 @@ class Partition final : private StoreListener {
   ErrorCode move_start(Offset start, DeleteReason reason = DeleteReason::request);
   // The same for retention, on any replica; local retention advances only the local start. Logs the reason for each
   // segment; the caller removes the files.
-  io::Task<bool> delete_segments(std::vector<LogStore::Leaving> segments);
+  io::Task<bool> delete_segments(std::vector<LogStore::Deletable> segments);
   EpochResult find_epoch_end(const EpochQuery& query) const;
   // Appends the next page of producers (rule L1). Returns false when there are no more.
   bool add_producers(ProducersResult& answer) const;

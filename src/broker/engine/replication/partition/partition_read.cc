@@ -16,7 +16,7 @@ constexpr std::size_t producers_per_slice = 1000;
 // ListOffsets -4, -5 and -6. The last two are -1 without remote storage, and until the leader knows what is uploaded.
 Offset tier_boundary(const LogStore& store, std::int64_t timestamp) {
   if (timestamp == earliest_local_timestamp) return store.local_start();
-  const std::optional<Offset> uploaded = store.uploaded_end();
+  const std::optional<Offset> uploaded = store.tiered().uploaded_end();
   if (!uploaded.has_value()) return no_offset;
   if (timestamp == earliest_pending_upload_timestamp) return std::max(*uploaded, store.start());
   return *uploaded > store.start() ? *uploaded - 1 : no_offset;

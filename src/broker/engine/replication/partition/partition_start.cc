@@ -49,18 +49,18 @@ Logger Partition::segment_logger() const {
                        fmt::format("[UnifiedLog partition={}, dir={}] ", name_, directory));
 }
 
-io::Task<bool> Partition::delete_segments(std::vector<LogStore::Leaving> segments) {
+io::Task<bool> Partition::delete_segments(std::vector<LogStore::Deletable> segments) {
   const Offset end = segments.back().end;
   bool has_moved = false;
   if (!segments.back().keeps_start) {
     has_moved = advance_start(end, "segment deletion");
   } else if (end <= high_watermark_) {  // a truncation may have begun
-    TieredLog tiered(store_);
+    TieredLog& tiered = store_.tiered();
     has_moved = co_await tiered.drop_local(end);
   }
   if (!has_moved) co_return false;
   Logger told = segment_logger();
-  co_await store_.tell_of(std::move(segments), std::move(told));
+  co_await store_.log_deletions(std::move(segments), std::move(told));
   co_return true;
 }
 

@@ -28,7 +28,7 @@ io::Cached cached_at(TestNode& node, std::uint64_t position, std::uint64_t lengt
 io::Task<void> append_history(TestNode& node) {
   co_await node.start(1, 0);
   Random random(1);
-  while (only_store(node).size_bytes() < history_bytes) {
+  while (only_store(node).segments().size_bytes() < history_bytes) {
     const std::string value(64 + random.below(std::uint64_t{64} << random.below(11)), 'v');
     Slice batch = test_batch({value, value});
     const AppendOutcome appended = co_await node.append(std::move(batch));
@@ -104,7 +104,7 @@ io::Task<void> read_own_pages(TestNode& node) {
   disk_of(node).conditions().cold_ppm = 0;
   co_await append_history(node);
   co_await consume_whole_log(node);
-  CHECK_FALSE(only_store(node).segment_at(0)->log.had_disk_read());
+  CHECK_FALSE(only_store(node).segments().holding(0).log.had_disk_read());
   // A read is copied if its first batch is not near an index entry.
   CHECK(checked_bytes(node) < history_bytes / 2);
 }
@@ -181,7 +181,7 @@ io::Task<void> replace_while_closed(TestNode& node) {
   disk_of(node).conditions().cold_ppm = 0;
   co_await node.start(1, 0);
   const std::string value(10'000, 'v');
-  while (only_store(node).size_bytes() < 16 * fetch_size) {  // more than the tail in memory
+  while (only_store(node).segments().size_bytes() < 16 * fetch_size) {  // more than the tail in memory
     Slice batch = test_batch({value});
     const AppendOutcome appended = co_await node.append(std::move(batch));
     REQUIRE(appended.error == ErrorCode::none);
@@ -304,9 +304,9 @@ io::Task<void> truncate_after_the_check(TestNode& node) {
   const ReadLimits limits{.from = next, .upper = store.end(), .max_bytes = fetch_size};
   const auto cut = co_await store.truncate_to(next + 2);
   REQUIRE(cut.has_value());
-  Segment& segment = *store.segment_at(next);
+  const Segment& segment = store.segments().holding(next);
   const BatchRules rules;
-  const CheckedRun run = co_await segment.runs.take(store, segment, limits, rules);
+  const CheckedRun run = co_await store.take_checked_run(segment, limits, rules);
   CHECK(run.batches.next_offset == next + 2);
 }
 

@@ -6,7 +6,6 @@
 
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/test_node/test_rig.h"
-#include "broker/recovery/integrity/segment_access.h"
 
 namespace highwater::engine {
 namespace {
@@ -66,7 +65,7 @@ TEST_CASE("an idle file is synced before it is closed") { run_for_minutes(idle_w
 // A truncation can make it the active segment.
 io::Task<void> idle_rewritten_segment(TestNode& node) {
   co_await node.start(1, 0);
-  const auto segment = SegmentAccess(node.host().find(test_partition())->store()).make_segment(0);
+  const auto segment = node.host().find(test_partition())->store().editor().make_segment(0);
   const bool is_open = (co_await segment->log.use()).has_value();
   REQUIRE(is_open);
   segment->written = 1;

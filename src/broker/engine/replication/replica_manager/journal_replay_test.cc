@@ -124,7 +124,7 @@ TEST_CASE("journal: a folder that depends on the journal never looks as a clean 
       for (const char* value : {"f", "g"}) co_await append_value(node, 1, value);  // creates the journal
       co_await pause(node, Duration::from_ms(100));
       for (const char* value : {"f", "g"}) co_await append_value(node, 0, value);
-      CHECK(node.host().find(test_partition())->store().synced_end() == 6);
+      CHECK(node.host().find(test_partition())->store().segments().synced_end() == 6);
     });
     rig.machine.power_cut();
     rig.machine.boot();

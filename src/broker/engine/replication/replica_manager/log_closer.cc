@@ -19,8 +19,8 @@ ClosedLog closed_log_of(const Partition& partition) {
   const LogStore& store = partition.store();
   const Offset last_segment = store.segment_base_of(store.end());
   return {.last_segment = last_segment,
-          .last_segment_bytes = store.bytes_of_segment(last_segment),
-          .bytes = store.size_bytes(),
+          .last_segment_bytes = store.segments().bytes_of(last_segment),
+          .bytes = store.segments().size_bytes(),
           .stable_end = partition.last_stable_offset() == store.end() ? store.end() : no_offset};
 }
 

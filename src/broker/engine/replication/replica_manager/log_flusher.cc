@@ -32,7 +32,8 @@ io::Task<void> LogFlusher::sync_logs(Reply<io::Done> reply) {
   for (auto at = all.begin(); at != all.end();) {
     const TopicPartition id = at->first;
     HostedPartition* hosted = partitions_.serving(id).value_or(nullptr);
-    if (hosted != nullptr && hosted->is_online() && hosted->partition->store().unsynced_bytes() > unsynced_bytes_max &&
+    if (hosted != nullptr && hosted->is_online() &&
+        hosted->partition->store().segments().unsynced_bytes() > unsynced_bytes_max &&
         !hosted->partition->store().disk().is_stalled) {
       hosted->users.begin();
       co_await hosted->partition->store().sync_behind();

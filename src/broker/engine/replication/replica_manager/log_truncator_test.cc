@@ -412,7 +412,7 @@ io::Task<void> lead_only_with_all_records(TestNode& node) {
   CHECK(partition.store().start() == 0);
   CHECK((partition.store().end() == 14 || !partition.leads()));
   const Offset end = partition.store().end();
-  CHECK(std::cmp_equal(partition.store().segment_count(), std::max<Offset>(end - 9, 1)));
+  CHECK(std::cmp_equal(partition.store().segments().count(), std::max<Offset>(end - 9, 1)));
 }
 
 TEST_CASE("a compacted log that is copied again is set aside, and never leads with a part of its records") {

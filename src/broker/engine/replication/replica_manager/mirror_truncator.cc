@@ -76,7 +76,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
   };
   if (!deps_.set_aside.is_enabled()) return refuse("highwater.set.aside.retention.ms is 0");
   if (end < store.start()) return refuse("the log start offset is higher than that offset");
-  if (end < store.local_start() || (store.is_tiered() && store.uploaded_end() > end))
+  if (end < store.local_start() || (store.is_tiered() && store.tiered().uploaded_end() > end))
     return refuse("later records are in remote storage");
   // The tail may have replaced earlier records, so only the whole log can go.
   if (partition.compacted_to > end && end > store.start()) {
@@ -87,7 +87,7 @@ bool MirrorTruncator::may_cut(const Partition& partition, Offset end, AppendOutc
     return wait(
         "The controller has not started a new leader epoch, which the truncation requires. The controller may be "
         "running an older version.");
-  if (store.is_tiered() && !store.uploaded_end() && end < store.segment_base_of(store.end()))
+  if (store.is_tiered() && !store.tiered().uploaded_end() && end < store.segment_base_of(store.end()))
     return wait("It is not known yet which records are in remote storage.");
   if (deps_.cleaner.is_compacting(partition.identity().id)) return wait("The log is being compacted.");
   if (!store.ready() || store.committed_end() < store.end()) return wait("The log is being written.");

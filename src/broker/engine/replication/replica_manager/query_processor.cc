@@ -186,7 +186,7 @@ std::vector<LogDescription> QueryProcessor::describe_logs() const {
     log.directory = partition.identity().directory;
     log.topic = partition.identity().topic;
     log.index = id.index;
-    log.size_bytes = partition.store().size_bytes();
+    log.size_bytes = partition.store().segments().size_bytes();
     log.lag = std::max<Offset>(partition.high_watermark() - partition.store().end(), 0);
     if (hosted.future.has_value()) {
       LogDescription copy = log;

@@ -397,7 +397,7 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
       continue;
     }
     hosted.users.begin();
-    const std::uint64_t version = partition.store().version();
+    const std::uint64_t version = partition.store().segments().version();
     CheckedRead checked(reactor_, partitions_, hosted);
     auto found = co_await checked.read(limits, options.replica, options.isolation);
     hosted.users.end();
@@ -405,7 +405,7 @@ io::Task<std::vector<ReadOutcome>> ReadProcessor::read_parts(std::vector<ReadPar
     const bool is_remote =
         limits.from < partition.store().local_start() && partition.store().start() < partition.store().local_start();
     // A truncation or a compaction that interrupts a read is no disk error.
-    const bool is_interrupted = !found.has_value() && partition.store().version() != version;
+    const bool is_interrupted = !found.has_value() && partition.store().segments().version() != version;
     if (is_remote || is_interrupted) {
       outcome = {};
       --next;

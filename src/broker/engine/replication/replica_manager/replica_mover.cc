@@ -48,7 +48,7 @@ ErrorCode ReplicaMover::begin(const MoveQuery& query) {
   }
   if (hosted->future.has_value() && hosted->future->directory == query.directory) return ErrorCode::none;
   const DiskBudget* const budget = folders_.budget_of(query.directory);
-  const std::uint64_t bytes = hosted->partition->store().size_bytes();
+  const std::uint64_t bytes = hosted->partition->store().segments().size_bytes();
   if (budget != nullptr && !budget->has_room_for(bytes)) {
     logger_.error("{} cannot move to {}: that disk has less than {} bytes left above its reserve", identity.path,
                   health_.directory(query.directory).path, bytes);
@@ -125,16 +125,16 @@ io::Task<void> ReplicaMover::resume_appends_late(TopicPartition id) {
 io::Task<IoStatus> ReplicaMover::copy_online(TopicPartition id, std::uint64_t number) {
   constexpr Duration roll_retry_delay = Duration::from_ms(100);
   for (HostedPartition* hosted = find(id, number); hosted != nullptr; hosted = find(id, number)) {
-    const Offset copied_end = hosted->partition->store().sealed_end();
+    const Offset copied_end = hosted->partition->store().segments().sealed_end();
     auto copied = co_await copy_sealed(id, number);
     hosted = find(id, number);
     if (!copied.has_value() || hosted == nullptr) co_return copied;
     LogStore& store = hosted->partition->store();
     if (!is_far_behind(store, copied_end)) break;
-    if (store.sealed_end() > copied_end) continue;
+    if (store.segments().sealed_end() > copied_end) continue;
     hosted->users.begin();
     const bool rolled = co_await store.roll_at(store.end());
-    const bool has_progress = rolled && store.sealed_end() > copied_end;
+    const bool has_progress = rolled && store.segments().sealed_end() > copied_end;
     hosted->users.end();
     if (!has_progress) co_await reactor_.sleep_until(reactor_.now() + roll_retry_delay);
   }
@@ -145,8 +145,8 @@ io::Task<IoStatus> ReplicaMover::copy_online(TopicPartition id, std::uint64_t nu
 bool ReplicaMover::is_far_behind(const LogStore& store, Offset copied_end) const {
   constexpr double small_rest_bytes = 1 << 20;
   if (throttle_.rate() == quota::ReplicationThrottle::unlimited) return false;
-  const auto active_bytes = static_cast<double>(store.bytes_of_segment(store.segment_base_of(store.end())));
-  return store.sealed_end() > copied_end || active_bytes > std::max(throttle_.rate(), small_rest_bytes);
+  const auto active_bytes = static_cast<double>(store.segments().bytes_of(store.segment_base_of(store.end())));
+  return store.segments().sealed_end() > copied_end || active_bytes > std::max(throttle_.rate(), small_rest_bytes);
 }
 
 io::Task<IoStatus> ReplicaMover::take_space(std::size_t directory, std::size_t bytes) {
@@ -184,7 +184,7 @@ io::Task<IoStatus> ReplicaMover::copy_sealed(TopicPartition id, std::uint64_t nu
   if (first == nullptr) co_return IoStatus{};
   io::FileSystem& files = reactor_.files();
   const std::string from = first->partition->identity().path;
-  const Offset closed_end = first->partition->store().sealed_end();
+  const Offset closed_end = first->partition->store().segments().sealed_end();
   auto listed = co_await files.list(from);
   if (!listed.has_value()) co_return std::unexpected(listed.error());
   const CopyPacer pacer = [this, id, number](std::size_t bytes) { return wait_for_throttle(id, number, bytes); };

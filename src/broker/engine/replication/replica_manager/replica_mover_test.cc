@@ -268,7 +268,7 @@ TEST_CASE("a log that opens in a directory that fails is never served") {
 
 io::Task<void> move_towards_the_reserve(TestNode& node) {
   co_await fill(node);
-  const auto bytes = static_cast<std::int64_t>(node.host().find(test_partition())->store().size_bytes());
+  const auto bytes = static_cast<std::int64_t>(node.host().find(test_partition())->store().segments().size_bytes());
   const auto owned = std::make_unique<DiskBudget>();  // a coroutine frame would not align it
   DiskBudget& budget = *owned;
   budget.set_floors({.producers = 1000});

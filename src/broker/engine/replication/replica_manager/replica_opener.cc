@@ -123,16 +123,16 @@ void ReplicaOpener::end(HostedPartition& hosted, State state) {
     hosted.partition->configure(hosted.settings);
     hosted.partition->assign(hosted.assignment);
     // No leader has had this epoch, so it comes from a damaged batch. It would keep the replica from following.
-    const LogStore& store = hosted.partition->store();
+    LogStore& store = hosted.partition->store();
     if (const auto latest = store.admission().epochs().latest();
         latest && latest->epoch > hosted.assignment.leader_epoch)
       partitions_.report_suspect(hosted.assignment.partition, store.segment_base_of(latest->start_offset));
-    for (const Offset base : store.contradicted_segments())
+    for (const Offset base : store.editor().contradicted())
       partitions_.report_suspect(hosted.assignment.partition, base);
     for (const Offset base : hosted.partition->integrity.noted)
       partitions_.report_suspect(hosted.assignment.partition, base);
     // It may stand for a first segment that was missing.
-    if (store.segment_count() > 1 && store.bytes_of_segment(store.first_segment_base()) == 0 &&
+    if (store.segments().count() > 1 && store.segments().bytes_of(store.first_segment_base()) == 0 &&
         !hosted.settings.cleanup_compact)
       partitions_.report_suspect(hosted.assignment.partition, store.first_segment_base());
     const std::size_t directory = hosted.partition->identity().directory;

@@ -48,7 +48,7 @@ std::uint64_t least_bytes_from(const LogStore& store, Offset from) {
   std::uint64_t bytes = 0;
   for (Offset end = store.end(); end > from;) {
     end = store.segment_base_of(end - 1);
-    if (end >= from) bytes += store.bytes_of_segment(end);
+    if (end >= from) bytes += store.segments().bytes_of(end);
   }
   return bytes;
 }

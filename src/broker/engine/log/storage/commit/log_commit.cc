@@ -11,29 +11,32 @@ using io::IoStatus;
 using Step = log::CommitStep;
 
 void LogStore::append(ByteView batch, const log::BatchFacts& facts, log::Followers followers) {
-  HW_CHECK(state_ == State::ready);
+  HW_CHECK(state_.ready());
   HW_CHECK(facts.size_bytes == batch.size());
   roller_.roll_if_due(facts);
-  Segment& active = *segments_.back();
-  const Tail::Place place = tail_.append(batch, facts.base_offset, facts.last_offset);
-  active.note(facts, segment_rules());
-  const log::Admission::Applied applied = admission_.apply(facts);
-  if (applied.epochs_changed) epochs_dirty_ = true;
+  Segment& active = *state_.segments.back();
+  const Tail::Place place = state_.tail.append(batch, facts.base_offset, facts.last_offset);
+  active.note(facts, state_.segment_rules());
+  const log::Admission::Applied applied = state_.admission.apply(facts);
+  if (applied.epochs_changed) state_.has_unsaved_epochs = true;
   if (applied.completed.has_value() && applied.completed->outcome == log::TxnOutcome::abort) {
     const log::CompletedTxn& txn = *applied.completed;
     active.aborted.append({txn.producer_id, txn.first_offset, txn.last_offset, txn.last_stable_offset});
   }
-  ++counters_.appended_batches;
-  counters_.appended_bytes += batch.size();
+  ++state_.counters.appended_batches;
+  state_.counters.appended_bytes += batch.size();
   committer_.stage(active, place, facts.last_offset + 1, followers);
 }
 
-LogCommitter::LogCommitter(LogStore& store)
-    : store_(store),
-      reactor_(store.reactor()),
-      slots_(store.shared()
-                 .commits.try_emplace(&store.disk(), reactor_, store.shared().files_per_directory)
-                 .first->second) {}
+LogCommitter::LogCommitter(Deps deps)
+    : state_(deps.state),
+      roller_(deps.roller),
+      failures_(deps.failures),
+      listener_(deps.listener),
+      reactor_(state_.reactor),
+      slots_(
+          state_.shared.commits.try_emplace(&state_.disk, reactor_, state_.shared.files_per_directory).first->second),
+      commit_(state_.commit) {}
 
 void LogCommitter::stage(Segment& segment, const Tail::Place& place, Offset end, log::Followers followers) {
   followers_ = followers;
@@ -50,32 +53,51 @@ void LogCommitter::stage(Segment& segment, const Tail::Place& place, Offset end,
   if (commit_.is_idle() || followers == log::Followers::some || ticket_ != nullptr) reactor_.request_turn_end(*this);
 }
 
-bool LogCommitter::syncs_each_write() const { return store_.settings().durability == configs::Durability::fsync; }
+bool LogCommitter::syncs_each_write() const { return state_.settings.durability == configs::Durability::fsync; }
 
 bool LogCommitter::is_busy() const {
   return !commit_.is_idle() || is_syncing_sealed_ || commit_.is_syncing_in_background() || wants_segment();
 }
 
+io::Task<void> LogCommitter::idle() {
+  while (is_busy() || roller_.is_sealing() || state_.is_replacing) co_await state_.next_idle_check();
+}
+
+// Staged batches must reach the files before a truncation. Otherwise they would be written behind the new end, and a
+// flush that waits for them would never complete.
+io::Task<void> LogCommitter::all_written() {
+  co_await idle();
+  while (wants_commit()) {
+    resume();
+    co_await state_.next_idle_check();
+    co_await idle();
+  }
+}
+
+void LogCommitter::report_progress() {
+  if (state_.ready()) listener_.on_progress();
+}
+
 // One that was begun without anything to write into it.
-bool LogCommitter::wants_segment() const { return store_.ready() && !store_.segments().back()->on_disk; }
+bool LogCommitter::wants_segment() const { return state_.ready() && !state_.segments.back()->on_disk; }
 
 // Null for a log that waits for no sync, or has no journal to choose.
 DiskQueue* LogCommitter::disk_queue() const {
-  return journal_ != nullptr && syncs_each_write() ? store_.disk().queue.get() : nullptr;
+  return journal_ != nullptr && syncs_each_write() ? state_.disk.queue.get() : nullptr;
 }
 
 log::CommitFacts LogCommitter::facts() const {
-  if (!store_.ready()) return {.is_ready = false};
-  const Segment& active = *store_.segments().back();
+  if (!state_.ready()) return {.is_ready = false};
+  const Segment& active = *state_.segments.back();
   const std::vector<Staged>& oldest = kept_.list.empty() ? staged_.list : kept_.list;
-  const std::uint64_t large_bytes = store_.shared().large_write_bytes;
+  const std::uint64_t large_bytes = state_.shared.large_write_bytes;
   const DiskQueue* const queue = disk_queue();
   return {.syncs_each_write = syncs_each_write(),
           .wants_flush = !flushes_.empty() || has_too_many_unsynced(),
           .has_file = active.on_disk,
           .has_slot = slots_.has_free(),
           .followers = followers_,
-          .end = store_.end(),
+          .end = state_.end(),
           .staged_bytes = staged_.bytes,
           .kept_bytes = kept_.bytes,
           .kept_from = kept_.list.empty() ? commit_.written_end() : kept_from_,
@@ -83,7 +105,7 @@ log::CommitFacts LogCommitter::facts() const {
           .journal_bytes_max = journal_bytes_max(),
           .large_bytes = large_bytes != 0 ? large_bytes : UINT64_MAX,
           .scheduled_bytes = queue != nullptr ? queue->scheduled_bytes() : UINT64_MAX,
-          .unsynced_bytes = queue != nullptr ? store_.unsynced_bytes() : 0};
+          .unsynced_bytes = queue != nullptr ? SegmentView(state_).unsynced_bytes() : 0};
 }
 
 void LogCommitter::resume() {
@@ -94,7 +116,7 @@ void LogCommitter::resume() {
 void LogCommitter::at_turn_end() {
   start_write_ahead();
   if (ticket_ != nullptr && ticket_->is_waiting()) ticket_->resize(commit_.uncommitted_bytes(facts()));
-  if (commit_.is_idle() && wants_commit()) store_.tasks().spawn(commit_loop());
+  if (commit_.is_idle() && wants_commit()) state_.tasks.spawn(commit_loop());
 }
 
 // A write and a sync get a slot. One that the log has waited for is kept for this choice only.
@@ -135,7 +157,7 @@ io::Task<void> LogCommitter::commit_loop() {
         co_await sync_written();
         break;
       case Step::sync_in_background:
-        store_.tasks().spawn(sync_in_background());
+        state_.tasks.spawn(sync_in_background());
         break;
       case Step::wait_for_write_ahead:
         co_await wait_for_write_ahead();
@@ -143,7 +165,7 @@ io::Task<void> LogCommitter::commit_loop() {
       case Step::roll_back:
         leave_round();
         co_await end_background_sync();
-        co_await store_.write_failed(write_error_);
+        co_await failures_.on_write_failed(write_error_);
         break;
       case Step::end_group:
       case Step::finish:
@@ -153,7 +175,7 @@ io::Task<void> LogCommitter::commit_loop() {
   }
   kept_ = {};
   resume();
-  store_.wake_idle_waiters();
+  state_.wake_idle_waiters();
 }
 
 io::Task<void> LogCommitter::collect() {
@@ -179,7 +201,7 @@ void LogCommitter::note_durable() {
 void LogCommitter::end_group() {
   leave_round();
   schedule_flush();
-  store_.report_progress();
+  report_progress();
   commit_began_ = reactor_.now();
 }
 
@@ -190,7 +212,7 @@ void LogCommitter::keep_staged() {
 }
 
 void LogCommitter::start_write_ahead() {
-  if (followers_ == log::Followers::some && commit_.begin_write_ahead(facts())) store_.tasks().spawn(write_ahead());
+  if (followers_ == log::Followers::some && commit_.begin_write_ahead(facts())) state_.tasks.spawn(write_ahead());
 }
 
 io::Task<void> LogCommitter::write_ahead() {
@@ -205,7 +227,7 @@ io::Task<void> LogCommitter::write_ahead() {
 io::Future<io::Done> LogCommitter::wait_for_write_ahead() {
   auto [promise, ended] = reactor_.make_future<io::Done>();
   write_ahead_ended_ = std::move(promise);
-  store_.report_progress();
+  report_progress();
   return std::move(ended);
 }
 
@@ -217,22 +239,22 @@ io::Task<void> LogCommitter::write_staged() {
     Segment& segment = *rest.front().segment;
     std::size_t count = 1;
     while (count < rest.size() && rest[count].segment == &segment) ++count;
-    if (!segment.on_disk) done = co_await store_.roller().begin_segment(segment);
+    if (!segment.on_disk) done = co_await roller_.begin_segment(segment);
     if (done.has_value()) done = co_await write_run(rest.first(count));
     rest = rest.subspan(count);
   }
   // A roll syncs, which must not overlap the step that a write ahead runs beside.
   if (done.has_value() && staged_.list.empty() && wants_segment() && !commit_.is_writing_ahead())
-    done = co_await store_.roller().begin_segment(*store_.segments().back());
+    done = co_await roller_.begin_segment(*state_.segments.back());
   slots_.release();
   if (!done.has_value()) write_error_ = done.error();
   commit_.on_write_ended(done.has_value() ? log::WriteResult::written : log::WriteResult::failed);
   // Followers fetch while this disk syncs.
-  if (done.has_value() && (syncs_each_write() || commit_.needs_durability())) store_.report_progress();
+  if (done.has_value() && (syncs_each_write() || commit_.needs_durability())) report_progress();
 }
 
 io::Task<IoStatus> LogCommitter::write_run(std::span<const Staged> run) {
-  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::write);
+  const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::write);
   Segment& segment = *run.front().segment;
   std::uint64_t bytes = 0;
   for (const Staged& piece : run) bytes += piece.length;
@@ -243,12 +265,12 @@ io::Task<IoStatus> LogCommitter::write_run(std::span<const Staged> run) {
   for (const Staged& piece : run) slices.push_back(piece.chunk.part(piece.start, piece.length));
   const IoStatus wrote = co_await (*file)->write(segment.written, std::move(slices));
   if (!wrote.has_value()) co_return wrote;
-  ++store_.counters().writes;
+  ++state_.counters.writes;
   segment.written += bytes;
   if (!syncs_each_write()) write_back(segment, segment.written - bytes, segment.written);
-  store_.shared().written.add(bytes);
+  state_.shared.written.add(bytes);
   commit_.on_written(run.back().end);
-  store_.tail().written_up_to(commit_.written_end());
+  state_.tail.written_up_to(commit_.written_end());
   co_return wrote;
 }
 

@@ -15,6 +15,7 @@
 #include "broker/engine/log/storage/commit/commit_slots.h"
 #include "broker/engine/log/storage/commit/tail.h"
 #include "broker/engine/log/storage/disk/disk_queue.h"
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/segments/segment.h"
 #include "broker/machines/log/commit.h"
 #include "common/foundation/base/result.h"
@@ -22,14 +23,19 @@
 
 namespace highwater::engine {
 
-class LogStore;
-enum class StoreError : std::uint8_t;
+class LogFailures;
+class LogRoller;
 
 class LogCommitter final : private io::TurnEndHook {
  public:
-  explicit LogCommitter(LogStore& store);
+  struct Deps {
+    LogState& state;
+    LogRoller& roller;
+    LogFailures& failures;
+    StoreListener& listener;
+  };
+  explicit LogCommitter(Deps deps);
 
-  const log::Commit& state() const { return commit_; }
   void reset(Offset end) { commit_.reset(end); }
   void on_truncated(Offset end) { commit_.on_truncated(end); }
 
@@ -38,8 +44,10 @@ class LogCommitter final : private io::TurnEndHook {
   void drop_staged() { staged_ = {}; }
   bool wants_commit() const { return commit_.wants_commit(facts()); }
   void resume();
-  // Including syncs in the background, and a new segment without a file.
-  bool is_busy() const;
+  // Until no commit, sync, sealing or replacement is in progress, and every segment has its file.
+  io::Task<void> idle();
+  // The same, and nothing is staged.
+  io::Task<void> all_written();
 
   // Syncs of segments: log_sync.cc.
   void request_sync(log::SyncRequest request);
@@ -81,6 +89,8 @@ class LogCommitter final : private io::TurnEndHook {
 
   void at_turn_end() override;
   bool syncs_each_write() const;
+  bool is_busy() const;
+  void report_progress();
   bool wants_segment() const;
   log::CommitFacts facts() const;
   log::CommitStep begin_step(log::CommitStep previous);
@@ -114,10 +124,13 @@ class LogCommitter final : private io::TurnEndHook {
   void schedule_flush();
   io::Task<void> flush_at(Instant due);
 
-  LogStore& store_;
+  LogState& state_;
+  LogRoller& roller_;
+  LogFailures& failures_;
+  StoreListener& listener_;
   io::Reactor& reactor_;
   CommitSlots& slots_;
-  log::Commit commit_;
+  log::Commit& commit_;  // in the state
   Pieces staged_;
   Pieces kept_;  // for the next entry in the journal
   Offset kept_from_ = 0;

@@ -2,7 +2,7 @@
 // durability. With fsync durability every write is synced anyway. Kafka: UnifiedLog.append, LogManager.flushDirtyLogs.
 #include <algorithm>
 
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/commit/log_committer.h"
 
 namespace highwater::engine {
 
@@ -13,7 +13,7 @@ constexpr std::int64_t flush_ms_max = 1'000'000'000'000;  // 31 years; anything 
 }  // namespace
 
 bool LogCommitter::has_too_many_unsynced() const {
-  return commit_.undurable_records() >= store_.settings().flush_messages;
+  return commit_.undurable_records() >= state_.settings.flush_messages;
 }
 
 Offset LogCommitter::committed_end() const {
@@ -22,12 +22,12 @@ Offset LogCommitter::committed_end() const {
 
 io::Future<Result<void, StoreError>> LogCommitter::flush() {
   using Answer = Result<void, StoreError>;
-  if (store_.fenced()) return io::Future<Answer>::ready(std::unexpected(StoreError::fenced));
-  if (store_.is_closed()) return io::Future<Answer>::ready(std::unexpected(StoreError::closed));
-  if (!store_.ready()) return io::Future<Answer>::ready(std::unexpected(StoreError::rolled_back));
-  if (commit_.durable_end() == store_.end()) return io::Future<Answer>::ready({});
+  if (state_.fenced()) return io::Future<Answer>::ready(std::unexpected(StoreError::fenced));
+  if (state_.is_closed()) return io::Future<Answer>::ready(std::unexpected(StoreError::closed));
+  if (!state_.ready()) return io::Future<Answer>::ready(std::unexpected(StoreError::rolled_back));
+  if (commit_.durable_end() == state_.end()) return io::Future<Answer>::ready({});
   auto [promise, future] = reactor_.make_future<Answer>();
-  flushes_.push_back({store_.end(), std::move(promise)});
+  flushes_.push_back({state_.end(), std::move(promise)});
   if (commit_.is_idle()) reactor_.request_turn_end(*this);
   return std::move(future);
 }
@@ -50,12 +50,12 @@ void LogCommitter::fail_flushes(StoreError error, Offset above) {
 
 // One timer runs from the oldest write that no timer has covered. Only a shorter flush.ms replaces it.
 void LogCommitter::schedule_flush() {
-  if (store_.settings().flush_ms > flush_ms_max || syncs_each_write()) return;
-  if (!store_.ready() || !commit_.needs_flush_timer()) return;
-  const Instant due = reactor_.now() + Duration::from_ms(std::max<std::int64_t>(store_.settings().flush_ms, 0));
+  if (state_.settings.flush_ms > flush_ms_max || syncs_each_write()) return;
+  if (!state_.ready() || !commit_.needs_flush_timer()) return;
+  const Instant due = reactor_.now() + Duration::from_ms(std::max<std::int64_t>(state_.settings.flush_ms, 0));
   if (due >= flush_timer_) return;
   flush_timer_ = due;
-  store_.tasks().spawn(flush_at(due));
+  state_.tasks.spawn(flush_at(due));
 }
 
 io::Task<void> LogCommitter::flush_at(Instant due) {

@@ -18,7 +18,7 @@ io::Task<void> pass_ms(StoreProgram& p, std::int64_t ms) {
 }
 
 io::Task<void> append_up_to_the_count(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(2);
   co_await pass_ms(p, 1000);
@@ -39,7 +39,7 @@ TEST_CASE("the record that reaches flush.messages is synced before it may be ack
 }
 
 io::Task<void> append_and_wait_for_timers(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const Offset end : {2, 4}) {
     p.append(1);
@@ -62,7 +62,7 @@ TEST_CASE("flush.ms syncs that long after the oldest unsynced write, and an idle
 }
 
 io::Task<void> tighten_the_flush_settings(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const auto& tight : {flushed_page_cache(1, INT64_MAX), flushed_page_cache(INT64_MAX, 0)}) {
     p.store.configure(flushed_page_cache(INT64_MAX, 3'600'000));
@@ -81,7 +81,7 @@ TEST_CASE("a lower flush.messages or flush.ms covers what is already written") {
 }
 
 io::Task<void> truncate_below_a_timed_flush(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(10);
   co_await pass_ms(p, 2000);

@@ -4,8 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "broker/engine/log/storage/commit/log_committer.h"
+#include "broker/engine/log/storage/commit/log_roll.h"
 #include "broker/engine/log/storage/disk/disk_budget.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_failures.h"
+#include "broker/engine/log/storage/segments/segment_view.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/io/write_back.h"
 
@@ -19,34 +22,34 @@ constexpr std::uint64_t write_back_bytes = std::uint64_t{256} << 10;
 }  // namespace
 
 void LogCommitter::use_journal(const TopicPartition& partition) {
-  const auto found = store_.shared().journals.find(store_.directory().substr(0, store_.directory().rfind('/')));
-  if (found == store_.shared().journals.end()) return;
+  const auto found = state_.shared.journals.find(state_.directory.substr(0, state_.directory.rfind('/')));
+  if (found == state_.shared.journals.end()) return;
   // Logs that grow at the same rate must not all reach a step at once.
-  write_back_phase_ = static_cast<std::uint32_t>(crypto::crc32c(as_bytes(store_.directory())) % write_back_bytes);
+  write_back_phase_ = static_cast<std::uint32_t>(crypto::crc32c(as_bytes(state_.directory)) % write_back_bytes);
   journal_ =
       std::make_unique<JournaledLog>(found->second, partition, [this] { request_sync(log::SyncRequest::journal); });
 }
 
 std::uint64_t LogCommitter::journal_bytes_max() const {
   // A replay raises the recovery point, which must not pass an unsealed segment.
-  if (journal_ == nullptr || store_.roller().has_unsealed() || store_.segments().back()->size > UINT32_MAX) return 0;
+  if (journal_ == nullptr || roller_.has_unsealed() || state_.segments.back()->size > UINT32_MAX) return 0;
   // A copy of the folder would pass for complete without the journal.
-  return commit_.durable_end() == store_.loaded().closed_end ? 0 : journal_append_bytes_max;
+  return commit_.durable_end() == state_.loaded.closed_end ? 0 : journal_append_bytes_max;
 }
 
 // For the kept batches, which reach the log's end.
 JournalEntry LogCommitter::plan_entry() const {
-  const Segment& active = *store_.segments().back();
-  const auto epoch = store_.admission().epochs().latest();
+  const Segment& active = *state_.segments.back();
+  const auto epoch = state_.admission.epochs().latest();
   return {.partition = {},
           .segment = active.base,
           .position = static_cast<std::uint32_t>(active.size - kept_.bytes),
           .leader_epoch = epoch.has_value() ? epoch->epoch : no_epoch,
-          .end = store_.end()};
+          .end = state_.end()};
 }
 
 io::Task<void> LogCommitter::commit_to_journal(JournalEntry entry) {
-  Segment& active = *store_.segments().back();
+  Segment& active = *state_.segments.back();
   HW_CHECK(entry.segment == active.base && entry.position + kept_.bytes == active.written);
   std::vector<Slice> batches;
   batches.reserve(kept_.list.size());
@@ -54,18 +57,18 @@ io::Task<void> LogCommitter::commit_to_journal(JournalEntry entry) {
   kept_ = {};
   const Segment::Pin pin(active);
   const std::uint64_t end_position = active.written;
-  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
+  const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
   const Instant started = reactor_.now();
   auto appended = journal_->append(entry, std::move(batches));
   start_write_ahead();
   const JournalOutcome outcome = co_await std::move(appended);
   if (outcome != JournalOutcome::durable) {
     commit_.end_step();
-    if (outcome == JournalOutcome::failed) store_.fence(journal_->journal().failure());
+    if (outcome == JournalOutcome::failed) failures_.fence(journal_->journal().failure());
     co_return;
   }
-  store_.counters().sync_latency.record(reactor_.now() - started);
-  if (store_.disk().budget != nullptr) store_.disk().budget->sync_times().record(started, reactor_.now());
+  state_.counters.sync_latency.record(reactor_.now() - started);
+  if (state_.disk.budget != nullptr) state_.disk.budget->sync_times().record(started, reactor_.now());
   commit_.on_journaled();
   note_durable();
   write_back(active, entry.position, end_position);
@@ -78,7 +81,7 @@ void LogCommitter::write_back(Segment& segment, std::uint64_t from, std::uint64_
   const std::uint64_t beyond_step = (to + write_back_phase_) % write_back_bytes;
   io::File* const file = segment.log.if_open();
   if (beyond_step >= to - from || file == nullptr) return;
-  ++store_.counters().write_backs;
+  ++state_.counters.write_backs;
   file->start_write_back((to - beyond_step) / io::direct_unit * io::direct_unit);
 }
 
@@ -88,10 +91,10 @@ io::Task<void> LogCommitter::sync_in_background() {
   const bool has_backlog = disk_queue() != nullptr && disk_queue()->has_backlog();
   if (commit_.background_sync() == log::SyncRequest::journal)
     kind = has_backlog ? io::SyncKind::data_in_group : io::SyncKind::data_in_background;
-  const std::uint64_t dirty_bytes = std::min(store_.unsynced_bytes(), write_back_bytes);
+  const std::uint64_t dirty_bytes = std::min(SegmentView(state_).unsynced_bytes(), write_back_bytes);
   io::IoStatus synced;
   {
-    const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
+    const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
     synced = co_await sync_segments(kind);
   }
   if (synced.has_value()) {
@@ -103,16 +106,16 @@ io::Task<void> LogCommitter::sync_in_background() {
     commit_.on_background_sync_failed();
     sync_failed(synced.error());
   }
-  store_.wake_idle_waiters();
+  state_.wake_idle_waiters();
 }
 
 io::Task<void> LogCommitter::end_background_sync() {
-  for (std::size_t i = 0; i < store_.segments().size() && commit_.is_syncing_in_background(); ++i) {
-    io::File* const file = store_.segments()[i]->log.if_open();
-    if (file != nullptr && store_.segments()[i]->synced != store_.segments()[i]->written)
+  for (std::size_t i = 0; i < state_.segments.size() && commit_.is_syncing_in_background(); ++i) {
+    io::File* const file = state_.segments[i]->log.if_open();
+    if (file != nullptr && state_.segments[i]->synced != state_.segments[i]->written)
       file->start_write_back(io::whole_file);
   }
-  while (commit_.is_syncing_in_background()) co_await store_.next_idle_check();
+  while (commit_.is_syncing_in_background()) co_await state_.next_idle_check();
 }
 
 void LogCommitter::note_segments_synced() {
@@ -120,23 +123,23 @@ void LogCommitter::note_segments_synced() {
   if (journal_ == nullptr) return;
   journal_->note_synced();
   // A failed journal may lack the release of an earlier log of this partition, so its directory must go offline.
-  if (store_.ready() && !journal_->journal().failure().empty()) store_.fence(journal_->journal().failure());
+  if (state_.ready() && !journal_->journal().failure().empty()) failures_.fence(journal_->journal().failure());
 }
 
 // Afterwards no replay changes the log's files. A failure fences the log. No other commit may be under way.
 io::Task<io::IoStatus> LogCommitter::leave_journal() {
   if (journal_ == nullptr || !journal_->has_entries()) co_return io::IoStatus{};
-  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
+  const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
   auto done = co_await sync_all();
   if (!done.has_value()) {
     sync_failed(done.error());
     co_return done;
   }
   note_segments_synced();
-  if (store_.is_closed() && journal_->journal().is_stopping()) co_return done;
+  if (state_.is_closed() && journal_->journal().is_stopping()) co_return done;
   const JournalOutcome outcome = co_await journal_->release();
   if (outcome == JournalOutcome::durable) co_return io::IoStatus{};
-  store_.fence(journal_->journal().failure());
+  failures_.fence(journal_->journal().failure());
   co_return std::unexpected(io::IoError::media);
 }
 

@@ -29,7 +29,7 @@ io::Task<void> open_with_journal(StoreProgram& p, Duration age_max = Duration::f
   const JournalOptions options{.bytes = 16 << 20, .age_max = age_max};
   p.shared.journals.try_emplace("", p.reactor, Logger(p.errors, "test"), "", options);
   p.store.use_journal({});
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   co_await commit_one(p);
   co_await pass_ms(p, 500);
@@ -93,15 +93,15 @@ TEST_CASE("small writes become durable while their segment is synced for the jou
   run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
     co_await hang_in_background_sync(p);
     for (int i = 0; i < 3; ++i) co_await commit_one(p);
-    CHECK(p.store.synced_end() == 1);
+    CHECK(p.store.segments().synced_end() == 1);
 
     p.disk.conditions().syncs_hang_under.clear();
     co_await pass_ms(p, 100);
-    CHECK_MESSAGE(p.store.synced_end() == 2, "the sync covers only what was written before it");
-    CHECK(p.store.unsynced_bytes() > 0);
+    CHECK_MESSAGE(p.store.segments().synced_end() == 2, "the sync covers only what was written before it");
+    CHECK(p.store.segments().unsynced_bytes() > 0);
     co_await pass_ms(p, 3000);
-    CHECK(p.store.synced_end() == 5);
-    CHECK(p.store.unsynced_bytes() == 0);
+    CHECK(p.store.segments().synced_end() == 5);
+    CHECK(p.store.segments().unsynced_bytes() == 0);
   });
 }
 
@@ -123,7 +123,7 @@ TEST_CASE("a write that syncs its own segment waits for the sync for the journal
     co_await pass_ms(p, 3000);
     CHECK(p.store.fenced());
     CHECK(p.store.durable_end() == 2);
-    CHECK(p.store.synced_end() == 1);
+    CHECK(p.store.segments().synced_end() == 1);
     CHECK_FALSE(journal_of(p).failure().empty());
   });
 }
@@ -177,7 +177,7 @@ TEST_CASE("the syncs for the journal leave the commit slots and most descriptors
       LogStore& log = logs.emplace_back(LogStore::Deps{p.reactor, shared, p.counters, logger},
                                         fmt::format("/logs/{}", index), configs::TopicSettings{}, p.listener);
       log.use_journal({Uuid{}, index});
-      const auto opened = co_await open_log(log, unclean(0));
+      const auto opened = co_await log.open(unclean(0));
       REQUIRE(opened.has_value());
     }
     co_await commit_to_each(logs);
@@ -190,7 +190,7 @@ TEST_CASE("the syncs for the journal leave the commit slots and most descriptors
     co_await commit_to_each(logs);
     p.disk.conditions().syncs_hang_under.clear();
     co_await pass_ms(p, 6000);
-    for (const LogStore& log : logs) CHECK(log.synced_end() == 3);
+    for (const LogStore& log : logs) CHECK(log.segments().synced_end() == 3);
   });
 }
 
@@ -210,7 +210,7 @@ TEST_CASE("a segment that was closed with unsynced writes is synced later") {
     co_await close_unsynced(p);
     co_await pass_ms(p, 5000);
     CHECK_FALSE(p.store.fenced());
-    CHECK(p.store.synced_end() == 2);
+    CHECK(p.store.segments().synced_end() == 2);
   });
 }
 
@@ -220,10 +220,10 @@ TEST_CASE("a write that is lost while its file is closed fences the log, althoug
     const auto inode = p.disk.open("/log/00000000000000000000.log", io::OpenMode::read_write);
     REQUIRE(inode.has_value());
     const std::vector<Slice> zeros(1, Slice::copy_of(as_bytes(std::string(100, '\0'))));
-    REQUIRE(p.disk.write(**inode, p.store.size_bytes() - 100, zeros).has_value());
+    REQUIRE(p.disk.write(**inode, p.store.segments().size_bytes() - 100, zeros).has_value());
     co_await pass_ms(p, 5000);
     CHECK(p.store.fenced());
-    CHECK(p.store.synced_end() == 1);
+    CHECK(p.store.segments().synced_end() == 1);
     CHECK_FALSE(journal_of(p).failure().empty());
   });
 }
@@ -232,9 +232,9 @@ TEST_CASE("journalled bytes are written back once for each 256 KiB, without a sy
   run_in_one_segment([](StoreProgram& p) -> io::Task<void> {
     co_await open_with_journal(p);
     const std::uint64_t syncs = p.counters.syncs;
-    const std::uint64_t begin = p.store.size_bytes();
+    const std::uint64_t begin = p.store.segments().size_bytes();
     const std::uint64_t write_backs = p.counters.write_backs;
-    while (p.store.size_bytes() - begin < (2 << 20)) co_await commit_one(p, 10'000);
+    while (p.store.segments().size_bytes() - begin < (2 << 20)) co_await commit_one(p, 10'000);
     CHECK(p.counters.write_backs - write_backs == 8);
     CHECK(p.counters.syncs == syncs);
   });

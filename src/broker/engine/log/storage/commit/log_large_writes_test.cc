@@ -18,7 +18,7 @@ configs::TopicSettings segments_of(std::int32_t bytes) {
 
 io::Task<void> open_for_large_writes(StoreProgram& p) {
   p.shared.large_write_bytes = 16 << 10;
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
 }
 
@@ -79,7 +79,7 @@ TEST_CASE("what is appended during a sync leaves with one write after it") {
         auto flushed = co_await p.store.flush();
         CHECK(flushed.has_value());
         CHECK(p.counters.writes == 3);
-        CHECK(p.disk.content("/log/00000000000000000000.log")->size() == p.store.size_bytes());
+        CHECK(p.disk.content("/log/00000000000000000000.log")->size() == p.store.segments().size_bytes());
       },
       segments_of(8 << 20));
 }

@@ -9,17 +9,21 @@
 #include <cstdint>
 #include <optional>
 
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/segments/segment.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "common/io/task.h"
 
 namespace highwater::engine {
 
-class LogStore;
+class LogCommitter;
+class LogFailures;
+class SegmentExtents;
 
 class LogRoller {
  public:
-  explicit LogRoller(LogStore& store) : store_(store) {}
+  LogRoller(LogState& state, LogCommitter& committer, SegmentExtents& extents, LogFailures& failures)
+      : state_(state), committer_(committer), extents_(extents), failures_(failures) {}
   ~LogRoller();
   LogRoller(const LogRoller&) = delete;
   LogRoller& operator=(const LogRoller&) = delete;
@@ -28,6 +32,8 @@ class LogRoller {
   void on_opened(Offset recovery_point);
   Offset claim_recovery_point() const;
 
+  // Adds an empty segment at the end of the list, without a file.
+  void add_segment(Offset base);
   // Before the batch is appended.
   void roll_if_due(const log::BatchFacts& facts);
   // In memory only.
@@ -46,7 +52,6 @@ class LogRoller {
 
   // While nothing is appended.
   io::Task<Slice> encode_producers();
-  std::int64_t segment_ms() const;
 
  private:
   // The producers as they were when the segment was begun, on their way into its start_snapshot.
@@ -55,6 +60,7 @@ class LogRoller {
     log::SnapshotDraft draft;
   };
 
+  std::int64_t segment_ms() const;
   bool step_snapshot();
   std::size_t count_unsealed() const;
   Segment* next_to_seal(Offset limit = no_offset) const;
@@ -64,7 +70,10 @@ class LogRoller {
   io::Task<io::IoStatus> seal(Segment& segment);
   io::Task<io::IoStatus> save_snapshot(Segment& segment);
 
-  LogStore& store_;
+  LogState& state_;
+  LogCommitter& committer_;
+  SegmentExtents& extents_;
+  LogFailures& failures_;
   std::optional<Drafting> drafting_;          // never for a segment that has a file
   mutable Offset claimed_point_ = INT64_MAX;  // no stored recovery point is higher
   std::uint32_t created_files_ = 0;

@@ -34,9 +34,9 @@ bool has_file(StoreProgram& p, Offset base, std::string_view kind) {
 io::Task<void> open_as_partition(StoreProgram& p, Offset recovery_point = 0) {
   p.store.seal_in_background();
   const OpenPlan plan{.recovery_point = recovery_point, .finds_losses = true};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE_MESSAGE(opened.has_value(), opened.error().text);
-  co_await distrust_files(p.store, plan);
+  co_await p.store.distrust_files(plan);
 }
 
 io::Task<void> wait_for_commit(StoreProgram& p) {
@@ -63,8 +63,8 @@ io::Task<void> fill_first_segment(StoreProgram& p) {
 io::Task<void> roll_without_sealing(StoreProgram& p) {
   co_await fill_first_segment(p);
   (void)co_await append_one(p);
-  REQUIRE(p.store.segment_count() == 2);
-  REQUIRE(p.store.sealed_end() == 0);
+  REQUIRE(p.store.segments().count() == 2);
+  REQUIRE(p.store.segments().sealed_end() == 0);
 }
 
 TEST_CASE("a roll adds two syncs to a journalled append, and the journal is used again after the sealing") {
@@ -78,11 +78,11 @@ TEST_CASE("a roll adds two syncs to a journalled append, and the journal is used
     REQUIRE(entries > 0);
     const auto with_roll = co_await append_one(p);
     CHECK(with_roll <= 3);
-    REQUIRE(p.store.sealed_end() == 0);
+    REQUIRE(p.store.segments().sealed_end() == 0);
     const auto while_sealing = co_await append_one(p);
     CHECK(while_sealing == 1);
     CHECK(journal.counters().entries == entries);
-    while (p.store.sealed_end() == 0) co_await wait_us(p, 1000);
+    while (p.store.segments().sealed_end() == 0) co_await wait_us(p, 1000);
     (void)co_await append_one(p);
     CHECK(journal.counters().entries == entries + 1);
   };
@@ -103,7 +103,7 @@ TEST_CASE("with page-cache durability a roll waits for no sync, until eight segm
     co_await check_all(p, 0, 45);
     p.disk.conditions().syncs_hang_under.clear();
     while (p.store.claim_recovery_point() < 45) co_await wait_us(p, 1000);
-    CHECK(p.store.sealed_end() == 45);
+    CHECK(p.store.segments().sealed_end() == 45);
   };
   Box box;
   run(box.machine, script, rolling(Durability::page_cache));
@@ -131,15 +131,17 @@ TEST_CASE("an unsealed segment holds back the recovery point, uploads, compactio
   run(box.machine, [](StoreProgram& p) -> io::Task<void> {
     co_await roll_without_sealing(p);
     CHECK(p.store.claim_recovery_point() < 5);
-    CHECK_FALSE(p.store.closed_segment_at(0).has_value());
+    CHECK_FALSE(p.store.segments().closed_at(0).has_value());
     const log::CompactionRules rules;
     const auto closed = co_await p.store.find_closed(rules, 0);
     CHECK(closed->segments.empty());
     REQUIRE(p.store.move_start(5).has_value());
-    CHECK_FALSE(p.store.has_segments_below_start());
-    while (p.store.sealed_end() == 0) co_await wait_us(p, 1000);
+    co_await p.store.remove_below_start();
+    CHECK(p.store.first_segment_base() == 0);
+    while (p.store.segments().sealed_end() == 0) co_await wait_us(p, 1000);
     CHECK(p.store.claim_recovery_point() == 6);
-    CHECK(p.store.has_segments_below_start());
+    co_await p.store.remove_below_start();
+    CHECK(p.store.first_segment_base() == 5);
   });
 }
 
@@ -150,7 +152,7 @@ TEST_CASE("a segment that ends at a claimed recovery point is sealed before the 
     REQUIRE(p.store.claim_recovery_point() == 5);
     p.append(1);
     while (!has_file(p, 5, suffix::log)) co_await wait_us(p, 1000);
-    CHECK(p.store.sealed_end() == 5);
+    CHECK(p.store.segments().sealed_end() == 5);
   });
 }
 
@@ -179,7 +181,7 @@ TEST_CASE("a truncation, a close and the removal of a log wait for the sealing")
     const auto cut = co_await p.store.truncate_to(3);
     CHECK(cut.has_value());
     co_await wait_us(p, 3'000'000);
-    CHECK(p.store.sealed_end() == 0);
+    CHECK(p.store.segments().sealed_end() == 0);
     CHECK_FALSE(has_file(p, 5, suffix::snapshot));
   };
   const Script closes = [](StoreProgram& p) -> io::Task<void> {
@@ -204,7 +206,7 @@ io::Task<void> seal_on_full_disk(StoreProgram& p) {
   co_await roll_without_sealing(p);
   p.disk.conditions().full_under = "/log";
   co_await wait_us(p, 3'000'000);
-  REQUIRE(p.store.sealed_end() == 0);
+  REQUIRE(p.store.segments().sealed_end() == 0);
   CHECK(p.store.ready());
 }
 
@@ -212,7 +214,7 @@ TEST_CASE("sealing that finds no space is repeated, and a log is not closed clea
   const Script frees = [](StoreProgram& p) -> io::Task<void> {
     co_await seal_on_full_disk(p);
     p.disk.conditions().full_under.clear();
-    while (p.store.sealed_end() == 0) co_await wait_us(p, 1000);
+    while (p.store.segments().sealed_end() == 0) co_await wait_us(p, 1000);
   };
   const Script closes = [](StoreProgram& p) -> io::Task<void> {
     co_await seal_on_full_disk(p);
@@ -260,7 +262,7 @@ io::Task<void> check_recovered(StoreProgram& p, Promised& promised) {
   co_await open_as_partition(p, promised.recovery_point);
   const Offset end = p.store.end();
   REQUIRE(end >= promised.end);
-  for (Offset base = 0; base < p.store.sealed_end(); base += 3) {
+  for (Offset base = 0; base < p.store.segments().sealed_end(); base += 3) {
     CHECK(has_file(p, base, suffix::index));
     CHECK(has_file(p, base, suffix::time_index));
     CHECK(has_file(p, base + 3, suffix::snapshot));
@@ -268,7 +270,7 @@ io::Task<void> check_recovered(StoreProgram& p, Promised& promised) {
   co_await check_all(p, 0, end);
   CHECK(std::ssize(p.store.aborted_between(0, end)) == end / 3);
   for (Offset at = 0; at < end; ++at) CHECK(p.store.admission().epochs().epoch_at(at) == at / 3);
-  CHECK(p.store.contradicted_segments().empty());
+  CHECK(p.store.editor().contradicted().empty());
   CHECK(p.errors.lines.empty());
   promised = {end, p.store.claim_recovery_point()};
 }
@@ -354,7 +356,7 @@ TEST_CASE("a segment that is lost before it was sealed is noticed") {
     REQUIRE(box.machine.disk().erase(join_path("/log", offset_file_name(10, kind))));
   run(box.machine, [](StoreProgram& p) -> io::Task<void> {
     const OpenPlan plan{.recovery_point = 10, .finds_losses = true};
-    const auto opened = co_await open_log(p.store, plan);
+    const auto opened = co_await p.store.open(plan);
     REQUIRE_FALSE(opened.has_value());
     CHECK(opened.error().refused_for == recovery::Cause::gap);
   });

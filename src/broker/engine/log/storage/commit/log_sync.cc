@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/engine/log/storage/commit/log_committer.h"
+#include "broker/engine/log/storage/commit/log_roll.h"
 #include "broker/engine/log/storage/disk/disk_budget.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_failures.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "common/foundation/base/planted.h"
 
@@ -20,13 +22,13 @@ void LogCommitter::request_sync(log::SyncRequest request) {
 }
 
 void LogCommitter::sync_failed(IoError error) {
-  store_.fence(fmt::format("syncing {} failed: {}", store_.directory(), io::io_error_text(error)));
+  failures_.fence(fmt::format("syncing {} failed: {}", state_.directory, io::io_error_text(error)));
 }
 
 // It releases the caller's slot.
 io::Task<void> LogCommitter::sync_written() {
   start_write_ahead();
-  const DiskActivity::Operation operation(store_.disk(), DiskActivity::Operation::Kind::sync);
+  const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
   const IoStatus synced = co_await sync_all();
   slots_.release();
   if (synced.has_value()) {
@@ -42,7 +44,7 @@ io::Task<void> LogCommitter::sync_written() {
 io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kind) {
   if (segment.synced == segment.written) co_return IoStatus{};
   const Segment::Pin pin(segment);
-  auto file = co_await store_.use_patiently(segment.log);
+  auto file = co_await use_with_retry(state_.reactor, segment.log);
   if (!file.has_value()) co_return std::unexpected(file.error());
   const std::uint64_t covered = segment.written;
   const Instant started = reactor_.now();
@@ -59,12 +61,12 @@ io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kin
     const auto valid = co_await scanner.check(offsets_within(segment.base, INT64_MAX));
     if (!valid.has_value() || valid->fault.has_value()) co_return std::unexpected(IoError::media);
   }
-  ++store_.counters().syncs;
-  if (is_in_round) ++store_.counters().group_syncs;
-  ++store_.disk().progress;
-  store_.counters().sync_latency.record(reactor_.now() - started);
+  ++state_.counters.syncs;
+  if (is_in_round) ++state_.counters.group_syncs;
+  ++state_.disk.progress;
+  state_.counters.sync_latency.record(reactor_.now() - started);
   const bool is_awaited = syncs_each_write() && !commit_.is_syncing_in_background();
-  if (is_awaited && store_.disk().budget != nullptr) store_.disk().budget->sync_times().record(started, reactor_.now());
+  if (is_awaited && state_.disk.budget != nullptr) state_.disk.budget->sync_times().record(started, reactor_.now());
   segment.synced = std::max(segment.synced, covered);
   co_return IoStatus{};
 }
@@ -72,15 +74,15 @@ io::Task<IoStatus> LogCommitter::sync_segment(Segment& segment, io::SyncKind kin
 // Of two syncs of a file at once only one may hear of a failure, and a sync after a failure proves nothing.
 io::Task<IoStatus> LogCommitter::sync_all() {
   co_await end_background_sync();
-  if (store_.fenced()) co_return std::unexpected(IoError::media);
+  if (state_.fenced()) co_return std::unexpected(IoError::media);
   const io::SyncKind kind = ticket_ != nullptr ? io::SyncKind::data_in_group : io::SyncKind::data;
   auto synced = co_await sync_segments(kind);
   co_return synced;
 }
 
 io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
-  for (std::size_t i = 0; i < store_.segments().size();) {
-    Segment& segment = *store_.segments()[i];
+  for (std::size_t i = 0; i < state_.segments.size();) {
+    Segment& segment = *state_.segments[i];
     if (!segment.on_disk || segment.synced == segment.written) {
       ++i;
       continue;
@@ -88,11 +90,11 @@ io::Task<IoStatus> LogCommitter::sync_segments(io::SyncKind kind) {
     const Offset base = segment.base;
     auto synced = co_await sync_segment(segment, kind);
     if (!synced.has_value()) co_return synced;
-    i = store_.number_after(base);
+    i = state_.number_after(base);
   }
-  auto named = co_await store_.roller().sync_names();
+  auto named = co_await roller_.sync_names();
   // A lack of descriptors says nothing about the folder, and each attempt waits for one.
-  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await store_.roller().sync_names();
+  while (!named.has_value() && named.error() == IoError::too_many_files) named = co_await roller_.sync_names();
   co_return named;
 }
 
@@ -109,21 +111,21 @@ io::Task<IoStatus> LogCommitter::sync_before_roll() {
 }
 
 void LogCommitter::sync_sealed_later() {
-  if (!std::exchange(is_syncing_sealed_, true)) store_.tasks().spawn(sync_sealed());
+  if (!std::exchange(is_syncing_sealed_, true)) state_.tasks.spawn(sync_sealed());
 }
 
 // Page-cache durability: a rolled segment is synced behind the back of the appends, oldest first, and the recovery
 // point follows (UnifiedLog.roll schedules the same).
 io::Task<void> LogCommitter::sync_sealed() {
-  for (bool again = true; again && store_.ready();) {
+  for (bool again = true; again && state_.ready();) {
     again = false;
-    for (std::size_t i = 0; i + 1 < store_.segments().size(); ++i) {
-      Segment& segment = *store_.segments()[i];
+    for (std::size_t i = 0; i + 1 < state_.segments.size(); ++i) {
+      Segment& segment = *state_.segments[i];
       if (!segment.sealed || segment.synced == segment.written) continue;
-      const Offset next_base = store_.segments()[i + 1]->base;
+      const Offset next_base = state_.segments[i + 1]->base;
       auto synced = co_await sync_segment(segment);
       if (!synced.has_value()) {
-        store_.fence(fmt::format("syncing {} failed: {}", segment.log.path(), io::io_error_text(synced.error())));
+        failures_.fence(fmt::format("syncing {} failed: {}", segment.log.path(), io::io_error_text(synced.error())));
         break;
       }
       // Compaction may have left a gap before the next one, which perhaps is not in its file yet.
@@ -133,14 +135,14 @@ io::Task<void> LogCommitter::sync_sealed() {
     }
   }
   is_syncing_sealed_ = false;
-  store_.wake_idle_waiters();
+  state_.wake_idle_waiters();
 }
 
 io::Task<void> LogCommitter::sync_behind() {
-  if (!store_.ready() || syncs_each_write()) co_return;
+  if (!state_.ready() || syncs_each_write()) co_return;
   const Offset covered = commit_.written_end();
   auto synced = co_await sync_all();
-  if (!store_.ready()) co_return;
+  if (!state_.ready()) co_return;
   if (synced.has_value()) {
     commit_.on_synced_behind(covered);
   } else {

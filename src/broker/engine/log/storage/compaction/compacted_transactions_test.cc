@@ -113,7 +113,7 @@ io::Task<void> compact(StoreProgram& p) {
   Unhurried guide;
   // Often too small for all keys.
   const auto table = static_cast<std::uint64_t>(p.reactor.random().between(100, 400));
-  CompactionPass pass(p.store, guide, {dirty, {.bytes = table}});
+  CompactionPass pass = p.store.compaction_pass(guide, {dirty, {.bytes = table}});
   const CompactionPass::Report report = co_await pass.run();
   REQUIRE(report.end == CompactionPass::End::done);
   REQUIRE(report.cleaned_to > dirty.begin);
@@ -165,7 +165,7 @@ io::Task<Seen> read_committed(StoreProgram& p, Offset from, Offset upper) {
 
 io::Task<void> check(StoreProgram& p) {
   const Offset end = p.store.end();
-  p.store.admission().mutable_producers().on_high_watermark(end);
+  p.store.on_high_watermark(end);
   const Offset stable = told->stable_end(end);
   REQUIRE(p.store.admission().last_stable_offset(end) == stable);
   const Seen seen = co_await read_committed(p, 0, stable);
@@ -224,7 +224,7 @@ io::Task<void> step(StoreProgram& p) {
 template <bool was_closed, bool is_closed>
 io::Task<void> live(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = was_closed};
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   co_await check(p);
   for (int i = 0; i < steps_of_life; ++i) {

@@ -7,9 +7,14 @@
 #include <optional>
 #include <utility>
 
+#include "broker/engine/log/storage/compaction/log_replace.h"
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/files/write_steps.h"
+#include "broker/engine/log/storage/log_failures.h"
+#include "broker/engine/log/storage/reading/log_lookup.h"
+#include "broker/engine/log/storage/reading/log_read.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
+#include "broker/engine/log/storage/transactions/txn_index_check.h"
 #include "common/io/on_worker.h"
 
 namespace highwater::engine {
@@ -166,13 +171,18 @@ struct CompactionPass::Output {
   WallTime modified;                            // when the last of the old files was
 };
 
-CompactionPass::CompactionPass(LogStore& store, CompactionGuide& guide, const Terms& terms)
-    : store_(store),
-      reactor_(store.reactor()),
+CompactionPass::CompactionPass(Deps deps, CompactionGuide& guide, const Terms& terms)
+    : state_(deps.state),
+      reader_(deps.reader),
+      times_(deps.times),
+      replacer_(deps.replacer),
+      txn_index_check_(deps.txn_index_check),
+      failures_(deps.failures),
+      reactor_(state_.reactor),
       guide_(guide),
-      pacer_(reactor_, store.disk()),
+      pacer_(reactor_, state_.disk),
       terms_(terms),
-      cuts_(store.cuts()),
+      cuts_(state_.cuts),
       work_(std::make_shared<Work>()) {}
 
 bool CompactionPass::stop(End why, std::string trouble) {
@@ -183,22 +193,22 @@ bool CompactionPass::stop(End why, std::string trouble) {
 
 // Of a log that was cut meanwhile nothing can be told.
 bool CompactionPass::failed(const std::string& what, IoError error) {
-  if (cuts_ != store_.cuts() || !store_.ready()) return stop(End::cut_short);
+  if (cuts_ != state_.cuts || !state_.ready()) return stop(End::cut_short);
   if (error == IoError::no_space || error == IoError::too_many_files) return stop(End::no_room);
-  store_.fence(fmt::format("compacting {} failed: {}", what, io::io_error_text(error)));
+  failures_.fence(fmt::format("compacting {} failed: {}", what, io::io_error_text(error)));
   return stop(End::fenced);
 }
 
 // A block that cannot be read is damage, which is repaired.
 bool CompactionPass::read_failed(const Segment& segment, IoError error) {
-  if (error != IoError::media || cuts_ != store_.cuts() || !store_.ready()) return failed(segment.log.path(), error);
+  if (error != IoError::media || cuts_ != state_.cuts || !state_.ready()) return failed(segment.log.path(), error);
   return stop(End::unreadable, fmt::format("{} cannot be read: {}", segment.log.path(), io::io_error_text(error)));
 }
 
 // What was appended during the pass counts too, or a slow pass would never notice that it falls behind.
 double CompactionPass::urgency() const {
   std::uint64_t dirty_bytes = terms_.dirty.dirty_bytes;
-  for (auto at = store_.segments().rbegin(); at != store_.segments().rend() && (*at)->base >= terms_.dirty.end; ++at)
+  for (auto at = state_.segments.rbegin(); at != state_.segments.rend() && (*at)->base >= terms_.dirty.end; ++at)
     dirty_bytes += (*at)->size;
   return log::compaction_urgency(terms_.dirty.clean_bytes, dirty_bytes);
 }
@@ -206,25 +216,25 @@ double CompactionPass::urgency() const {
 io::Task<bool> CompactionPass::go_on(std::uint64_t bytes) {
   co_await pacer_.pause(urgency());
   const bool may = co_await guide_.after(bytes);
-  if (may && store_.ready() && cuts_ == store_.cuts()) co_return true;
+  if (may && state_.ready() && cuts_ == state_.cuts) co_return true;
   co_return stop(End::cut_short);
 }
 
 Segment* CompactionPass::find(Offset base) {
-  Segment* segment = store_.segment_at(base);
+  Segment* segment = state_.segment_at(base);
   return segment->base == base ? segment : nullptr;
 }
 
 void CompactionPass::expect_aborted(Offset from, Offset end) {
-  work_->sieve->expect_aborted(as_txns(store_.aborted_between(from, end)));
+  work_->sieve->expect_aborted(as_txns(state_.aborted_between(from, end)));
 }
 
 io::Task<CompactionPass::Report> CompactionPass::run() {
-  work_->terms = {terms_.dirty.begin, terms_.dirty.end, store_.settings().delete_retention_ms, reactor_.wall_now(),
+  work_->terms = {terms_.dirty.begin, terms_.dirty.end, state_.settings.delete_retention_ms, reactor_.wall_now(),
                   reactor_.expiry_now()};
-  report_.record_bytes_max = store_.settings().max_decompressed_message_bytes;
+  report_.record_bytes_max = state_.settings.max_decompressed_message_bytes;
   work_->terms.record_bytes_max = static_cast<std::size_t>(report_.record_bytes_max);
-  work_->log_start = store_.start();
+  work_->log_start = state_.start();
   work_->limits = terms_.table;
   work_->keys_max = static_cast<std::uint64_t>(terms_.dirty.end - terms_.dirty.begin);
   work_->seed = reactor_.random().next();
@@ -235,14 +245,14 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
     sieve.end_keys();
     Segments segments;
     Offset end = terms_.dirty.end;
-    for (const auto& segment : store_.segments()) {
+    for (const auto& segment : state_.segments) {
       if (segment->base >= sieve.known_end()) {
         end = std::min(end, segment->base);
         break;
       }
       segments.push_back({.base = segment->base, .size_bytes = segment->size});
     }
-    const auto bytes_max = static_cast<std::uint64_t>(store_.settings().segment_bytes);
+    const auto bytes_max = static_cast<std::uint64_t>(state_.settings.segment_bytes);
     std::size_t first = 0;
     for (const std::size_t count : log::group_segments(segments, end, bytes_max)) {
       const std::size_t past = first + count;
@@ -256,7 +266,7 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
     report_.utilization = sieve.keys().utilization();
   }
   co_await io::on_worker(reactor_, work_, &Work::end);  // large memory goes where it came from
-  if (goes_on && cuts_ == store_.cuts()) report_.end = End::done;
+  if (goes_on && cuts_ == state_.cuts) report_.end = End::done;
   co_return std::move(report_);
 }
 
@@ -264,8 +274,8 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
 
 io::Task<bool> CompactionPass::note_keys() {
   expect_aborted(terms_.dirty.begin, terms_.dirty.end);
-  for (Segment* at = store_.segment_at(terms_.dirty.begin); at != nullptr && at->base < terms_.dirty.end;) {
-    const Segment* next = store_.segment_after(at->base);
+  for (Segment* at = state_.segment_at(terms_.dirty.begin); at != nullptr && at->base < terms_.dirty.end;) {
+    const Segment* next = state_.segment_after(at->base);
     const Offset end = next == nullptr ? terms_.dirty.end : next->base;
     work_->next_offset = at->base;
     work_->segment_end = next == nullptr ? INT64_MAX : next->base;
@@ -273,7 +283,7 @@ io::Task<bool> CompactionPass::note_keys() {
     if (!goes_on) co_return false;
     if (work_->is_full) break;
     work_->sieve->cover(end);
-    at = store_.segment_at(end);
+    at = state_.segment_at(end);
   }
   co_return true;
 }
@@ -281,7 +291,7 @@ io::Task<bool> CompactionPass::note_keys() {
 void CompactionPass::take_window(const SegmentScanner& scanner, const std::vector<records::RawBatch>& batches) {
   work_->window = scanner.window();
   work_->batches.clear();
-  const log::ProducerTable& producers = store_.admission().producers();
+  const log::ProducerTable& producers = state_.admission.producers();
   for (const records::RawBatch& raw : batches) {
     Work::Batch batch{raw};
     if (raw.has_header() && raw.view().has_producer_id()) {
@@ -299,14 +309,13 @@ void CompactionPass::take_window(const SegmentScanner& scanner, const std::vecto
 // With a wrong transaction index, aborted records would overwrite committed ones, or committed ones be removed. Any
 // earlier entry whose marker is gone would do that, so the check begins with the log.
 io::Task<bool> CompactionPass::check_transactions() {
-  TxnIndexCheck& indexes = store_.txn_index_check();
   for (const Work::Batch& batch : work_->batches) {
     if (!batch.raw.has_header() || !batch.raw.view().is_transactional()) continue;
     const Offset base = batch.raw.first_field();
-    if (base < 0 || base >= store_.written_end()) break;  // the worker reports it
-    const auto checked_end = [&] { return indexes.checked_until(store_.first_segment_base()); };
+    if (base < 0 || base >= state_.written_end()) break;  // the worker reports it
+    const auto checked_end = [&] { return txn_index_check_.checked_until(state_.first_segment_base()); };
     while (checked_end() <= base) {
-      const auto checked = co_await indexes.check(checked_end(), reactor_.now() + check_step);
+      const auto checked = co_await txn_index_check_.check(checked_end(), reactor_.now() + check_step);
       if (checked.damaged_segment != no_offset)
         co_return stop(End::unreadable,
                        fmt::format("{} cannot be read, so the transactions at offset {} cannot be checked",
@@ -315,7 +324,7 @@ io::Task<bool> CompactionPass::check_transactions() {
       if (!goes_on) co_return false;
     }
   }
-  co_return cuts_ == store_.cuts() || stop(End::cut_short);
+  co_return cuts_ == state_.cuts || stop(End::cut_short);
 }
 
 namespace {
@@ -335,7 +344,7 @@ std::uint64_t bytes_of(const std::vector<records::RawBatch>& batches) {
 
 // After the last window. What the worker found in one is told with its place in the file.
 bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner) {
-  if (cuts_ != store_.cuts()) return stop(End::cut_short);
+  if (cuts_ != state_.cuts) return stop(End::cut_short);
   std::string trouble;
   if (work_->trouble.has_value()) {
     const std::uint64_t window_start = scanner.batch_position() - work_->batches.back().raw.position;
@@ -350,9 +359,9 @@ bool CompactionPass::ended_well(Segment& segment, const SegmentScanner& scanner)
 
 io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
   const Segment::Pin pin(segment);
-  auto loaded = co_await store_.reader().load_indexes(segment);
+  auto loaded = co_await reader_.load_indexes(segment);
   if (!loaded.has_value()) co_return read_failed(segment, loaded.error());
-  const auto start = co_await store_.reader().look_up(segment, terms_.dirty.begin);
+  const auto start = co_await reader_.look_up(segment, terms_.dirty.begin);
   if (!start.has_value()) co_return read_failed(segment, start.error());
   pacer_.begin_reading(segment.log.if_open(), segment.written);
   SegmentScanner scanner(reactor_, segment.log, start->position, segment.written, scan_window_bytes,
@@ -380,8 +389,8 @@ io::Task<bool> CompactionPass::note_keys_of(Segment& segment) {
 io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment> group, Offset end) {
   const Offset base = group.front().base;
   Output output;
-  output.segment = std::make_unique<Segment>(Segment::Deps{store_.shared().files, store_.shared().indexes},
-                                             store_.directory(), base, reactor_.wall_now());
+  output.segment = std::make_unique<Segment>(Segment::Deps{state_.shared.files, state_.shared.indexes},
+                                             state_.directory, base, reactor_.wall_now());
   output.segment->indexes_are_loaded(Segment::Eviction::never);
   output.end = base;
   if (group.size() == 1) output.same = find(base);
@@ -393,7 +402,7 @@ io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment>
   if (!goes_on) {
     if (output.writing.has_value()) (void)co_await std::move(*output.writing);
     output.file.reset();
-    co_await store_.replacer().remove_cleaned(base);
+    co_await replacer_.remove_cleaned(base);
     co_return false;
   }
   SegmentReplacer::Replacement fresh;
@@ -402,14 +411,14 @@ io::Task<bool> CompactionPass::compact_group(std::span<const log::ClosedSegment>
   fresh.file = std::move(output.file);
   fresh.covered_end = output.end;
   fresh.cuts = cuts_;
-  const bool replaced = co_await store_.replacer().replace_segments(std::move(fresh));
-  if (!replaced) co_return stop(store_.fenced() ? End::fenced : End::cut_short);
+  const bool replaced = co_await replacer_.replace_segments(std::move(fresh));
+  if (!replaced) co_return stop(state_.fenced() ? End::fenced : End::cut_short);
   co_return true;
 }
 
 io::Task<bool> CompactionPass::open(Output& output) {
   std::string path = output.segment->path(suffix::log).append(suffix::cleaned);
-  auto file = co_await store_.shared().files.open(path, io::OpenMode::create_truncate);
+  auto file = co_await state_.shared.files.open(path, io::OpenMode::create_truncate);
   if (!file.has_value()) co_return failed(path, file.error());
   output.file = std::move(*file);
   // Nobody has asked for the new segment yet: it should not displace from the page cache what consumers read.
@@ -431,11 +440,11 @@ io::Task<bool> CompactionPass::sift_all(std::span<const log::ClosedSegment> grou
 
 io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output& output) {
   const Segment::Pin pin(segment);
-  auto modified = co_await store_.times().modified_at(segment);
+  auto modified = co_await times_.modified_at(segment);
   if (!modified.has_value()) co_return failed(segment.log.path(), modified.error());
   output.modified = *modified;
   expect_aborted(segment.base, end);
-  const Segment* next = store_.segment_after(segment.base);
+  const Segment* next = state_.segment_after(segment.base);
   work_->next_offset = segment.base;
   work_->segment_end = next == nullptr ? INT64_MAX : next->base;
   pacer_.begin_reading(segment.log.if_open(), segment.written);
@@ -462,7 +471,7 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
   }
   if (!ended_well(segment, scanner)) co_return false;
   // The new segment would hide the loss.
-  const bool ends_early = work_->next_offset < work_->segment_end && work_->segment_end > store_.start();
+  const bool ends_early = work_->next_offset < work_->segment_end && work_->segment_end > state_.start();
   if (segment.extent == Segment::Extent::changed || (segment.extent == Segment::Extent::unknown && ends_early))
     co_return stop(End::damaged, fmt::format("batches are missing from {}", segment.log.path()));
   co_return true;
@@ -472,7 +481,7 @@ io::Task<bool> CompactionPass::sift_segment(Segment& segment, Offset end, Output
 io::Task<bool> CompactionPass::write(Output& output) {
   Segment& segment = *output.segment;
   for (const log::BatchFacts& batch : work_->kept) {
-    segment.note(batch, store_.segment_rules());
+    segment.note(batch, state_.segment_rules());
     output.end = batch.last_offset + 1;
   }
   work_->kept.clear();
@@ -533,9 +542,9 @@ io::Task<bool> CompactionPass::copy_same(Output& output) {
   bool goes_on = co_await open(output);
   for (std::uint64_t position = 0; goes_on && position < output.segment->size;) {
     const auto length = std::min<std::uint64_t>(SegmentScanner::window_bytes, output.segment->size - position);
-    auto bytes = co_await store_.reader().read_bytes(old, position, static_cast<std::size_t>(length));
+    auto bytes = co_await reader_.read_bytes(old, position, static_cast<std::size_t>(length));
     if (!bytes.has_value()) co_return read_failed(old, bytes.error());
-    if (bytes->size() != length && cuts_ != store_.cuts()) co_return stop(End::cut_short);
+    if (bytes->size() != length && cuts_ != state_.cuts) co_return stop(End::cut_short);
     if (bytes->size() != length)
       co_return stop(End::damaged, fmt::format("{} ends at byte {}", old.log.path(), position + bytes->size()));
     work_->pieces.push_back(std::move(*bytes));
@@ -557,7 +566,7 @@ io::Task<bool> CompactionPass::finish(Output& output) {
   if (goes_on) goes_on = co_await end_write(output);
   if (!goes_on) co_return false;
   segment.finish_times();
-  OpenFiles& files = store_.shared().files;
+  OpenFiles& files = state_.shared.files;
   const auto cleaned = [&segment](std::string_view kind) { return segment.path(kind).append(suffix::cleaned); };
   // Retention uses this time where records have no timestamps. If it cannot be set, the file is kept longer, no more.
   (void)co_await output.file->set_modified(output.modified);

@@ -14,12 +14,18 @@
 #include <vector>
 
 #include "broker/engine/log/storage/compaction/compaction_pacer.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/compaction_choice.h"
 #include "broker/machines/log/record_sieve.h"
 
 namespace highwater::engine {
+
+class LogFailures;
+class LogReader;
+class SegmentReplacer;
+class TimeLookup;
+class TxnIndexCheck;
 
 // Who says how fast a pass may go, and whether.
 class CompactionGuide {
@@ -56,7 +62,16 @@ class CompactionPass {
     log::NewestOffsets::Limits table;
   };
 
-  CompactionPass(LogStore& store, CompactionGuide& guide, const Terms& terms);
+  struct Deps {
+    const LogState& state;
+    LogReader& reader;
+    TimeLookup& times;
+    SegmentReplacer& replacer;
+    TxnIndexCheck& txn_index_check;
+    LogFailures& failures;
+  };
+  // See LogStore::compaction_pass().
+  CompactionPass(Deps deps, CompactionGuide& guide, const Terms& terms);
 
   io::Task<Report> run();
 
@@ -88,7 +103,12 @@ class CompactionPass {
   bool stop(End why, std::string trouble = {});
   bool failed(const std::string& what, io::IoError error);
 
-  LogStore& store_;
+  const LogState& state_;
+  LogReader& reader_;
+  TimeLookup& times_;
+  SegmentReplacer& replacer_;
+  TxnIndexCheck& txn_index_check_;
+  LogFailures& failures_;
   io::Reactor& reactor_;
   CompactionGuide& guide_;
   CompactionPacer pacer_;

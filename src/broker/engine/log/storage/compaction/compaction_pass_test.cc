@@ -68,7 +68,8 @@ io::Task<CompactionPass::Report> compact(StoreProgram& p, Offset from = 0, int s
   log.closed = closed->segments;
   Unhurried guide;
   guide.stop_after(steps);
-  CompactionPass pass(p.store, guide, {log::find_dirty(log, rules, p.reactor.wall_now()), {.bytes = 1 << 20}});
+  CompactionPass pass =
+      p.store.compaction_pass(guide, {log::find_dirty(log, rules, p.reactor.wall_now()), {.bytes = 1 << 20}});
   auto report = co_await pass.run();
   co_return report;
 }
@@ -112,7 +113,7 @@ void check_found(const Found& found, Offset end) {
 }
 
 io::Task<void> write_all(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   append_keyed(p, records_written);
   auto flushed = co_await p.store.flush();
@@ -121,11 +122,11 @@ io::Task<void> write_all(StoreProgram& p) {
 
 io::Task<void> write_and_compact(StoreProgram& p) {
   co_await write_all(p);
-  const std::uint64_t bytes = p.store.size_bytes();
+  const std::uint64_t bytes = p.store.segments().size_bytes();
   const CompactionPass::Report report = co_await compact(p);
   CHECK(report.end == End::done);
   CHECK(report.cleaned_to == p.store.segment_base_of(p.store.end() - 1));
-  CHECK(p.store.size_bytes() < bytes / 2);
+  CHECK(p.store.segments().size_bytes() < bytes / 2);
   const Found found = co_await read_all(p.store);
   check_found(found, records_written);
   std::map<std::string, int> counts;
@@ -152,7 +153,7 @@ void append_entry(StoreProgram& p, std::string_view key, records::Nullable value
 }
 
 io::Task<void> compact_from_beyond_a_tombstone(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   append_entry(p, "deleted", records::Nullable::of(as_bytes("value")));
   append_entry(p, "deleted", records::Nullable::none());
@@ -170,7 +171,7 @@ io::Task<void> compact_from_beyond_a_tombstone(StoreProgram& p) {
 }
 
 io::Task<void> look_after_close(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == records_written);
   const Found found = co_await read_all(p.store);
@@ -179,7 +180,7 @@ io::Task<void> look_after_close(StoreProgram& p) {
 }
 
 io::Task<void> look_after_crash(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == records_written);
   const Found found = co_await read_all(p.store);
@@ -226,7 +227,7 @@ TEST_CASE("the next pass begins where the last one ended") {
 
 // Of records without timestamps the file's time says how old they are.
 io::Task<void> outlive_a_pass(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const std::string value(300, '.');
   for (int i = 0; i < records_written; ++i) {
@@ -242,10 +243,10 @@ io::Task<void> outlive_a_pass(StoreProgram& p) {
   co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_seconds(4));
   const CompactionPass::Report report = co_await compact(p);
   CHECK((report.end == End::done && report.bytes_written != 0));
-  auto leaving = co_await p.store.find_leaving(p.store.end());
+  auto leaving = co_await p.store.find_deletable(p.store.end());
   CHECK(leaving.empty());
   co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_seconds(2));
-  leaving = co_await p.store.find_leaving(p.store.end());
+  leaving = co_await p.store.find_deletable(p.store.end());
   CHECK_FALSE(leaving.empty());
 }
 
@@ -264,7 +265,7 @@ TEST_CASE("compaction makes no segment younger") {
 
 // The horizon takes the place of the base timestamp: with a timestamp of now the batch keeps its size.
 io::Task<void> delete_one(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const std::string key = "gone";
   p.add(records::single_record_batch(
@@ -370,7 +371,7 @@ TEST_CASE("a pass may end after any step and be begun again") {
 }
 
 io::Task<void> meet_damage(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(records_written));
+  auto opened = co_await p.store.open(unclean(records_written));
   REQUIRE(opened.has_value());
   const CompactionPass::Report report = co_await compact(p);
   CHECK(report.end == End::damaged);
@@ -410,7 +411,7 @@ TEST_CASE("killed at any await, the log holds the newest record of each key and 
     run(
         box.machine,
         [](StoreProgram& p) -> io::Task<void> {
-          auto opened = co_await open_log(p.store, unclean(0));
+          auto opened = co_await p.store.open(unclean(0));
           REQUIRE(opened.has_value());
           const Found found = co_await read_all(p.store);
           check_found(found, p.store.end());
@@ -460,7 +461,7 @@ io::Task<void> cut_and_close(StoreProgram& p) {
 template <bool was_closed>
 io::Task<void> look_after_cut(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = was_closed, .recovery_point = cut_at};
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == cut_at);
   append_keyed(p, 1);
@@ -479,7 +480,7 @@ TEST_CASE("a log that was cut where compaction left nothing ends there after a s
 
 // Two records that came at the same time; the first one is replaced later.
 io::Task<void> compact_stamped(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const std::string large(700, 'x');
   for (const std::int64_t time : {5000, 6000, 7000, 8000}) {

@@ -20,24 +20,18 @@ namespace highwater::engine {
 class SegmentReplacer {
  public:
   struct Deps {
-    const LogStore& store;
-    StoreControl& control;
-    SegmentList& segments;
+    LogState& state;
     RetiredSegments& retired;
-    Tail& tail;
     TimeLookup& times;
     SegmentExtents& extents;
-    io::TaskGroup& tasks;
+    LogFailures& failures;
   };
   explicit SegmentReplacer(Deps deps)
-      : store_(deps.store),
-        control_(deps.control),
-        segments_(deps.segments),
+      : state_(deps.state),
         retired_(deps.retired),
-        tail_(deps.tail),
         times_(deps.times),
         extents_(deps.extents),
-        tasks_(deps.tasks) {}
+        failures_(deps.failures) {}
 
   struct Closed {
     std::vector<log::ClosedSegment> segments;
@@ -50,7 +44,7 @@ class SegmentReplacer {
     std::unique_ptr<Segment> segment;  // with all its indexes; nobody has it yet
     std::unique_ptr<io::File> file;    // its .log; it and the indexes are durable under names that end in .cleaned
     Offset covered_end = 0;            // one past its last batch, or its base
-    std::uint64_t cuts = 0;            // LogStore::cuts() before the old ones were read
+    std::uint64_t cuts = 0;            // LogState::cuts before the old ones were read
   };
   io::Task<bool> replace_segments(Replacement fresh);
   io::Task<void> remove_cleaned(Offset base);
@@ -61,28 +55,19 @@ class SegmentReplacer {
   void exchange_segments(std::unique_ptr<Segment> fresh, std::size_t count);
   io::Task<void> wait_for_replaced_readers();
   void drop_replaced() { replaced_.clear(); }
-  void note_insertion() { ++replacements_; }
   void end();
-
-  bool is_replacing() const { return replacing_; }
-  std::uint64_t replacements() const { return replacements_; }
 
  private:
   bool may_replace(const Replacement& fresh) const;
   io::Task<io::IoStatus> swap_in(Replacement& fresh);
   io::Task<io::IoStatus> rename_old(Offset covered_end);
 
-  const LogStore& store_;
-  StoreControl& control_;
-  SegmentList& segments_;
+  LogState& state_;
   RetiredSegments& retired_;
-  Tail& tail_;
   TimeLookup& times_;
   SegmentExtents& extents_;
-  io::TaskGroup& tasks_;
+  LogFailures& failures_;
   std::vector<std::unique_ptr<Segment>> replaced_;  // out of the log, but their files still have their names
-  std::uint64_t replacements_ = 0;                  // a search starts again if this has changed
-  bool replacing_ = false;
 };
 
 }  // namespace highwater::engine

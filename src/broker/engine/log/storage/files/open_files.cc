@@ -165,4 +165,13 @@ io::Task<io::IoResult<PooledFile::Use>> PooledFile::use(io::OpenMode mode) {
   co_return Use(*this);
 }
 
+io::Task<io::IoResult<PooledFile::Use>> use_with_retry(io::Reactor& reactor, PooledFile& file) {
+  auto use = co_await file.use();
+  while (!use.has_value() && use.error() == io::IoError::too_many_files) {
+    co_await reactor.sleep_until(reactor.now() + descriptor_pause);
+    use = co_await file.use();
+  }
+  co_return use;
+}
+
 }  // namespace highwater::engine

@@ -146,4 +146,7 @@ class PooledFile {
   PooledFile* newer_ = nullptr;
 };
 
+// As PooledFile::use(), but a lack of descriptors is retried without a limit: for what must not be given up.
+io::Task<io::IoResult<PooledFile::Use>> use_with_retry(io::Reactor& reactor, PooledFile& file);
+
 }  // namespace highwater::engine

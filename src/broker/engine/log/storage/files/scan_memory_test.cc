@@ -34,7 +34,7 @@ io::Task<void> scan_first_segment(io::Reactor& reactor, OpenFiles& files, const 
 }
 
 io::Task<void> scan_many_at_once(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, unclean(0));
+  const auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(2, 0, large_batch_bytes);
   while (p.store.written_end() < 2) co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_ms(1));

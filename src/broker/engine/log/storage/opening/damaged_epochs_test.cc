@@ -15,7 +15,7 @@ const std::string file = "/log/leader-epoch-checkpoint";
 const std::string whole = "0\n4\n0 0\n1 3\n4 7\n5 28\n";
 
 io::Task<void> append_in_epochs(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(3, 0);
   p.append(4, 1);
@@ -32,7 +32,7 @@ io::Task<void> append_in_epochs_and_close(StoreProgram& p) {
 }
 
 io::Task<void> check_epochs(StoreProgram& p, OpenPlan plan) {
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 32);
   CHECK(p.store.admission().epochs().checkpoint_text() == whole);
@@ -67,7 +67,7 @@ TEST_CASE("epochs are made anew from the log when their file is damaged, and are
 }
 
 io::Task<void> open_empty(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 0);
   CHECK(p.store.admission().epochs().entries().empty());

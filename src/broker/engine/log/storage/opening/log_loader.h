@@ -1,5 +1,5 @@
-// The driver behind open_log(): finishes what a crash interrupted, reads the start of the log and then its unflushed
-// segments, and carries out the verdict of machines/recovery on each. Kafka: LogLoader.
+// The driver behind LogStore::open(): finishes what a crash interrupted, reads the start of the log and then its
+// unflushed segments, and carries out the verdict of machines/recovery on each. Kafka: LogLoader.
 //
 // What recovery found valid is synced before the log opens, since after a killed process it may be in the page cache
 // only. A segment with offsets that its index cannot hold is split, and then the log is loaded again.
@@ -11,7 +11,12 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/commit/log_committer.h"
+#include "broker/engine/log/storage/commit/log_roll.h"
+#include "broker/engine/log/storage/compaction/log_replace.h"
+#include "broker/engine/log/storage/files/epoch_checkpoint.h"
+#include "broker/engine/log/storage/log_state.h"
+#include "broker/engine/log/storage/log_truncate.h"
 #include "broker/engine/log/storage/opening/open_log.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
@@ -24,10 +29,20 @@ using Loaded = Result<T, OpenFailure>;
 
 class LogLoader {
  public:
-  LogLoader(LogStore& store, OpenPlan plan);
+  struct Deps {
+    LogState& state;
+    LogCommitter& committer;
+    LogRoller& roller;
+    LogReader& reader;
+    TimeLookup& times;
+    LogTruncation& truncation;
+    RetiredSegments& retired;
+    SegmentReplacer& replacer;
+    SegmentExtents& extents;
+  };
+  LogLoader(Deps deps, OpenPlan plan);
 
   io::Task<Loaded<OpenReport>> open();
-  static io::Task<void> distrust_files(LogStore& store, OpenPlan plan);
 
  private:
   io::Task<Loaded<OpenReport>> load();
@@ -115,7 +130,15 @@ class LogLoader {
   bool uses_closing_files() const;
   bool must_reload() const { return is_overlong() || cut_end_.has_value(); }
 
-  LogStore& store_;
+  LogState& state_;
+  LogCommitter& committer_;
+  LogRoller& roller_;
+  LogReader& reader_;
+  TimeLookup& times_;
+  LogTruncation& truncation_;
+  RetiredSegments& retired_;
+  SegmentReplacer& replacer_;
+  SegmentExtents& extents_;
   // Has `start` or `segment` only while that verdict is carried out. From load_start() on, the plan's log start is the
   // local start.
   recovery::LogEvidence evidence_;

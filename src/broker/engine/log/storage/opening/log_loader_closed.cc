@@ -61,14 +61,14 @@ io::Task<bool> outvotes_epochs(io::Reactor& reactor, Segment& segment, const log
 }  // namespace
 
 io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
-  HW_CO_TRY(co_await load_aborted(store_.segments().size()));
-  Segment& active = *store_.segments().back();
+  HW_CO_TRY(co_await load_aborted(state_.segments.size()));
+  Segment& active = *state_.segments.back();
   active.forget_indexes();
-  auto loaded = co_await store_.reader().load_indexes(active);
+  auto loaded = co_await reader_.load_indexes(active);
   if (loaded.has_value()) {
     auto fits = co_await indexes_fit(active);
     if (!fits.has_value()) co_return std::unexpected(fits.error());
-    if (!*fits) loaded = co_await store_.reader().rebuild_indexes(active);
+    if (!*fits) loaded = co_await reader_.rebuild_indexes(active);
   }
   if (!loaded.has_value()) co_return std::unexpected(broken(active, loaded.error()));
   if (!active.are_indexes_saved() && recovery::finds_losses(plan())) {
@@ -81,7 +81,7 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
   const Offset end = found.end;
   if (found.fault == recovery::BatchFault::none && end > plan().recovery_point) {  // unusual after a clean stop
     const log::FlushedLog flushed{plan().recovery_point, evidence_.is_compacted};
-    auto jumps = co_await has_jump(store_.reactor(), active, flushed);
+    auto jumps = co_await has_jump(state_.reactor, active, flushed);
     if (!jumps.has_value()) co_return std::unexpected(broken(active, jumps.error()));
     found.skips_recovery_point = *jumps;
   }
@@ -98,10 +98,10 @@ io::Task<Loaded<Offset>> LogLoader::load_cleanly() {
 
 // New records would follow those of the other partition, so the log stays closed.
 io::Task<Loaded<void>> LogLoader::refuse_foreign(Segment& active) {
-  OpenFiles& files = store_.shared().files;
+  OpenFiles& files = state_.shared.files;
   auto times = co_await files.read_file(active.path(suffix::time_index), index_file_bytes_max);
-  SegmentWitnesses witnesses{store_.directory(), {}, times.value_or(Slice()), evidence_.is_compacted};
-  const bool is_foreign = co_await is_foreign_segment(store_.reactor(), files, active, std::move(witnesses));
+  SegmentWitnesses witnesses{state_.directory, {}, times.value_or(Slice()), evidence_.is_compacted};
+  const bool is_foreign = co_await is_foreign_segment(state_.reactor, files, active, std::move(witnesses));
   if (!is_foreign) co_return Loaded<void>{};
   evidence_.segment =
       recovery::SegmentEvidence{.base = active.base, .end = active.base, .fault = recovery::BatchFault::incomplete};
@@ -124,7 +124,7 @@ io::Task<Loaded<bool>> LogLoader::indexes_fit(Segment& segment) {
   const std::uint64_t position = segment.offsets.lookup(newest.offset).position;
   // New entries would hide that the time index is cut short. With timestamps in order, there is nothing to read.
   const std::uint64_t past = time_index_note_ == time_index_note_text(segment) ? position : last.position;
-  const auto is_short = co_await has_later_time(store_.reactor(), segment, position, past, newest.timestamp);
+  const auto is_short = co_await has_later_time(state_.reactor, segment, position, past, newest.timestamp);
   if (!is_short.has_value()) co_return std::unexpected(broken(segment, is_short.error()));
   if (*is_short || segment.times.size() == 0) co_return !*is_short;
   auto batch = co_await first_batch(segment, position, newest.offset);
@@ -155,8 +155,8 @@ io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::Segmen
   segment.resume_index();
   bool doubts_epochs = false;
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
-    segment.note(facts, store_.segment_rules());
-    doubts_epochs = contradicts(facts, store_.admission());
+    segment.note(facts, state_.segment_rules());
+    doubts_epochs = contradicts(facts, state_.admission);
     return true;
   };
   HW_CO_ASSIGN(const ValidPrefix whole, co_await check(segment, last.position, framing_only(found.end), visit));
@@ -169,14 +169,14 @@ io::Task<Loaded<void>> LogLoader::read_to_end(Segment& segment, recovery::Segmen
   // A leader with an outdated cache would tell its followers to drop committed records.
   bool is_outvoted = false;
   if (doubts_epochs && recovery::finds_losses(plan()))
-    is_outvoted = co_await outvotes_epochs(store_.reactor(), segment, store_.admission());
+    is_outvoted = co_await outvotes_epochs(state_.reactor, segment, state_.admission);
   if (is_outvoted) {
-    store_.logger().warn("{} disagrees with the last batches of the log; rebuilding it from the log",
-                         join_path(store_.directory(), epoch_checkpoint_name));
-    store_.admission().mutable_epochs() = log::EpochCache();
-    store_.note_epochs_changed();
+    state_.logger.warn("{} disagrees with the last batches of the log; rebuilding it from the log",
+                       join_path(state_.directory, epoch_checkpoint_name));
+    state_.admission.mutable_epochs() = log::EpochCache();
+    state_.has_unsaved_epochs = true;
     epochs_are_new_ = true;
-    for (std::size_t i = 0; i < store_.segments().size(); ++i) {
+    for (std::size_t i = 0; i < state_.segments.size(); ++i) {
       HW_CO_TRY(co_await read_epochs(i));
     }
   }

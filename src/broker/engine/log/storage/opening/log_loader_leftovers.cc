@@ -59,7 +59,7 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
     return true;
   });
   for (const std::string& name : unfinished) {
-    HW_CO_TRY(co_await remove(join_path(store_.directory(), name)));
+    HW_CO_TRY(co_await remove(join_path(state_.directory, name)));
   }
   if (!unfinished.empty()) {
     // A .swap without a .cleaned beside it counts as finished. So these must be gone from the disk before a .cleaned
@@ -80,7 +80,7 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
     std::ranges::reverse(doomed);
   }
   for (const std::string& name : doomed) {
-    HW_CO_TRY(co_await remove(join_path(store_.directory(), name)));
+    HW_CO_TRY(co_await remove(join_path(state_.directory, name)));
   }
   if (swaps.empty()) co_return Loaded<void>{};
   is_folder_changed_ = true;
@@ -91,17 +91,17 @@ io::Task<Loaded<void>> LogLoader::clean_up(const std::vector<io::DirectoryEntry>
 // segment, an interrupted start may have renamed some already, and those must stay. So a segment is removed only if its
 // base offset lies within one of the .swap files that are left.
 io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, std::vector<std::string> others) {
-  OpenFiles& files = store_.shared().files;
+  OpenFiles& files = state_.shared.files;
   std::vector<std::pair<Offset, Offset>> replaced;
   for (const std::string& swap : swaps) {
     const auto name = parse_offset_file_name(swap);
     if (!name->suffix.starts_with(suffix::log)) continue;
-    const std::string path = join_path(store_.directory(), swap);
-    PooledFile file(store_.shared().files, path);
+    const std::string path = join_path(state_.directory, swap);
+    PooledFile file(state_.shared.files, path);
     const auto size = co_await size_of(file);
     if (!size.has_value()) co_return std::unexpected(broken(path, size.error()));
     Offset& past = replaced.emplace_back(name->offset, name->offset + 1).second;  // it may be empty
-    SegmentScanner scanner(store_.reactor(), file, 0, *size);
+    SegmentScanner scanner(state_.reactor, file, 0, *size);
     // A damaged batch, which a split takes along, may name any offset: what lies there is not replaced.
     const auto visit = [&](const records::RawBatch& batch) {
       if (is_intact(batch)) past = std::max(past, log::facts_of(batch).last_offset + 1);
@@ -115,12 +115,11 @@ io::Task<Loaded<void>> LogLoader::finish_swaps(std::vector<std::string> swaps, s
     const bool is_replaced = std::ranges::any_of(
         replaced, [&name](const auto& one) { return name->offset >= one.first && name->offset < one.second; });
     if (!is_replaced || HW_PLANTED("exchange_half_finished")) continue;
-    HW_CO_TRY(co_await remove(join_path(store_.directory(), other)));
+    HW_CO_TRY(co_await remove(join_path(state_.directory, other)));
   }
-  for (std::string& swap : swaps)
-    swap = join_path(store_.directory(), swap.substr(0, swap.size() - suffix::swap.size()));
+  for (std::string& swap : swaps) swap = join_path(state_.directory, swap.substr(0, swap.size() - suffix::swap.size()));
   const auto done = co_await complete_swap(files, std::move(swaps));
-  if (!done.has_value()) co_return std::unexpected(broken(store_.directory(), done.error()));
+  if (!done.has_value()) co_return std::unexpected(broken(state_.directory, done.error()));
   co_return Loaded<void>{};
 }
 

@@ -34,7 +34,7 @@ TEST_CASE("indexes that went missing are made anew when somebody looks something
 }
 
 io::Task<void> reopen_with_junk(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(20));
+  auto opened = co_await p.store.open(unclean(20));
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes == 100);
   CHECK(p.store.end() == 20);
@@ -54,7 +54,7 @@ TEST_CASE("junk behind the recovery point is cut") {
 }
 
 io::Task<void> refuse_damage(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(20));
+  auto opened = co_await p.store.open(unclean(20));
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
   CHECK(opened.error().text.find("/log/00000000000000000015.log") != std::string::npos);
@@ -108,7 +108,7 @@ constexpr OpenPlan closed_at(Offset point, Offset start = 0) {
 
 template <OpenPlan plan>
 io::Task<void> refuse_lost_end(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
   CHECK(opened.error().text.find("although everything below 20 was flushed") != std::string::npos);
@@ -116,7 +116,7 @@ io::Task<void> refuse_lost_end(StoreProgram& p) {
 
 template <OpenPlan plan, Offset end>
 io::Task<void> open_with_end(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == end);
 }
@@ -151,7 +151,7 @@ TEST_CASE("a log whose files are all gone is damaged when something of it was fl
 }
 
 io::Task<void> refuse_lost_segment(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(12));
+  auto opened = co_await p.store.open(unclean(12));
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }
@@ -167,10 +167,10 @@ TEST_CASE("a missing segment that holds the recovery point is damage, unless com
 }
 
 io::Task<void> cut_at_damage(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(7));
+  auto opened = co_await p.store.open(unclean(7));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 12);
-  CHECK(p.store.segment_count() == 3);
+  CHECK(p.store.segments().count() == 3);
   co_await check_all(p, 0, 12);
 }
 
@@ -183,7 +183,7 @@ TEST_CASE("damage above the recovery point ends the log there, also when more se
 }
 
 io::Task<void> go_on_at_five(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 5);
   p.append(2, 9);
@@ -192,7 +192,7 @@ io::Task<void> go_on_at_five(StoreProgram& p) {
 }
 
 io::Task<void> read_seven(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 7);
   co_await check_all(p, 0, 7);
@@ -208,10 +208,10 @@ TEST_CASE("however many empty segments lie behind the end, the log goes on in on
 }
 
 io::Task<void> close_at_three(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 3);
-  CHECK(p.store.segment_count() == 1);
+  CHECK(p.store.segments().count() == 1);
   auto closed = co_await p.store.close();
   REQUIRE(closed.has_value());
 }
@@ -229,7 +229,7 @@ TEST_CASE("a segment that becomes the last one again keeps its index, however li
 }
 
 io::Task<void> read_what_is_lost(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(14));
+  auto opened = co_await p.store.open(unclean(14));
   REQUIRE(opened.has_value());
   co_await check_all(p, 0, 7);
   ReadLimits limits;
@@ -253,7 +253,7 @@ TEST_CASE("a reader of a segment that lost its end below the recovery point hear
 }
 
 io::Task<void> read_first_again_and_again(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(14));
+  auto opened = co_await p.store.open(unclean(14));
   REQUIRE(opened.has_value());
   for (int times = 0; times < 3; ++times) {
     co_await check_all(p, 0, 1);
@@ -323,10 +323,10 @@ TEST_CASE("a finished compaction takes the place of what it replaces") {
 }
 
 io::Task<void> reopen_half(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 10);
-  CHECK(p.store.segment_count() == 2);
+  CHECK(p.store.segments().count() == 2);
 }
 
 TEST_CASE("a file that ends like a compacted segment but has no name of Kafka's stays where it is") {

@@ -40,7 +40,7 @@ std::optional<Offset> first_offset_of(const records::RawBatch& batch) {
 // Looks for a closed segment that is too long. Only where the next segment begins far enough away is the last offset
 // read.
 io::Task<Loaded<void>> LogLoader::find_overlong() {
-  const auto& segments = store_.segments();
+  const auto& segments = state_.segments;
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     Segment& segment = *segments[i];
     const Offset end = segments[i + 1]->base;
@@ -59,11 +59,11 @@ io::Task<Loaded<void>> LogLoader::find_overlong() {
 // Reads from the last entry of the index on, or the whole segment when the index is damaged or points to no batch.
 io::Task<Loaded<Offset>> LogLoader::last_offset_of(Segment& segment) {
   OffsetIndex index(segment.base);
-  auto content = co_await store_.shared().files.read_file(segment.path(suffix::index), index_file_bytes_max);
+  auto content = co_await state_.shared.files.read_file(segment.path(suffix::index), index_file_bytes_max);
   const bool is_index = content.has_value() && index.decode(content->view(), segment.written);
   for (std::uint64_t from = is_index ? index.last().position : 0;; from = 0) {
     Offset last = segment.base;
-    SegmentScanner scanner(store_.reactor(), segment.log, from, segment.written);
+    SegmentScanner scanner(state_.reactor, segment.log, from, segment.written);
     const auto visit = [&](const records::RawBatch& batch) {
       if (!batch.is_current() || batch.has_header()) last = std::max(last, log::facts_of(batch).last_offset);
       return true;
@@ -100,18 +100,17 @@ io::Task<Loaded<std::vector<LogLoader::Piece>>> LogLoader::plan_pieces(Segment& 
 
 io::Task<Loaded<void>> LogLoader::split() {
   std::vector<Piece> pieces = std::exchange(pieces_, {});
-  const auto found =
-      std::ranges::find(store_.segments(), pieces.front().base, [](const auto& one) { return one->base; });
+  const auto found = std::ranges::find(state_.segments, pieces.front().base, [](const auto& one) { return one->base; });
   Segment& segment = **found;
-  store_.logger().info("Splitting overflowed segment {} into {}", segment.log.path(), pieces.size());
+  state_.logger.info("Splitting overflowed segment {} into {}", segment.log.path(), pieces.size());
   auto written = co_await write_pieces(segment, pieces);
   if (!written.has_value()) {
-    for (const Piece& piece : pieces) co_await store_.replacer().remove_cleaned(piece.base);
+    for (const Piece& piece : pieces) co_await replacer_.remove_cleaned(piece.base);
     co_return written;
   }
   // As long as one part is called .cleaned, a start after a crash removes all parts.
   for (std::size_t i = pieces.size(); i-- != 0;) {
-    const auto committed = co_await commit_swap(store_.shared().files, pieces[i].paths);
+    const auto committed = co_await commit_swap(state_.shared.files, pieces[i].paths);
     if (!committed.has_value()) co_return std::unexpected(broken(pieces[i].paths.back(), committed.error()));
     HW_CO_TRY(co_await sync_folder());
   }
@@ -120,11 +119,11 @@ io::Task<Loaded<void>> LogLoader::split() {
 
 // The pieces get no offset index and no time index: both are built when they are first needed.
 io::Task<Loaded<void>> LogLoader::write_pieces(Segment& segment, std::vector<Piece>& pieces) {
-  OpenFiles& files = store_.shared().files;
+  OpenFiles& files = state_.shared.files;
   auto aborted = co_await files.read_file(segment.path(suffix::txn_index), txn_index_bytes_max);
   if (!aborted.has_value() && aborted.error() != IoError::not_found)
     co_return std::unexpected(broken(segment.path(suffix::txn_index), aborted.error()));
-  const auto modified = co_await store_.times().modified_at(segment);
+  const auto modified = co_await times_.modified_at(segment);
   if (!modified.has_value()) co_return std::unexpected(broken(segment, modified.error()));
   TxnIndex index;
   const bool is_index = aborted.has_value() && index.decode(aborted->view());
@@ -132,7 +131,7 @@ io::Task<Loaded<void>> LogLoader::write_pieces(Segment& segment, std::vector<Pie
     const bool is_last = i + 1 == pieces.size();
     const std::uint64_t end = is_last ? segment.written : pieces[i + 1].position;
     const auto add_file = [&, &paths = pieces[i].paths](std::string_view kind) {
-      paths.insert(paths.begin(), join_path(store_.directory(), offset_file_name(pieces[i].base, kind)));
+      paths.insert(paths.begin(), join_path(state_.directory, offset_file_name(pieces[i].base, kind)));
       return paths.front() + std::string(suffix::cleaned);
     };
     const SegmentPart bytes{segment.log.path(), pieces[i].position, end};

@@ -67,7 +67,7 @@ enum class Joined : std::uint8_t { first_two, last_two, all };
 
 template <Joined joined, bool is_closed>
 io::Task<void> write(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const Offset offset : {0, 1, 2}) append_at(p, offset);
   abort_one(p, 7);
@@ -76,7 +76,7 @@ io::Task<void> write(StoreProgram& p) {
   for (const Offset offset : {farther, farther + 1}) append_at(p, offset);
   auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
-  REQUIRE(p.store.segment_count() == 3);
+  REQUIRE(p.store.segments().count() == 3);
   if (is_closed) {
     auto closed = co_await p.store.close();
     REQUIRE(closed.has_value());
@@ -103,13 +103,13 @@ io::Task<void> look(StoreProgram& p) {
   std::set<ProducerId> aborted;
   for (const AbortedTxn& txn : p.store.aborted_between(0, log_end)) aborted.insert(txn.producer_id);
   CHECK(aborted == std::set<ProducerId>{7, 8});
-  CHECK(p.store.segment_count() == 3);
+  CHECK(p.store.segments().count() == 3);
 }
 
 template <bool is_closed>
 io::Task<void> open_and_look(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = is_closed, .recovery_point = is_closed ? log_end : 0};
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes == 0);
   co_await look(p);
@@ -142,11 +142,11 @@ TEST_CASE("a segment whose offsets do not fit into its index is split without lo
 
 io::Task<void> open_closed(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = true};
-  (void)co_await open_log(p.store, plan);
+  (void)co_await p.store.open(plan);
 }
 
 io::Task<void> recover_and_look(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(log_end));
+  auto opened = co_await p.store.open(unclean(log_end));
   REQUIRE(opened.has_value());
   co_await look(p);
 }
@@ -189,7 +189,7 @@ TEST_CASE("no record is lost when the power fails while a segment is split, and 
 }
 
 io::Task<void> write_in_order(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const Offset offset : {0, 1, 2, 3}) append_at(p, offset);
   auto flushed = co_await p.store.flush();
@@ -197,10 +197,10 @@ io::Task<void> write_in_order(StoreProgram& p) {
 }
 
 io::Task<void> end_at_two(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 2);
-  CHECK(p.store.segment_count() == 1);
+  CHECK(p.store.segments().count() == 1);
 }
 
 TEST_CASE("a large offset that smaller ones follow is damage, and no reason to split the segment") {
@@ -215,13 +215,13 @@ constexpr Offset last_of_many = far + 14;
 
 // A damaged batch ends the segment that is split, and claims offsets of the one behind it.
 io::Task<void> write_and_damage(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const Offset offset : {0, 1, 2}) append_at(p, offset);
   for (Offset offset = far; offset <= last_of_many; ++offset) append_at(p, offset);
   auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
-  REQUIRE(p.store.segment_count() == 3);
+  REQUIRE(p.store.segments().count() == 3);
   const std::size_t batch = p.disk.content(name_of(0, suffix::log))->size() / 3;
   co_await merge(p, 0, far);
   const std::size_t size = p.disk.content(name_of(0, suffix::log))->size();
@@ -229,10 +229,10 @@ io::Task<void> write_and_damage(StoreProgram& p) {
 }
 
 io::Task<void> find_all_segments(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(last_of_many + 1));
+  auto opened = co_await p.store.open(unclean(last_of_many + 1));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == last_of_many + 1);
-  CHECK(p.store.segment_count() == 3);
+  CHECK(p.store.segments().count() == 3);
 }
 
 TEST_CASE("a damaged batch in a segment that is split takes no other segment away") {

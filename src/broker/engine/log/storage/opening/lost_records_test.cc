@@ -72,7 +72,7 @@ constexpr OpenPlan crashed(Offset high_watermark) { return {.finds_losses = true
 
 template <OpenPlan plan, Offset segment, Offset known_end>
 io::Task<void> is_refused(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
   CHECK(opened.error().segment == segment);
@@ -81,7 +81,7 @@ io::Task<void> is_refused(StoreProgram& p) {
 
 template <OpenPlan plan, Offset start, Offset end>
 io::Task<void> opens(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(p.store.start() == start);
   CHECK(p.store.end() == end);

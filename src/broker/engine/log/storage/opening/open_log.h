@@ -1,4 +1,5 @@
-// Opens the files of one log into a LogStore, and recovers it after a crash. machines/recovery decides what is sound.
+// The plan and the results of LogStore::open(), which recovers a log after a crash. machines/recovery decides what is
+// sound.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +13,6 @@
 #include "common/io/task.h"
 
 namespace highwater::engine {
-
-class LogStore;
 
 using OpenPlan = recovery::OpenPlan;
 
@@ -42,14 +41,7 @@ struct OpenFailure : Failure {
   bool is_in_any_segment = false;  // the operation has read several of them
 };
 
-// Once, before any other use of the store. Makes the directory if it is missing. A refusal names file and position, and
-// nothing is cut then.
-io::Task<Result<OpenReport, OpenFailure>> open_log(LogStore& store, OpenPlan plan);
-
 // Whether a folder has what a clean stop writes for a log that ends at `end`, in the segment `base`.
 bool has_closing_files(std::span<const io::DirectoryEntry> folder, Offset base, Offset end);
-
-// After open_log(), for a log whose readers check it: what was loaded is compared with the batches before it is used.
-io::Task<void> distrust_files(LogStore& store, OpenPlan plan);
 
 }  // namespace highwater::engine

@@ -46,7 +46,7 @@ struct CutCase {
 template <bool sets_aside>
 io::Task<void> recover_torn(StoreProgram& p) {
   const OpenPlan plan{.finds_losses = true, .sets_aside = sets_aside};
-  auto opened = co_await open_log(p.store, plan);
+  auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes > 0);
   CHECK_FALSE(opened->has_suspect_marker);

@@ -11,8 +11,8 @@
 
 namespace highwater::engine {
 
-using Found = LogStore::Found;
-using MaybeFound = std::optional<LogStore::Found>;
+using Found = TimeLookup::Found;
+using MaybeFound = std::optional<TimeLookup::Found>;
 
 namespace {
 

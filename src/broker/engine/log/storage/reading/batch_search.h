@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <optional>
 
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/reading/log_lookup.h"
 
 namespace highwater::engine {
 
 // The first record at or after both `timestamp` and `from`. The bytes of `raw` lie in `holder`. `shelf` may be null.
-io::Task<std::optional<LogStore::Found>> search_batch(io::Reactor& reactor, compress::ContextShelf* shelf,
-                                                      records::RawBatch raw, Slice holder, std::int64_t timestamp,
-                                                      Offset from);
+io::Task<std::optional<TimeLookup::Found>> search_batch(io::Reactor& reactor, compress::ContextShelf* shelf,
+                                                        records::RawBatch raw, Slice holder, std::int64_t timestamp,
+                                                        Offset from);
 
 }  // namespace highwater::engine

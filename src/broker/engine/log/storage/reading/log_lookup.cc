@@ -3,23 +3,23 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/engine/log/storage/log_store.h"
 #include "broker/engine/log/storage/reading/batch_search.h"
+#include "broker/engine/log/storage/reading/log_read.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "common/protocol/records/legacy.h"
 
 namespace highwater::engine {
 
 using io::IoStatus;
-using Found = LogStore::Found;
-using MaybeFound = std::optional<LogStore::Found>;
+using Found = TimeLookup::Found;
+using MaybeFound = std::optional<TimeLookup::Found>;
 
 // A damaged batch must fail a lookup: it may hold the result, or seem to end the search.
 io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_in(Segment& segment, Offset near, Wanted wanted) {
   const auto place = co_await reader_.look_up(segment, near);
   if (!place.has_value()) co_return std::unexpected(StoreError::unreadable);
-  SegmentScanner scanner(store_.reactor(), segment.log, place->position, segment.written);
-  const Offset limit = store_.limit_of(segment);
+  SegmentScanner scanner(state_.reactor, segment.log, place->position, segment.written);
+  const Offset limit = state_.limit_of(segment);
   io::MemoryPool::Lease memory;
   for (Offset next = segment.base;;) {
     auto more = co_await scanner.load(&memory);
@@ -33,8 +33,8 @@ io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_in(Segment& segment, O
       MaybeFound found;
       if (facts.base_offset < wanted.upper) {
         if (facts.max_timestamp < wanted.timestamp || facts.last_offset < wanted.from) continue;
-        found = co_await search_batch(store_.reactor(), &store_.shared().shelf, *batch, scanner.window(),
-                                      wanted.timestamp, wanted.from);
+        found = co_await search_batch(state_.reactor, &state_.shared.shelf, *batch, scanner.window(), wanted.timestamp,
+                                      wanted.from);
         if (!found.has_value()) continue;
       }
       // A base offset that was damaged upwards overlaps the next batch.
@@ -49,8 +49,8 @@ io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_in(Segment& segment, O
 io::Task<Result<TimestampOffset, StoreError>> TimeLookup::count_largest(Segment& segment, bool& index_fits) {
   const auto place = co_await reader_.look_up(segment, segment.check_times_from.value_or(segment.base));
   if (!place.has_value()) co_return std::unexpected(StoreError::unreadable);
-  const Offset limit = store_.limit_of(segment);
-  SegmentScanner scanner(store_.reactor(), segment.log, place->position, segment.written);
+  const Offset limit = state_.limit_of(segment);
+  SegmentScanner scanner(state_.reactor, segment.log, place->position, segment.written);
   TimestampOffset largest{-1, segment.base};
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
     if (facts.max_timestamp <= largest.timestamp) return true;
@@ -61,7 +61,7 @@ io::Task<Result<TimestampOffset, StoreError>> TimeLookup::count_largest(Segment&
   const auto valid = co_await scanner.check(offsets_within(segment.base, limit), visit);
   if (!valid.has_value()) co_return std::unexpected(StoreError::unreadable);
   const bool lacks_end =
-      segment.extent == Segment::Extent::unknown && valid->end < limit && limit > store_.local_start();
+      segment.extent == Segment::Extent::unknown && valid->end < limit && limit > state_.local_start();
   if (!lacks_end && !valid->fault.has_value()) co_return largest;
   // An index that names a batch in or behind the damage was written before it.
   if (segment.largest.offset >= valid->end && segment.largest.timestamp > largest.timestamp) co_return segment.largest;
@@ -74,8 +74,8 @@ io::Task<Result<void, StoreError>> TimeLookup::check_times(Segment& segment) {
   if (!loaded.has_value() || segment.extent == Segment::Extent::changed)
     co_return std::unexpected(StoreError::unreadable);
   if (!segment.check_times_from.has_value()) co_return Result<void, StoreError>{};
-  const std::uint64_t cuts = store_.cuts();
-  const Offset limit = store_.limit_of(segment);
+  const std::uint64_t cuts = state_.cuts;
+  const Offset limit = state_.limit_of(segment);
   bool index_fits = true;
   auto largest = co_await count_largest(segment, index_fits);
   if (!largest.has_value()) co_return std::unexpected(largest.error());
@@ -85,7 +85,7 @@ io::Task<Result<void, StoreError>> TimeLookup::check_times(Segment& segment) {
     if (!renewed.has_value()) co_return std::unexpected(StoreError::unreadable);
     if (segment.times.last().timestamp > largest->timestamp) largest = segment.times.last();
   }
-  if (cuts != store_.cuts() && !segment.sealed) co_return std::unexpected(StoreError::unreadable);
+  if (cuts != state_.cuts && !segment.sealed) co_return std::unexpected(StoreError::unreadable);
   if (!is_appended() || largest->timestamp >= segment.largest.timestamp) segment.largest = *largest;
   segment.largest_is_counted = true;
   segment.check_times_from.reset();
@@ -94,15 +94,15 @@ io::Task<Result<void, StoreError>> TimeLookup::check_times(Segment& segment) {
 
 io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_by_time(std::int64_t timestamp, Offset upper) {
   for (;;) {
-    const std::uint64_t replacements = store_.replacements();
+    const std::uint64_t replacements = state_.replacements;
     auto found = co_await look_for_time(timestamp, upper);
-    if (replacements == store_.replacements()) co_return found;
+    if (replacements == state_.replacements) co_return found;
   }
 }
 
 io::Task<Result<MaybeFound, StoreError>> TimeLookup::look_for_time(std::int64_t timestamp, Offset upper) {
-  const Wanted wanted{timestamp, store_.local_start(), upper};
-  for (Segment* at = store_.segment_after(-1); at != nullptr && at->base < upper; at = store_.segment_after(at->base)) {
+  const Wanted wanted{timestamp, state_.local_start(), upper};
+  for (Segment* at = state_.segment_after(-1); at != nullptr && at->base < upper; at = state_.segment_after(at->base)) {
     Segment& segment = *at;
     const Segment::Pin pin(segment);
     const auto checked = co_await check_times(segment);
@@ -117,25 +117,25 @@ io::Task<Result<MaybeFound, StoreError>> TimeLookup::look_for_time(std::int64_t 
 
 io::Task<Result<MaybeFound, StoreError>> TimeLookup::find_largest_time() {
   for (;;) {
-    const std::uint64_t replacements = store_.replacements();
+    const std::uint64_t replacements = state_.replacements;
     auto found = co_await look_for_largest_time();
-    if (replacements == store_.replacements()) co_return found;
+    if (replacements == state_.replacements) co_return found;
   }
 }
 
 io::Task<Result<MaybeFound, StoreError>> TimeLookup::look_for_largest_time() {
   std::optional<TimestampOffset> largest;
-  for (Segment* at = store_.segment_after(-1); at != nullptr; at = store_.segment_after(at->base)) {
+  for (Segment* at = state_.segment_after(-1); at != nullptr; at = state_.segment_after(at->base)) {
     const Segment::Pin pin(*at);
     const auto checked = co_await check_times(*at);
     if (!checked.has_value()) co_return std::unexpected(checked.error());
     if (!largest.has_value() || at->largest.timestamp > largest->timestamp) largest = at->largest;
   }
   // Of records without a timestamp the first one counts, with -1, as with Kafka (UnifiedLog.fetchOffsetByTimestamp).
-  if (!largest.has_value() || store_.segment_count() == 0) co_return MaybeFound{};
-  Segment& segment = *store_.segment_at(largest->offset);
+  if (!largest.has_value() || state_.segments.size() == 0) co_return MaybeFound{};
+  Segment& segment = *state_.segment_at(largest->offset);
   const Segment::Pin pin(segment);
-  const Wanted wanted{largest->timestamp, segment.base, store_.end()};
+  const Wanted wanted{largest->timestamp, segment.base, state_.end()};
   auto found = co_await find_in(segment, largest->offset, wanted);
   co_return found;
 }
@@ -160,7 +160,7 @@ io::Task<io::IoResult<std::int64_t>> TimeLookup::newest_in(Segment& segment) {
   }
   if (segment.largest.timestamp >= 0) co_return segment.largest.timestamp;
   // A new file without records stands for a lost segment. It must not hold back the expiry of the later ones.
-  Segment* const next = segment.size <= records::batch_header_size ? store_.segment_after(segment.base) : nullptr;
+  Segment* const next = segment.size <= records::batch_header_size ? state_.segment_after(segment.base) : nullptr;
   Segment& timed = next != nullptr && next->on_disk && segment.extent == Segment::Extent::unknown ? *next : segment;
   const Segment::Pin pin(timed);
   const auto modified = co_await modified_at(timed);
@@ -191,7 +191,7 @@ io::Task<io::IoResult<TimestampOffset>> TimeLookup::largest_from(Segment& segmen
   if (segment.size == 0 || !segment.on_disk) co_return largest;
   const auto place = co_await reader_.look_up(segment, from);
   if (!place.has_value()) co_return std::unexpected(place.error());
-  SegmentScanner scanner(store_.reactor(), segment.log, place->position, segment.written);
+  SegmentScanner scanner(state_.reactor, segment.log, place->position, segment.written);
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
     if (facts.max_timestamp > largest.timestamp) largest = {facts.max_timestamp, facts.last_offset};
     return true;

@@ -11,7 +11,7 @@ namespace highwater::engine {
 
 class TimeLookup {
  public:
-  TimeLookup(const LogStore& store, LogReader& reader) : store_(store), reader_(reader) {}
+  TimeLookup(const LogState& state, LogReader& reader) : state_(state), reader_(reader) {}
 
   struct Found {
     std::int64_t timestamp = -1;
@@ -42,7 +42,7 @@ class TimeLookup {
   io::Task<Result<std::optional<Found>, StoreError>> look_for_largest_time();
   io::Task<io::IoResult<TimestampOffset>> largest_from(Segment& segment, Offset from);
 
-  const LogStore& store_;
+  const LogState& state_;
   LogReader& reader_;
 };
 

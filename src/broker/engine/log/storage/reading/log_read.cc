@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "broker/engine/log/storage/files/file_names.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_failures.h"
 #include "broker/engine/log/storage/segments/foreign_segment.h"
+#include "broker/engine/log/storage/segments/index_files.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/machines/log/limits.h"
 #include "common/foundation/base/check.h"
@@ -22,43 +23,43 @@ std::optional<LogRead> LogReader::try_read(const ReadLimits& limits) {
     nothing.next_offset = limits.from;
     return nothing;
   }
-  auto found = tail_.read(limits);
-  if (found.has_value()) ++store_.counters().reads_from_tail;
+  auto found = state_.tail.read(limits);
+  if (found.has_value()) ++state_.counters.reads_from_tail;
   return found;
 }
 
 io::Task<Result<LogRead, StoreError>> LogReader::read(ReadLimits limits) {
-  if (store_.is_closed()) co_return std::unexpected(StoreError::closed);
-  if (limits.from < store_.local_start() || limits.from > store_.end())
+  if (state_.is_closed()) co_return std::unexpected(StoreError::closed);
+  if (limits.from < state_.local_start() || limits.from > state_.end())
     co_return std::unexpected(StoreError::out_of_range);
-  if (store_.fenced()) limits.upper = std::min(limits.upper, store_.durable_end());
+  if (state_.fenced()) limits.upper = std::min(limits.upper, state_.durable_end());
   auto at_once = try_read(limits);
   if (at_once.has_value()) co_return std::move(*at_once);
-  ++store_.counters().reads_from_files;
+  ++state_.counters.reads_from_files;
   Offset look_from = limits.from;
   for (;;) {
-    Segment* segment = store_.segment_at(look_from);
-    const std::uint64_t replacements = store_.replacements();
+    Segment* segment = state_.segment_at(look_from);
+    const std::uint64_t replacements = state_.replacements;
     segment->readers += 1;
     auto found = co_await read_segment(*segment, limits);
     segment->readers -= 1;
-    if (replacements != store_.replacements() && (!found.has_value() || found->bytes == 0)) {
+    if (replacements != state_.replacements && (!found.has_value() || found->bytes == 0)) {
       look_from = limits.from;
       continue;
     }
     if (!found.has_value()) {
       // The segment may have gone while it was looked at.
-      if (limits.from < store_.local_start()) co_return std::unexpected(StoreError::out_of_range);
+      if (limits.from < state_.local_start()) co_return std::unexpected(StoreError::out_of_range);
       // Too many open files, for example, says nothing about this log.
       if (found.error() != IoError::media || limits.is_checked) co_return std::unexpected(StoreError::unreadable);
-      control_.fence(fmt::format("reading {} failed: {}", segment->log.path(), io::io_error_text(found.error())));
+      failures_.fence(fmt::format("reading {} failed: {}", segment->log.path(), io::io_error_text(found.error())));
       co_return std::unexpected(StoreError::fenced);
     }
-    if (store_.is_closed()) co_return std::unexpected(StoreError::closed);
+    if (state_.is_closed()) co_return std::unexpected(StoreError::closed);
     if (found->next_offset != no_offset) co_return std::move(*found);
     // Compaction may have left the end of a segment empty: what follows is in the next one.
     found->next_offset = limits.from;
-    const Segment* next = store_.segment_after(segment->base);
+    const Segment* next = state_.segment_after(segment->base);
     if (next == nullptr || next->base >= limits.upper) co_return std::move(*found);
     look_from = next->base;
   }
@@ -77,9 +78,9 @@ io::Task<bool> read_index_file(OpenFiles& files, std::string path, std::size_t l
 
 io::Task<IoStatus> LogReader::load_indexes(Segment& segment) {
   if (segment.indexes_loaded()) co_return IoStatus{};
-  OpenFiles& files = store_.shared().files;
+  OpenFiles& files = state_.shared.files;
   const std::size_t limit =
-      std::max<std::size_t>(static_cast<std::size_t>(store_.settings().segment_index_bytes), 64u << 20) * 2;
+      std::max<std::size_t>(static_cast<std::size_t>(state_.settings.segment_index_bytes), 64u << 20) * 2;
   Slice offsets;
   Slice times;
   const bool have_offsets = co_await read_index_file(files, segment.path(suffix::index), limit, offsets);
@@ -106,16 +107,16 @@ io::Task<IoStatus> LogReader::load_indexes(Segment& segment) {
 }
 
 io::Task<void> LogReader::check_origin(Segment& segment, Slice offset_index, Slice time_index) {
-  const std::uint64_t cuts = store_.cuts();
-  SegmentWitnesses witnesses{store_.directory(), std::move(offset_index), std::move(time_index),
-                             store_.settings().cleanup_compact};
+  const std::uint64_t cuts = state_.cuts;
+  SegmentWitnesses witnesses{state_.directory, std::move(offset_index), std::move(time_index),
+                             state_.settings.cleanup_compact};
   const bool is_foreign =
-      co_await is_foreign_segment(store_.reactor(), store_.shared().files, segment, std::move(witnesses));
-  if (cuts != store_.cuts() || segment.origin != Segment::Origin::unchecked) co_return;
+      co_await is_foreign_segment(state_.reactor, state_.shared.files, segment, std::move(witnesses));
+  if (cuts != state_.cuts || segment.origin != Segment::Origin::unchecked) co_return;
   segment.origin = is_foreign ? Segment::Origin::foreign : Segment::Origin::own;
   if (!is_foreign) co_return;
   segment.extent = Segment::Extent::changed;
-  store_.logger().error("{}", foreign_segment_text(segment));
+  state_.logger.error("{}", foreign_segment_text(segment));
 }
 
 io::Task<IoStatus> LogReader::renew_indexes(Segment& segment) {
@@ -124,31 +125,31 @@ io::Task<IoStatus> LogReader::renew_indexes(Segment& segment) {
   if (!rebuilt.has_value() || !segment.sealed) co_return rebuilt;
   // Also on the disk, for the next start and for other tools; loaded for good until that is done.
   segment.indexes_are_loaded(Segment::Eviction::never);
-  auto saved = co_await control_.write_indexes(segment);
+  auto saved = co_await write_indexes(state_, segment);
   if (!saved.has_value())
-    store_.logger().warn("Writing the indexes of {} failed: {}", segment.log.path(), io::io_error_text(saved.error()));
+    state_.logger.warn("Writing the indexes of {} failed: {}", segment.log.path(), io::io_error_text(saved.error()));
   co_return IoStatus{};
 }
 
 io::Task<IoStatus> LogReader::rebuild_indexes(Segment& segment) {
-  store_.logger().warn("The indexes of {} are missing or damaged; rebuilding them", segment.log.path());
-  Segment::Deps deps{store_.shared().files, store_.shared().indexes};
-  Segment fresh(deps, store_.directory(), segment.base, segment.created);
-  const Segment* next = store_.segment_after(segment.base);
+  state_.logger.warn("The indexes of {} are missing or damaged; rebuilding them", segment.log.path());
+  Segment::Deps deps{state_.shared.files, state_.shared.indexes};
+  Segment fresh(deps, state_.directory, segment.base, segment.created);
+  const Segment* next = state_.segment_after(segment.base);
   const Offset limit = next != nullptr ? next->base : segment.base + log::relative_offset_max + 1;
   Offset end = segment.base;
-  const std::uint64_t cuts = store_.cuts();
+  const std::uint64_t cuts = state_.cuts;
   segment.log.note_disk_read();
-  SegmentScanner scanner(store_.reactor(), fresh.log, 0, segment.written);
+  SegmentScanner scanner(state_.reactor, fresh.log, 0, segment.written);
   const auto visit = [&](const records::RawBatch&, const log::BatchFacts& facts) {
     // Of a damaged segment: entries for what cannot be its batches would hide those that are.
     if (facts.last_offset < end || facts.last_offset >= limit) return false;
     end = facts.last_offset + 1;
-    fresh.note(facts, store_.segment_rules());
+    fresh.note(facts, state_.segment_rules());
     return true;
   };
   HW_CO_TRY(co_await scanner.check(framing_only(), visit));
-  if (cuts != store_.cuts() && !segment.sealed) co_return std::unexpected(IoError::other);
+  if (cuts != state_.cuts && !segment.sealed) co_return std::unexpected(IoError::other);
   fresh.finish_times();
   segment.indexes_have_changed();
   segment.offsets = std::move(fresh.offsets);
@@ -269,7 +270,7 @@ io::Task<io::IoResult<std::uint64_t>> LogReader::skip_large_batches(Segment& seg
     const records::BatchView batch(place.header.view());
     if (batch.magic() != 2 || batch.last_offset() >= from) break;
     const std::int64_t size = std::int64_t{batch.declared_length()} + static_cast<std::int64_t>(records::log_overhead);
-    const bool large = size > store_.settings().index_interval_bytes;
+    const bool large = size > state_.settings.index_interval_bytes;
     if (!large || static_cast<std::uint64_t>(size) > segment.written - place.position) break;
     place = {place.position + static_cast<std::uint64_t>(size), {}};
   }
@@ -279,7 +280,7 @@ io::Task<io::IoResult<std::uint64_t>> LogReader::skip_large_batches(Segment& seg
 // What is no batch would be looked at again and again. The log says once where.
 std::unexpected<IoError> LogReader::damaged(Segment& segment, Offset from) {
   if (!std::exchange(segment.told_damaged, true)) {
-    store_.logger().error("{} is damaged: its records from offset {} on cannot be read", segment.log.path(), from);
+    state_.logger.error("{} is damaged: its records from offset {} on cannot be read", segment.log.path(), from);
   }
   return std::unexpected(IoError::other);
 }
@@ -287,7 +288,7 @@ std::unexpected<IoError> LogReader::damaged(Segment& segment, Offset from) {
 // Only the last segment may end in a batch that is not whole. In any other one bytes are missing, and a reader that got
 // nothing would ask for ever.
 io::IoResult<LogRead> LogReader::ends_too_early(Segment& segment, LogRead nothing) {
-  if (store_.segment_after(segment.base) == nullptr) return nothing;
+  if (state_.segment_after(segment.base) == nullptr) return nothing;
   return damaged(segment, nothing.next_offset);
 }
 
@@ -308,7 +309,7 @@ io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLi
   auto begin = co_await skip_large_batches(segment, *indexed, limits.from);
   if (!begin.has_value()) co_return std::unexpected(begin.error());
   std::uint64_t position = *begin;
-  std::size_t slack = 2 * static_cast<std::size_t>(store_.settings().index_interval_bytes) + records::batch_header_size;
+  std::size_t slack = 2 * static_cast<std::size_t>(state_.settings.index_interval_bytes) + records::batch_header_size;
   while (position < segment.written) {
     const std::uint64_t left = segment.written - position;
     const auto length = static_cast<std::size_t>(std::min<std::uint64_t>(left, limits.max_bytes + slack));
@@ -324,7 +325,7 @@ io::Task<io::IoResult<LogRead>> LogReader::read_segment(Segment& segment, ReadLi
       result.next_offset = cut.next_offset;
       co_return result;
     }
-    const Segment* next = store_.segment_after(segment.base);
+    const Segment* next = state_.segment_after(segment.base);
     // Offsets beyond those of this segment: its base offsets are no part of what a checksum covers.
     if (cut.reached_upper && next != nullptr && next->base < limits.upper) co_return damaged(segment, limits.from);
     if (cut.reached_upper || cut.first_size != 0) co_return result;  // nothing fits within the limits

@@ -7,13 +7,15 @@
 #include <optional>
 
 #include "broker/engine/log/storage/commit/tail.h"
-#include "broker/engine/log/storage/store_control.h"
+#include "broker/engine/log/storage/log_state.h"
 
 namespace highwater::engine {
 
+class LogFailures;
+
 class LogReader {
  public:
-  LogReader(const LogStore& store, StoreControl& control, Tail& tail) : store_(store), control_(control), tail_(tail) {}
+  LogReader(const LogState& state, LogFailures& failures) : state_(state), failures_(failures) {}
 
   std::optional<LogRead> try_read(const ReadLimits& limits);
   io::Task<Result<LogRead, StoreError>> read(ReadLimits limits);
@@ -43,9 +45,8 @@ class LogReader {
   io::Task<io::IoResult<Slice>> read_window(Segment& segment, std::uint64_t position, std::size_t length,
                                             ReadLimits limits);
 
-  const LogStore& store_;
-  StoreControl& control_;
-  Tail& tail_;
+  const LogState& state_;
+  LogFailures& failures_;
 };
 
 }  // namespace highwater::engine

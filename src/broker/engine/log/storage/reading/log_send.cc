@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/reading/log_read.h"
 #include "common/protocol/records/batch_scan.h"
 
 namespace highwater::engine {
@@ -27,7 +27,7 @@ bool has_own_pages(const Segment& segment, WallTime now) {
 }
 
 OffsetPosition LogReader::end_of_read(const Segment& segment, std::uint64_t position, const ReadLimits& limits) const {
-  OffsetPosition end{store_.limit_of(segment), static_cast<std::uint32_t>(segment.written)};
+  OffsetPosition end{state_.limit_of(segment), static_cast<std::uint32_t>(segment.written)};
   // An entry names the last offset of the batch at its position: whatever lies before that is below the limit.
   if (limits.upper < end.offset) end = segment.offsets.lookup(limits.upper);
   if (end.position > position + limits.max_bytes) end = segment.offsets.last_at_position(position + limits.max_bytes);
@@ -38,7 +38,7 @@ OffsetPosition LogReader::end_of_read(const Segment& segment, std::uint64_t posi
 io::Task<io::IoResult<std::optional<std::uint64_t>>> LogReader::find_first(Segment& segment, std::uint64_t position,
                                                                            Offset from) {
   const std::size_t window =
-      2 * static_cast<std::size_t>(store_.settings().index_interval_bytes) + records::batch_header_size;
+      2 * static_cast<std::size_t>(state_.settings.index_interval_bytes) + records::batch_header_size;
   if (window > sent_from_file_min) co_return std::nullopt;
   auto bytes = co_await read_bytes(segment, position, window);
   if (!bytes.has_value()) co_return std::unexpected(bytes.error());
@@ -59,7 +59,7 @@ io::Task<io::IoResult<std::optional<std::uint64_t>>> LogReader::find_first(Segme
 io::Task<io::IoResult<LogRead>> LogReader::point_into_file(Segment& segment, ReadLimits limits) {
   LogRead result;
   result.next_offset = limits.from;
-  if (!has_own_pages(segment, store_.reactor().wall_now()) || segment.written < sent_from_file_min) co_return result;
+  if (!has_own_pages(segment, state_.reactor.wall_now()) || segment.written < sent_from_file_min) co_return result;
   auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::unexpected(file.error());
   const std::uint32_t indexed = segment.offsets.lookup(limits.from).position;

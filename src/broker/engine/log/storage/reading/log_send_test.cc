@@ -46,7 +46,7 @@ void check_part(const LogRead& read, const ReadLimits& limits) {
 
 io::Task<void> read_large_runs(StoreProgram& p) {
   p.disk.conditions().cold_ppm = 0;
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (Offset i = 0; i < batches; i += 50) {
     p.append(50, 0, batch_value);

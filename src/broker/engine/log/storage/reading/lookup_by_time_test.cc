@@ -35,7 +35,7 @@ constexpr int records_in_batch = 30;
 int offloads = 0;
 
 io::Task<void> find_in_large_blocks(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(3);
   records::BatchOptions options;
@@ -73,7 +73,7 @@ TEST_CASE("a batch whose blocks are large is searched by a worker") {
 }
 
 io::Task<void> find_largest_of_none(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   auto nothing = co_await p.store.find_largest_time();
   REQUIRE(nothing.has_value());

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_state.h"
 
 namespace highwater::engine {
 
@@ -39,12 +39,12 @@ std::shared_ptr<SharedRuns::Entry> SharedRuns::find(const ReadLimits& limits) co
   return found != entries_.end() ? *found : nullptr;
 }
 
-std::shared_ptr<SharedRuns::Entry> SharedRuns::start(const LogStore& store, const Segment& segment,
+std::shared_ptr<SharedRuns::Entry> SharedRuns::start(const LogState& state, const Segment& segment,
                                                      RunRequest request) {
-  if (request.position >= request.end || !store.ready()) return nullptr;
+  if (request.position >= request.end || !state.ready()) return nullptr;
   auto entry = std::make_shared<Entry>();
   entry->limits = request.limits;
-  entry->version = store.version();
+  entry->version = state.version();
   const std::uint64_t position = request.position;
   const std::size_t length = std::min<std::uint64_t>(request.limits.max_bytes, request.end - position);
   const bool is_indexed = position != 0 && position == segment.offsets.lookup(request.limits.from).position;
@@ -53,40 +53,40 @@ std::shared_ptr<SharedRuns::Entry> SharedRuns::start(const LogStore& store, cons
     // The index has no checksum. A right entry never leads behind the offset; the caller's read rebuilds a wrong one.
     if (is_indexed && run.position == request.position && run.first_offset > request.limits.from) run = {};
   };
-  auto done = [entry, &reactor = store.reactor()] {
+  auto done = [entry, &reactor = state.reactor] {
     entry->expires = reactor.now() + run_lifetime;
     for (io::Promise<io::Done>& waiter : std::exchange(entry->waiters, {})) waiter.complete({});
   };
   if (!segment.log.if_open()->read_on_thread(position, length, std::move(check), std::move(done))) return nullptr;
-  ++store.counters().checked_runs;
+  ++state.counters.checked_runs;
   if (entries_.size() == runs_per_segment_max) entries_.erase(entries_.begin());
   return entries_.emplace_back(std::move(entry));
 }
 
-io::Task<CheckedRun> SharedRuns::take(const LogStore& store, const Segment& segment, ReadLimits limits,
+io::Task<CheckedRun> SharedRuns::take(const LogState& state, const Segment& segment, ReadLimits limits,
                                       BatchRules rules) {
-  const Instant now = store.reactor().now();
-  std::erase_if(entries_, [&](const auto& one) { return one->expires <= now || one->version != store.version(); });
+  const Instant now = state.reactor.now();
+  std::erase_if(entries_, [&](const auto& one) { return one->expires <= now || one->version != state.version(); });
   RunRequest request{segment.offsets.lookup(limits.from).position, segment.written, limits, std::move(rules)};
   std::shared_ptr<Entry> entry = find(limits);
   const bool is_quick_reader = entry != nullptr || std::ranges::any_of(entries_, [&](const auto& one) {
                                  return one->is_done() && one->run.batches.next_offset == limits.from;
                                });
-  if (entry == nullptr) entry = start(store, segment, request);
+  if (entry == nullptr) entry = start(state, segment, request);
   if (entry == nullptr) co_return CheckedRun{};
   if (!entry->is_done()) {
-    auto [promise, checked] = store.reactor().make_future<io::Done>();
+    auto [promise, checked] = state.reactor.make_future<io::Done>();
     entry->waiters.push_back(std::move(promise));
     co_await std::move(checked);
   }
   const CheckedRun run = entry->run;
   const bool fits = run.batches.bytes <= limits.max_bytes || limits.first == ReadLimits::FirstBatch::whole;
-  if (entry->version != store.version() || run.batches.bytes == 0 || !fits) co_return CheckedRun{};
+  if (entry->version != state.version() || run.batches.bytes == 0 || !fits) co_return CheckedRun{};
   request.position = run.position + run.batches.bytes;
   request.limits.from = run.batches.next_offset;
   request.limits.first = ReadLimits::FirstBatch::within_limit;
   if (is_quick_reader && request.limits.from < limits.upper && find(request.limits) == nullptr)
-    start(store, segment, std::move(request));
+    start(state, segment, std::move(request));
   co_return run;
 }
 

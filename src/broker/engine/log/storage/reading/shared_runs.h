@@ -11,20 +11,20 @@
 
 namespace highwater::engine {
 
-class LogStore;
+struct LogState;
 class Segment;
 
 class SharedRuns {
  public:
-  // The run has no bytes if the caller must read and check them itself. Otherwise it holds while the store's version
+  // The run has no bytes if the caller must read and check them itself. Otherwise it holds while the log's version
   // stays the same. The caller keeps the segment and its file open; the indexes must be loaded.
-  io::Task<CheckedRun> take(const LogStore& store, const Segment& segment, ReadLimits limits, BatchRules rules);
+  io::Task<CheckedRun> take(const LogState& state, const Segment& segment, ReadLimits limits, BatchRules rules);
 
  private:
   struct Entry;
 
   std::shared_ptr<Entry> find(const ReadLimits& limits) const;
-  std::shared_ptr<Entry> start(const LogStore& store, const Segment& segment, RunRequest request);
+  std::shared_ptr<Entry> start(const LogState& state, const Segment& segment, RunRequest request);
 
   std::vector<std::shared_ptr<Entry>> entries_;  // oldest first
 };

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/engine/log/storage/commit/log_roll.h"
 #include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
-#include "broker/engine/log/storage/log_store.h"
 
 namespace highwater::engine {
 
@@ -15,6 +15,7 @@ using io::IoError;
 using io::IoStatus;
 
 void RetiredSegments::add(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) {
+  roller_.on_retired(*segment);
   for (const std::string_view kind :
        {suffix::log, suffix::index, suffix::time_index, suffix::txn_index, suffix::snapshot})
     paths.push_back(segment->path(kind));
@@ -27,7 +28,7 @@ void RetiredSegments::release_unused() {
 }
 
 io::Task<void> RetiredSegments::remove_files(std::vector<std::string> paths) {
-  io::FileSystem& files = store_.shared().files.file_system();
+  io::FileSystem& files = state_.shared.files.file_system();
   for (std::string& path : paths) {
     const auto removed = co_await files.remove(path);
     note_removal(path, removed);
@@ -36,12 +37,11 @@ io::Task<void> RetiredSegments::remove_files(std::vector<std::string> paths) {
 
 void RetiredSegments::note_removal(const std::string& path, const IoStatus& removed) {
   if (!removed.has_value() && removed.error() != IoError::not_found)
-    store_.logger().warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+    state_.logger.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
 }
 
 io::Task<void> RetiredSegments::remove_later(std::vector<std::string> paths) {
-  co_await wait_before_deleting(store_.reactor(), store_.disk(),
-                                Duration::from_ms(store_.settings().file_delete_delay_ms));
+  co_await wait_before_deleting(state_.reactor, state_.disk, Duration::from_ms(state_.settings.file_delete_delay_ms));
   const auto is_log = [](const std::string& path) { return path.ends_with(name_of_deleted(std::string(suffix::log))); };
   const auto logs = std::ranges::partition(paths, std::not_fn(is_log));
   std::vector<std::string> others(paths.begin(), logs.begin());
@@ -51,21 +51,21 @@ io::Task<void> RetiredSegments::remove_later(std::vector<std::string> paths) {
   if (!paths.empty()) co_await remove_logs(std::move(paths));
   // A file that was being read keeps its space until it is closed.
   while (!segments_.empty()) {
-    co_await store_.reactor().sleep_until(store_.reactor().now() + Duration::from_seconds(1));
+    co_await state_.reactor.sleep_until(state_.reactor.now() + Duration::from_seconds(1));
     release_unused();
   }
 }
 
 io::Task<void> RetiredSegments::remove_logs(std::vector<std::string> paths) {
-  const auto sizes = co_await store_.shared().files.file_system().sizes(paths);
+  const auto sizes = co_await state_.shared.files.file_system().sizes(paths);
   std::uint64_t bytes = 0;
   for (const auto& size : sizes) bytes += size.value_or(0);
-  LeavingFiles::Batch batch(store_.shared().leaving, store_.disk(), bytes);
+  LeavingFiles::Batch batch(state_.shared.leaving, state_.disk, bytes);
   for (std::size_t i = 0; i < paths.size(); ++i) {
     co_await batch.wait_for_turn(sizes[i].value_or(0));
     release_unused();
     co_await remove_log(paths[i]);
-    store_.logger().info("Deleted log {}.", paths[i]);
+    state_.logger.info("Deleted log {}.", paths[i]);
   }
 }
 
@@ -74,9 +74,9 @@ io::Task<void> RetiredSegments::remove_logs(std::vector<std::string> paths) {
 io::Task<void> RetiredSegments::remove_log(std::string path) {
   io::IoStatus removed;
   if (segments_.empty()) {
-    removed = co_await store_.shared().leaving.remove(store_.disk(), path);
+    removed = co_await state_.shared.leaving.remove(state_.disk, path);
   } else {
-    removed = co_await store_.shared().files.file_system().remove(path);
+    removed = co_await state_.shared.files.file_system().remove(path);
   }
   note_removal(path, removed);
 }

@@ -6,16 +6,18 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/log/storage/store_control.h"
+#include "broker/engine/log/storage/log_state.h"
 
 namespace highwater::engine {
 
+class LogRoller;
+
 class RetiredSegments {
  public:
-  explicit RetiredSegments(const LogStore& store) : store_(store) {}
+  RetiredSegments(const LogState& state, LogRoller& roller) : state_(state), roller_(roller) {}
 
   bool empty() const { return segments_.empty(); }
-  // Adds its files to `paths`.
+  // The segment has left the list. Adds its files to `paths`.
   void add(std::unique_ptr<Segment> segment, std::vector<std::string>& paths);
   void add_renamed(std::unique_ptr<Segment> segment) { segments_.push_back(std::move(segment)); }
   void release_unused();
@@ -30,7 +32,8 @@ class RetiredSegments {
   io::Task<void> remove_log(std::string path);
   void note_removal(const std::string& path, const io::IoStatus& removed);
 
-  const LogStore& store_;
+  const LogState& state_;
+  LogRoller& roller_;
   std::vector<std::unique_ptr<Segment>> segments_;
 };
 

@@ -8,10 +8,13 @@
 #include <string>
 #include <utility>
 
+#include "broker/engine/log/storage/commit/log_committer.h"
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
+#include "broker/engine/log/storage/reading/log_read.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
+#include "broker/engine/log/storage/transactions/txn_index_check.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "common/protocol/records/batch_scan.h"
@@ -34,18 +37,18 @@ bool is_removed(const io::IoStatus& removed) {
 }  // namespace
 
 bool TieredLog::are_remote_aborts_checked() const {
-  return store_.txn_index_check().checked_until(txn_check_offset()) > txn_check_offset();
+  return txn_index_check_.checked_until(txn_check_offset()) > txn_check_offset();
 }
 
 void TieredLog::distrust_remote_aborts() {
-  if (are_remote_aborts_checked()) store_.txn_index_check().distrust_below(store_.end());
+  if (are_remote_aborts_checked()) txn_index_check_.distrust_below(state_.end());
 }
 
 io::Task<TieredLog::Snapshot> TieredLog::load_first_snapshot(log::ProducerTable& into) {
-  const Offset first = store_.first_segment_base();
+  const Offset first = state_.first_segment_base();
   const auto content =
-      co_await store_.shared().files.read_file(store_.segments().front()->path(suffix::snapshot), snapshot_bytes_max);
-  if (first != store_.first_segment_base()) co_return Snapshot::unknown;
+      co_await state_.shared.files.read_file(state_.segments.front()->path(suffix::snapshot), snapshot_bytes_max);
+  if (first != state_.first_segment_base()) co_return Snapshot::unknown;
   if (!content.has_value() && content.error() == io::IoError::too_many_files) co_return Snapshot::unknown;
   if (content.has_value() && log::load_snapshot(content->view(), first, {}, 0, into).has_value())
     co_return Snapshot::sound;
@@ -60,91 +63,91 @@ io::Task<bool> TieredLog::pass_on_lost_snapshot(Offset first) {
   const Snapshot snapshot = co_await load_first_snapshot(producers);
   if (snapshot != Snapshot::lost) co_return snapshot == Snapshot::sound;
   // The flag keeps restore_producers() from writing the file again.
-  if (!store_.log_start().begin_removal()) co_return false;
-  OpenFiles& files = store_.shared().files;
+  if (std::exchange(state_.is_removing, true)) co_return false;
+  OpenFiles& files = state_.shared.files;
   auto removed =
-      co_await files.file_system().remove(join_path(store_.directory(), offset_file_name(first, suffix::snapshot)));
-  if (is_removed(removed)) removed = co_await files.sync_directory(store_.directory());
-  store_.log_start().end_removal();
-  store_.txn_index_check().distrust_below(store_.end());
+      co_await files.file_system().remove(join_path(state_.directory, offset_file_name(first, suffix::snapshot)));
+  if (is_removed(removed)) removed = co_await files.sync_directory(state_.directory);
+  state_.is_removing = false;
+  txn_index_check_.distrust_below(state_.end());
   co_return removed.has_value();
 }
 
 // The first segment's snapshot is written last, so that after a crash or an interruption all of this is repeated.
 io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::function<bool()> is_wanted) {
   const Offset first = history.end;
-  const std::uint64_t version = store_.version();
-  const std::uint64_t cuts = store_.cuts();
+  const std::uint64_t version = state_.version();
+  const std::uint64_t cuts = state_.cuts;
   const auto may_go_on = [&] {
-    return is_wanted() && store_.ready() && !store_.is_removing() && !store_.is_replacing() &&
-           store_.version() == version && store_.first_segment_base() == first && !store_.has_segments_below_start();
+    return is_wanted() && state_.ready() && !state_.is_removing && !state_.is_replacing &&
+           state_.version() == version && state_.first_segment_base() == first && !state_.has_segments_below_start();
   };
   log::ProducerTable producers;
-  const auto loaded = log::load_snapshot(history.producers.view(), first, store_.reactor().expiry_now(),
-                                         store_.shared().producer_expiration_ms, producers);
+  const auto loaded = log::load_snapshot(history.producers.view(), first, state_.reactor.expiry_now(),
+                                         state_.shared.producer_expiration_ms, producers);
   if (!loaded.has_value()) co_return failure("the remote producer snapshot is invalid");
   Result<void> done = co_await remove_closing_snapshots();
   for (Offset saved = first;;) {
     if (!may_go_on()) co_return false;
     if (!done.has_value()) co_return std::unexpected(done.error());
-    const Segment* const next = store_.segment_after(saved);
-    const Offset upper = next != nullptr ? next->base : store_.end();
+    const Segment* const next = state_.segment_after(saved);
+    const Offset upper = next != nullptr ? next->base : state_.end();
     if (producers.end_offset() < upper) {
       done = co_await replay_some(producers, upper);
     } else if (next == nullptr) {
       break;
     } else if (!next->on_disk || !next->start_snapshot.empty()) {  // the roll has yet to write its own snapshot
-      co_await store_.reactor().sleep_until(store_.reactor().now() + roll_pause);
+      co_await state_.reactor.sleep_until(state_.reactor.now() + roll_pause);
     } else {
       saved = next->base;
       done = co_await save_snapshot(saved, Slice::copy_of(log::encode_snapshot(producers)));
     }
   }
-  store_.admission().mutable_producers().take_producers(std::move(producers));
+  state_.admission.mutable_producers().take_producers(std::move(producers));
   // The next check corrects the transaction indexes. It sees only the markers that are in the files.
-  store_.txn_index_check().distrust_below(store_.end());
-  const auto flushed = co_await store_.flush();
+  txn_index_check_.distrust_below(state_.end());
+  const auto flushed = co_await committer_.flush();
   if (!flushed.has_value() || !may_go_on()) co_return false;
   done = co_await save_snapshot(first, std::move(history.producers));
   if (!done.has_value()) co_return std::unexpected(done.error());
-  if (store_.cuts() == cuts || store_.first_segment_base() != first) co_return true;
+  if (state_.cuts == cuts || state_.first_segment_base() != first) co_return true;
   // A truncation may have rebuilt the producers before the file was there.
-  (void)co_await store_.shared().files.file_system().remove(store_.segments().front()->path(suffix::snapshot));
+  (void)co_await state_.shared.files.file_system().remove(state_.segments.front()->path(suffix::snapshot));
   distrust_remote_aborts();
   co_return false;
 }
 
 // A clean stop leaves one that belongs to no segment.
 io::Task<Result<void>> TieredLog::remove_closing_snapshots() {
-  OpenFiles& files = store_.shared().files;
-  const auto listed = co_await files.list(store_.directory());
-  if (!listed.has_value()) co_return file_failure(store_.directory(), listed.error());
+  OpenFiles& files = state_.shared.files;
+  const auto listed = co_await files.list(state_.directory);
+  if (!listed.has_value()) co_return file_failure(state_.directory, listed.error());
   for (const io::DirectoryEntry& entry : *listed) {
     const auto name = parse_offset_file_name(entry.name);
-    if (!name.has_value() || name->suffix != suffix::snapshot || !store_.ready()) continue;
-    if (store_.segment_base_of(name->offset) == name->offset) continue;
-    const std::string path = join_path(store_.directory(), entry.name);
+    if (!name.has_value() || name->suffix != suffix::snapshot || !state_.ready()) continue;
+    if (state_.segment_base_of(name->offset) == name->offset) continue;
+    const std::string path = join_path(state_.directory, entry.name);
     const auto removed = co_await files.file_system().remove(path);
     if (!is_removed(removed)) co_return file_failure(path, removed.error());
   }
-  const auto synced = co_await files.sync_directory(store_.directory());
-  if (!synced.has_value()) co_return file_failure(store_.directory(), synced.error());
+  const auto synced = co_await files.sync_directory(state_.directory);
+  if (!synced.has_value()) co_return file_failure(state_.directory, synced.error());
   co_return Result<void>{};
 }
 
 // Does not suspend once it has reached the log's end, so that the caller can catch up with appends.
 io::Task<Result<void>> TieredLog::replay_some(log::ProducerTable& producers, Offset upper) {
   const Offset from = producers.end_offset();
-  const Segment::Extent extent = store_.segment_at(from)->extent;
+  const Segment::Extent extent = state_.segment_at(from)->extent;
   const auto unreadable = [this, from] {
-    return failure(fmt::format("{} cannot be read from offset {} on", store_.directory(), from));
+    return failure(fmt::format("{} cannot be read from offset {} on", state_.directory, from));
   };
   const ReadLimits limits{.from = from,
                           .upper = upper,
                           .max_bytes = replay_bytes,
                           .first = ReadLimits::FirstBatch::whole,
                           .is_checked = true};
-  const auto read = co_await store_.read(limits);
+  const auto read = co_await reader_.read(limits);
   if (!read.has_value() || extent == Segment::Extent::changed) co_return unreadable();
   if (read->bytes == 0) {
     if (extent != Segment::Extent::trusted) co_return unreadable();
@@ -158,14 +161,14 @@ io::Task<Result<void>> TieredLog::replay_some(log::ProducerTable& producers, Off
     }
   }
   if (producers.end_offset() == from) co_return unreadable();
-  if (producers.end_offset() < upper) co_await store_.reactor().sleep_until(store_.reactor().now());  // rule L1
+  if (producers.end_offset() < upper) co_await state_.reactor.sleep_until(state_.reactor.now());  // rule L1
   co_return Result<void>{};
 }
 
 // Calls on one path keep their order, so a later removal of the segment wins.
 io::Task<Result<void>> TieredLog::save_snapshot(Offset base, Slice content) {
-  const std::string path = join_path(store_.directory(), offset_file_name(base, suffix::snapshot));
-  const auto saved = co_await store_.shared().files.file_system().replace_file(path, std::move(content));
+  const std::string path = join_path(state_.directory, offset_file_name(base, suffix::snapshot));
+  const auto saved = co_await state_.shared.files.file_system().replace_file(path, std::move(content));
   if (!saved.has_value()) co_return file_failure(path, saved.error());
   co_return Result<void>{};
 }

@@ -41,8 +41,8 @@ OpenPlan after_stop() {
 }
 
 io::Task<void> drop_below(StoreProgram& p, Offset end) {
-  p.store.set_uploaded_end(end);
-  TieredLog log(p.store);
+  p.store.tiered().set_uploaded_end(end);
+  TieredLog& log = p.store.tiered();
   const bool is_dropped = co_await log.drop_local(end);
   REQUIRE(is_dropped);
   co_await p.store.remove_below_start();
@@ -50,12 +50,12 @@ io::Task<void> drop_below(StoreProgram& p, Offset end) {
 
 io::Task<void> drop_half(StoreProgram& p) {
   co_await twenty_batches(p);
-  TieredLog log(p.store);
-  p.store.set_uploaded_end(9);
+  TieredLog& log = p.store.tiered();
+  p.store.tiered().set_uploaded_end(9);
   const bool is_dropped = co_await log.drop_local(10);
   CHECK_FALSE(is_dropped);
   co_await drop_below(p, 10);
-  CHECK(p.store.segment_count() == 2);
+  CHECK(p.store.segments().count() == 2);
 }
 
 io::Task<void> drop_half_and_close(StoreProgram& p) {
@@ -66,13 +66,13 @@ io::Task<void> drop_half_and_close(StoreProgram& p) {
 
 template <OpenPlan (*plan)()>
 io::Task<void> find_half(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, plan());
+  const auto opened = co_await p.store.open(plan());
   REQUIRE(opened.has_value());
   CHECK(p.store.start() == 0);
   CHECK(p.store.local_start() == 10);
   CHECK(p.store.first_segment_base() == 10);
   CHECK(p.store.admission().epochs().checkpoint_text() == all_epochs);
-  CHECK_FALSE(p.store.uploaded_end().has_value());
+  CHECK_FALSE(p.store.tiered().uploaded_end().has_value());
   CHECK(p.errors.lines.empty());
   co_await check_all(p, 10, 20);
   const ReadLimits limits{.from = 9, .upper = 20, .max_bytes = 1000};
@@ -100,17 +100,17 @@ TEST_CASE("the start and the epochs of a tiered log outlive its first segments")
 }
 
 io::Task<void> find_placeholder(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_stop());
+  const auto opened = co_await p.store.open(after_stop());
   REQUIRE(opened.has_value());
   CHECK(p.store.start() == 0);
   CHECK(p.store.local_start() == 10);
-  CHECK(p.store.bytes_of_segment(10) == 0);
+  CHECK(p.store.segments().bytes_of(10) == 0);
   REQUIRE(p.errors.lines.size() == 1);
   CHECK(p.errors.lines[0].contains("is missing, with offsets 10 to 14"));
 }
 
 io::Task<void> be_refused(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_stop());
+  const auto opened = co_await p.store.open(after_stop());
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }
@@ -127,12 +127,12 @@ TEST_CASE("a lost segment of a tiered log is not taken for an uploaded one") {
 }
 
 io::Task<void> restore_lost_epochs(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_stop());
+  const auto opened = co_await p.store.open(after_stop());
   REQUIRE(opened.has_value());
   CHECK(p.store.start() == 0);
-  CHECK(p.store.lacks_remote_epochs());
-  TieredLog(p.store).restore_epochs(*log::EpochCache::from_checkpoint_text("0\n3\n0 0\n1 5\n7 12\n"), 10);
-  CHECK_FALSE(p.store.lacks_remote_epochs());
+  CHECK(p.store.tiered().lacks_remote_epochs());
+  p.store.tiered().restore_epochs(*log::EpochCache::from_checkpoint_text("0\n3\n0 0\n1 5\n7 12\n"), 10);
+  CHECK_FALSE(p.store.tiered().lacks_remote_epochs());
 }
 
 TEST_CASE("a tiered log without any record of its epochs keeps its start") {
@@ -145,7 +145,7 @@ TEST_CASE("a tiered log without any record of its epochs keeps its start") {
 }
 
 io::Task<void> find_only_local(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_crash());
+  const auto opened = co_await p.store.open(after_crash());
   REQUIRE(opened.has_value());
   CHECK(p.store.start() == 10);
   CHECK(p.store.admission().epochs().earliest() == log::EpochEntry{2, 10});
@@ -175,7 +175,7 @@ TEST_CASE("local retention frees a full disk") {
 
 io::Task<void> cut_to_local_start(StoreProgram& p) {
   co_await drop_half(p);
-  p.store.set_uploaded_end(15);
+  p.store.tiered().set_uploaded_end(15);
   auto cut = co_await p.store.truncate_to(7);
   CHECK(cut.error() == StoreError::out_of_range);
   CHECK(p.store.end() == 20);
@@ -184,7 +184,7 @@ io::Task<void> cut_to_local_start(StoreProgram& p) {
   CHECK(p.store.start() == 0);
   CHECK(p.store.end() == 10);
   CHECK(p.store.admission().epochs().latest() == log::EpochEntry{1, 5});
-  CHECK(p.store.uploaded_end() == 10);
+  CHECK(p.store.tiered().uploaded_end() == 10);
 }
 
 TEST_CASE("a truncation never hides remote records") {
@@ -206,7 +206,7 @@ RemoteHistory history_to_100() {
 }
 
 io::Task<void> restart_behind_remote(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_crash());
+  const auto opened = co_await p.store.open(after_crash());
   REQUIRE(opened.has_value());
   p.listener.progress = -1;
   const auto restarted = co_await p.store.restart_at(history_to_100());
@@ -214,7 +214,7 @@ io::Task<void> restart_behind_remote(StoreProgram& p) {
 }
 
 io::Task<void> find_old_or_new(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_crash());
+  const auto opened = co_await p.store.open(after_crash());
   REQUIRE(opened.has_value());
   CHECK(p.errors.lines.empty());
   if (p.store.end() <= 20) {
@@ -274,14 +274,14 @@ io::Task<void> abort_remote_transaction(StoreProgram& p) {
 
 io::Task<void> open_at_110(StoreProgram& p) {
   const OpenPlan plan{.was_closed_cleanly = true, .recovery_point = 110, .log_start = 50, .finds_losses = true};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, plan);
+  co_await p.store.distrust_files(plan);
 }
 
 io::Task<void> find_remote_transaction(StoreProgram& p) {
   co_await open_at_110(p);
-  const auto checked = co_await p.store.txn_index_check().check(100, Instant::never());
+  const auto checked = co_await p.store.check_txn_index(100, Instant::never());
   CHECK(checked.until > 100);
   CHECK(p.store.aborted_between(95, 96) == std::vector<AbortedTxn>{{remote_producer, 95, 100, 101}});
 }
@@ -301,8 +301,8 @@ io::Task<void> scrub_before_reading(StoreProgram& p) {
   const std::vector<std::uint8_t> marker = abort_marker(100);
   outcomes.add(log::facts_of(*records::BatchScanner(marker).next()));
   outcomes.cover(110);
-  p.store.txn_index_check().check_with(outcomes);
-  co_await p.store.txn_index_check().check(100, Instant::never());
+  p.store.editor().check_txn_index_with(outcomes);
+  co_await p.store.check_txn_index(100, Instant::never());
   CHECK(p.store.aborted_between(95, 96) == std::vector<AbortedTxn>{{remote_producer, 95, 100, 101}});
 }
 
@@ -325,9 +325,9 @@ io::Task<void> abort_in_second_segment(StoreProgram& p) {
 
 io::Task<void> check_before_dropping(StoreProgram& p) {
   co_await open_at_110(p);
-  co_await p.store.txn_index_check().check(105, Instant::never());
+  co_await p.store.check_txn_index(105, Instant::never());
   co_await drop_below(p, 105);
-  co_await p.store.txn_index_check().check(105, Instant::never());
+  co_await p.store.check_txn_index(105, Instant::never());
   CHECK(p.store.aborted_between(95, 96) == std::vector<AbortedTxn>{{remote_producer, 95, 106, 107}});
 }
 
@@ -339,20 +339,20 @@ TEST_CASE("a check from a later segment is repeated when that segment becomes th
 }
 
 io::Task<bool> check_remote_aborts(StoreProgram& p) {
-  const TieredLog log(p.store);
-  co_await p.store.txn_index_check().check(log.txn_check_offset(), Instant::never());
+  const TieredLog& log = p.store.tiered();
+  co_await p.store.check_txn_index(log.txn_check_offset(), Instant::never());
   co_return log.are_remote_aborts_checked();
 }
 
 io::Task<void> open_after_crash(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_crash());
+  const auto opened = co_await p.store.open(after_crash());
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, after_crash());
+  co_await p.store.distrust_files(after_crash());
 }
 
 io::Task<void> refuse_remote_aborts(StoreProgram& p) {
   co_await open_after_crash(p);
-  const auto local = co_await p.store.txn_index_check().check(p.store.local_start(), Instant::never());
+  const auto local = co_await p.store.check_txn_index(p.store.local_start(), Instant::never());
   CHECK(local.until == INT64_MAX);
   const bool is_checked = co_await check_remote_aborts(p);
   CHECK_FALSE(is_checked);
@@ -394,7 +394,7 @@ TEST_CASE("a clean stop of an empty log does not replace its lost snapshot") {
 io::Task<void> truncate_without_snapshot(StoreProgram& p) {
   co_await restart_behind_remote(p);
   p.append(3, 4);
-  REQUIRE(TieredLog(p.store).are_remote_aborts_checked());
+  REQUIRE(p.store.tiered().are_remote_aborts_checked());
   REQUIRE(p.disk.erase(file_at(100, suffix::snapshot)));
   const auto cut = co_await p.store.truncate_to(101);
   REQUIRE(cut.has_value());
@@ -408,7 +408,7 @@ TEST_CASE("a truncation notices that the first snapshot is lost") {
 }
 
 io::Task<bool> restore_at_100(StoreProgram& p, std::function<bool()> is_wanted) {
-  TieredLog log(p.store);
+  TieredLog& log = p.store.tiered();
   const auto is_restored = co_await log.restore_producers(history_to_100(), std::move(is_wanted));
   REQUIRE(is_restored.has_value());
   co_return *is_restored;
@@ -487,13 +487,13 @@ TEST_CASE("an interrupted restoration leaves the first snapshot lost") {
 // Batches from `first` on. Only those from 57 on have a leader epoch.
 template <Offset First>
 io::Task<void> find_start_of_copy(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, after_crash());
+  const auto opened = co_await p.store.open(after_crash());
   REQUIRE(opened.has_value());
   for (Offset offset = First; offset <= 57; ++offset)
     p.add(records::single_record_batch({.base_offset = offset, .leader_epoch = offset < 57 ? no_epoch : 3}, {}));
   const auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
-  const std::vector<LogStore::Leaving> leaving = co_await p.store.find_leaving(58);
+  const std::vector<LogStore::Deletable> leaving = co_await p.store.find_deletable(58);
   const bool is_raised = !leaving.empty() && !leaving.back().keeps_start;
   REQUIRE(is_raised == (First == 57));
   if (is_raised) CHECK(leaving.back().end == 57);

@@ -45,9 +45,9 @@ void for_each_damage(Box& box, const std::string& path, std::size_t stride, Scri
 constexpr OpenPlan of_partition{.was_closed_cleanly = true, .finds_losses = true};
 
 io::Task<void> open_checked(StoreProgram& p, OpenPlan plan = clean()) {
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, plan);
+  co_await p.store.distrust_files(plan);
 }
 
 io::Task<void> close_log(StoreProgram& p) {
@@ -115,7 +115,7 @@ io::Task<void> refuse_first_segment(StoreProgram& p) {
 }
 
 io::Task<void> refuse_log(StoreProgram& p) {
-  const auto opened = co_await open_log(p.store, of_partition);
+  const auto opened = co_await p.store.open(of_partition);
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().cause == OpenFailure::Cause::damage);
 }
@@ -254,7 +254,7 @@ io::Task<void> filter_every_batch(StoreProgram& p) {
   for (std::size_t i = all.size(); i-- > 0;) {
     if (all[i].what != ' ') continue;
     const auto offset = static_cast<Offset>(i);
-    const auto checked = co_await p.store.txn_index_check().check(offset, Instant::never());
+    const auto checked = co_await p.store.check_txn_index(offset, Instant::never());
     REQUIRE(checked.until > offset);
     const auto is_of_batch = [&](const AbortedTxn& txn) { return txn.producer_id == all[i].producer; };
     REQUIRE(std::ranges::any_of(p.store.aborted_between(offset, offset + 1), is_of_batch) == is_aborted(i));
@@ -290,8 +290,8 @@ class Unhurried final : public CompactionGuide {
 io::Task<CompactionPass::Report> compact(StoreProgram& p) {
   Unhurried guide;
   CompactionPass::Terms terms{.table = {1 << 16, 0.9}};
-  terms.dirty.end = p.store.sealed_end();
-  CompactionPass pass(p.store, guide, terms);
+  terms.dirty.end = p.store.segments().sealed_end();
+  CompactionPass pass = p.store.compaction_pass(guide, terms);
   auto report = co_await pass.run();
   co_return report;
 }
@@ -345,7 +345,7 @@ TEST_CASE("the cleaner does not remove committed records for an index entry whos
 template <bool is_damaged>
 io::Task<void> expect_extents(StoreProgram& p) {
   co_await open_checked(p);
-  CHECK(p.store.contradicted_segments() == (is_damaged ? std::vector<Offset>{0} : std::vector<Offset>{}));
+  CHECK(p.store.editor().contradicted() == (is_damaged ? std::vector<Offset>{0} : std::vector<Offset>{}));
   const auto report = co_await compact(p);
   CHECK(report.end == (is_damaged ? CompactionPass::End::unreadable : CompactionPass::End::done));
   co_await close_log(p);

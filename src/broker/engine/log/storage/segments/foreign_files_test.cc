@@ -70,7 +70,7 @@ io::Task<void> check_legacy(StoreProgram& p, Offset end) {
 }
 
 io::Task<void> recover_legacy(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(opened->recovered_segments == 1);
   co_await check_legacy(p, 40);
@@ -84,7 +84,7 @@ io::Task<void> recover_legacy(StoreProgram& p) {
 }
 
 io::Task<void> open_legacy_cleanly(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(opened->recovered_segments == 0);
   co_await check_legacy(p, 45);
@@ -98,7 +98,7 @@ TEST_CASE("a log of magic 0 and 1 is recovered, indexed, read as it is, and goes
 }
 
 io::Task<void> recover_forty(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   CHECK(opened->truncated_bytes != 0);
   co_await check_legacy(p, 40);
@@ -123,7 +123,7 @@ TEST_CASE("the zeros of a preallocated segment are cut") {
 
 // Three transactions of one batch each, the second one aborted.
 io::Task<void> write_transactions(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (std::int32_t i = 0; i < 3; ++i) {
     records::BatchOptions options;
@@ -148,7 +148,7 @@ io::Task<void> write_transactions(StoreProgram& p) {
 const std::vector<AbortedTxn> second_aborted{{9, 2, 3, 4}};
 
 io::Task<void> find_aborted(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(p.store.aborted_between(0, 6) == second_aborted);
 }
@@ -168,7 +168,7 @@ TEST_CASE("an index of aborted transactions that is none is made anew after a cl
 }
 
 io::Task<void> truncate_below_abort(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   auto cut = co_await p.store.truncate_to(3);
   REQUIRE(cut.has_value());
@@ -177,7 +177,7 @@ io::Task<void> truncate_below_abort(StoreProgram& p) {
 }
 
 io::Task<void> find_no_aborted(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, clean());
+  auto opened = co_await p.store.open(clean());
   REQUIRE(opened.has_value());
   CHECK(p.store.aborted_between(0, 3).empty());
 }
@@ -191,12 +191,12 @@ TEST_CASE("a transaction whose marker was cut away is no aborted one after a sto
 
 // The segment with the marker is closed before it is cut: its index is in a file.
 io::Task<void> cut_closed_segment_below_abort(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(10);
   auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
-  REQUIRE(p.store.sealed_end() > 6);
+  REQUIRE(p.store.segments().sealed_end() > 6);
   auto cut = co_await p.store.truncate_to(3);
   REQUIRE(cut.has_value());
   auto closed = co_await p.store.close();

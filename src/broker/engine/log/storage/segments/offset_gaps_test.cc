@@ -13,7 +13,7 @@ io::Task<void> watch_ends(StoreProgram& p) {
 }
 
 io::Task<void> append_behind_gap(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(5);
   p.tasks.spawn(watch_ends(p));
@@ -41,7 +41,7 @@ template <std::uint64_t damaged>
 io::Task<void> truncate_behind_damage(StoreProgram& p) {
   constexpr const char* path = "/log/00000000000000000000.log";
   constexpr std::uint64_t batch_bytes = 370;
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   p.append(8);
   auto flushed = co_await p.store.flush();
@@ -62,7 +62,7 @@ TEST_CASE("truncation keeps an earlier batch whose base offset was damaged upwar
 
 // Segment 0 holds the offsets 0, 2 and 3, and the next one begins at 6.
 io::Task<void> write_compacted(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const std::string value(500, 'x');
   for (const Offset offset : {0, 2, 3, 6}) {
@@ -77,7 +77,7 @@ io::Task<void> write_compacted(StoreProgram& p) {
 
 template <Offset recovery_point>
 io::Task<void> recover_whole(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(recovery_point));
+  auto opened = co_await p.store.open(unclean(recovery_point));
   REQUIRE(opened.has_value());
   CHECK(p.store.end() == 7);
 }
@@ -94,7 +94,7 @@ TEST_CASE("a log opens after a crash although compaction removed the batch befor
 
 // Every batch but the first follows a gap.
 io::Task<void> write_gaps(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   for (const Offset offset : {0, 2, 4, 6})
     p.add(records::single_record_batch({.base_offset = offset}, {.timestamp = 1000}));
@@ -104,7 +104,7 @@ io::Task<void> write_gaps(StoreProgram& p) {
 
 io::Task<void> refuse_last_batch(StoreProgram& p) {
   const OpenPlan plan{.finds_losses = true};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE_FALSE(opened.has_value());
   CHECK(opened.error().refused_for == recovery::Cause::unconfirmed_offset);
 }
@@ -112,7 +112,7 @@ io::Task<void> refuse_last_batch(StoreProgram& p) {
 template <Offset end>
 io::Task<void> cut_last_batch(StoreProgram& p) {
   const OpenPlan plan{.finds_losses = true, .has_other_leader = true};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value());
   CHECK(opened->has_suspect_marker);
   CHECK(p.store.end() == end);
@@ -146,9 +146,9 @@ TEST_CASE("of many batches behind gaps, only the last one is fetched again") {
 
 // Segments begin at 0, 3, 6 and 9. The producer has only offset 5.
 io::Task<void> write_with_producer(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, unclean(0));
+  co_await p.store.distrust_files(unclean(0));
   p.append(5, 0, 500);
   const std::string value(500, 'x');
   const records::NewRecord record{.timestamp = p.reactor.wall_now().ms,
@@ -159,11 +159,11 @@ io::Task<void> write_with_producer(StoreProgram& p) {
   auto flushed = co_await p.store.flush();
   REQUIRE(flushed.has_value());
   REQUIRE(p.store.segment_base_of(5) == 3);
-  REQUIRE(p.store.segment_count() == 4);
+  REQUIRE(p.store.segments().count() == 4);
 }
 
 io::Task<void> find_producer(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
   const log::ProducerEntry* producer = p.store.admission().producers().find(7);
   REQUIRE(producer != nullptr);
@@ -185,9 +185,16 @@ TEST_CASE("recovery keeps the producers of a damaged segment of a compacted log"
 }
 
 io::Task<void> begin_exchange_of_first(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
-  SegmentExtents extents(p.store);
+  LogState state({p.reactor, p.shared, p.counters, Logger(p.errors, "test")}, "/log", p.store.settings(), p.tasks);
+  const SegmentView segments = p.store.segments();
+  for (const Segment* at = segments.after(no_offset); at != nullptr; at = segments.after(at->base)) {
+    Segment& copy = *state.segments.emplace_back(p.store.editor().make_segment(at->base));
+    copy.size = copy.written = at->written;
+    copy.sealed = at->sealed;
+  }
+  SegmentExtents extents(state);
   co_await extents.load(unclean(0));
   CHECK(extents.contradicted().empty());
   auto begun = co_await extents.begin_change(0, 0);
@@ -195,10 +202,10 @@ io::Task<void> begin_exchange_of_first(StoreProgram& p) {
 }
 
 io::Task<void> doubt_first(StoreProgram& p) {
-  auto opened = co_await open_log(p.store, unclean(0));
+  auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
-  co_await distrust_files(p.store, unclean(0));
-  CHECK(p.store.contradicted_segments() == std::vector<Offset>{0});
+  co_await p.store.distrust_files(unclean(0));
+  CHECK(p.store.editor().contradicted() == std::vector<Offset>{0});
 }
 
 TEST_CASE("a missing segment is noticed after a crash during the compaction of the one before it") {
@@ -214,7 +221,7 @@ TEST_CASE("a missing segment is noticed after a crash during the compaction of t
 template <Offset RecoveryPoint>
 io::Task<void> open_shortened(StoreProgram& p) {
   const OpenPlan plan{.recovery_point = RecoveryPoint, .finds_losses = true};
-  const auto opened = co_await open_log(p.store, plan);
+  const auto opened = co_await p.store.open(plan);
   REQUIRE(opened.has_value() == (RecoveryPoint <= 4));
   if (opened.has_value()) CHECK(p.store.end() == 4);
 }

@@ -1,5 +1,5 @@
 // One segment of a log: a `.log` file with its indexes. Bookkeeping only: where a batch lies, what the indexes say,
-// what is on the disk already; LogStore decides when files are written. Sizes in bytes. Kafka: LogSegment.
+// what is on the disk already; the parts of LogStore decide when files are written. Sizes in bytes. Kafka: LogSegment.
 //
 // Indexes of the active segment are in memory whole. Those of older ones are read when somebody looks something up,
 // and thrown away when the core's IndexMemory is full; what they say is on the disk since the segment was sealed.
@@ -63,19 +63,21 @@ class Segment {
   bool sealed = false;        // no more appends; its indexes and the next snapshot are on the disk
   std::uint64_t synced = 0;   // of the file, known to be durable
   bool told_damaged = false;  // the log has a line about it
-  std::size_t readers = 0;    // reads under way; a retired segment waits for them
   std::int64_t jitter_ms = 0;
   WallTime created;
   std::optional<std::int64_t> first_timestamp;  // max timestamp of the first batch
   TimestampOffset largest;                      // largest timestamp and the last offset of its batch
   bool largest_is_counted = true;               // else it is what an index says, or not known yet
-  PooledFile log;
+  mutable PooledFile log;                       // a read opens it
   OffsetIndex offsets;
   TimeIndex times;
-  SharedRuns runs;
   TxnIndex aborted;
   bool aborted_on_disk = false;  // there is a file of them
   Slice start_snapshot;          // producers when it was begun, until the file is written
+
+  // Reading changes these, also through a SegmentView.
+  mutable std::size_t readers = 0;  // reads under way; a retired segment waits for them
+  mutable SharedRuns runs;
 
   // Whether offsets may be absent from a closed segment. trusted: this process wrote it, or segment_extents.h confirms
   // its size. unknown: it must reach the next segment. changed: its size is not the recorded one.
@@ -108,13 +110,13 @@ class Segment {
   // Keeps a segment that is retired meanwhile.
   class Pin {
    public:
-    explicit Pin(Segment& segment) : segment_(segment) { segment_.readers += 1; }
+    explicit Pin(const Segment& segment) : segment_(segment) { segment_.readers += 1; }
     ~Pin() { segment_.readers -= 1; }
     Pin(const Pin&) = delete;
     Pin& operator=(const Pin&) = delete;
 
    private:
-    Segment& segment_;
+    const Segment& segment_;
   };
 
   // The files of the indexes hold just what memory holds; forgotten with the first entry more or less.

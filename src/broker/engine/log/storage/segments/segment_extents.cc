@@ -6,7 +6,7 @@
 
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/files/replace_latest.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/opening/log_loader.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/protocol/records/big_endian.h"
@@ -45,18 +45,17 @@ SegmentExtents::Entries SegmentExtents::decode(ByteView file) {
 io::Task<void> LogLoader::find_shortened() {
   shortened_.clear();
   if (!recovery::finds_losses(plan()) || !evidence_.is_compacted || evidence_.syncs_each_write) co_return;
-  const auto file =
-      co_await store_.shared().files.read_file(join_path(store_.directory(), extents_name), file_bytes_max);
+  const auto file = co_await state_.shared.files.read_file(join_path(state_.directory, extents_name), file_bytes_max);
   if (!file.has_value()) co_return;
   for_each_extent(file->view(), [this](Offset base, std::uint64_t size, Offset /*next*/) {
-    const Segment& segment = *store_.segment_at(base);
+    const Segment& segment = *state_.segment_at(base);
     if (segment.base == base && segment.sealed && segment.written < size) shortened_.insert(base);
   });
 }
 
 Slice SegmentExtents::encode() const {
   std::vector<std::uint8_t> bytes(header_bytes);
-  const auto& segments = store_.segments();
+  const auto& segments = state_.segments;
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     const Segment& segment = *segments[i];
     if (!segment.sealed && (!segment.on_disk || segment.written != segment.size)) break;
@@ -81,15 +80,15 @@ io::Task<void> SegmentExtents::load(const OpenPlan& plan) {
   is_loaded_ = true;
   io::IoResult<Slice> file = std::unexpected(io::IoError::not_found);
   if (std::exchange(may_have_file_, true))
-    file = co_await store_.shared().files.read_file(join_path(store_.directory(), extents_name), file_bytes_max);
-  const bool is_compacted = plan.was_compacted || store_.settings().cleanup_compact;
+    file = co_await state_.shared.files.read_file(join_path(state_.directory, extents_name), file_bytes_max);
+  const bool is_compacted = plan.was_compacted || state_.settings.cleanup_compact;
   const bool has_file = file.has_value() || file.error() != io::IoError::not_found;
   is_kept_ = is_compacted || has_file;
-  if (!has_file) saved_cuts_ = store_.cuts();
+  if (!has_file) saved_cuts_ = state_.cuts;
   Entries entries = file.has_value() ? decode(file->view()) : Entries{};
   if (!entries.empty()) saved_checksum_ = load_be<std::uint32_t>(file->data() + checksum_at);
-  const bool syncs_late = !plan.was_closed_cleanly && store_.settings().durability != configs::Durability::fsync;
-  const auto& segments = store_.segments();
+  const bool syncs_late = !plan.was_closed_cleanly && state_.settings.durability != configs::Durability::fsync;
+  const auto& segments = state_.segments;
   for (std::size_t i = 0; i + 1 < segments.size(); ++i) {
     Segment& segment = *segments[i];
     const Offset next = segments[i + 1]->base;
@@ -122,13 +121,13 @@ std::vector<Offset> SegmentExtents::contradicted() const {
 }
 
 io::Task<io::IoStatus> SegmentExtents::save() {
-  is_kept_ = is_kept_ || store_.settings().cleanup_compact;
+  is_kept_ = is_kept_ || state_.settings.cleanup_compact;
   // Without compaction, even a file without entries says something: that the log has gaps.
-  const bool says_nothing = store_.segments().size() == 1 && store_.settings().cleanup_compact;
+  const bool says_nothing = state_.segments.size() == 1 && state_.settings.cleanup_compact;
   if (!is_loaded_ || !is_kept_ || says_nothing) co_return io::IoStatus{};
   Slice content = encode();
   auto checksum = load_be<std::uint32_t>(content.data() + checksum_at);
-  const std::uint64_t cuts = store_.cuts();
+  const std::uint64_t cuts = state_.cuts;
   if (saved_checksum_ == checksum) {
     saved_cuts_ = cuts;
     co_return io::IoStatus{};
@@ -139,9 +138,9 @@ io::Task<io::IoStatus> SegmentExtents::save() {
     checksum = load_be<std::uint32_t>(content.data() + checksum_at);
     saved_checksum_.reset();
     number = ++saves_;
-    return io::NewFile{join_path(store_.directory(), extents_name), content};
+    return io::NewFile{join_path(state_.directory, extents_name), content};
   };
-  const auto saved = co_await replace_latest(store_.shared().files, store_.directory(), make);
+  const auto saved = co_await replace_latest(state_.shared.files, state_.directory, make);
   if (saved.has_value() && number == saves_) saved_checksum_ = checksum;
   if (saved.has_value()) saved_cuts_ = cuts;
   co_return saved;
@@ -150,8 +149,8 @@ io::Task<io::IoStatus> SegmentExtents::save() {
 // A start trusts a compacted segment without an entry, which is right only if it was synced. An entry from before a
 // truncation would show it as damaged, and so would a missing one for a gap in another log.
 bool SegmentExtents::may_save_late() const {
-  const configs::TopicSettings& settings = store_.settings();
-  return settings.cleanup_compact && settings.durability == configs::Durability::fsync && saved_cuts_ == store_.cuts();
+  const configs::TopicSettings& settings = state_.settings;
+  return settings.cleanup_compact && settings.durability == configs::Durability::fsync && saved_cuts_ == state_.cuts;
 }
 
 io::Task<io::IoStatus> SegmentExtents::begin_change(Offset first, Offset last) {
@@ -160,11 +159,11 @@ io::Task<io::IoStatus> SegmentExtents::begin_change(Offset first, Offset last) {
   if (saved.has_value() || saved.error() != io::IoError::no_space) co_return saved;
   // Compaction is what frees a full disk, so it goes on without the file.
   for (const char* ending : {".tmp", ""}) {
-    std::string path = join_path(store_.directory(), extents_name) + ending;
-    const auto removed = co_await store_.shared().files.file_system().remove(std::move(path));
+    std::string path = join_path(state_.directory, extents_name) + ending;
+    const auto removed = co_await state_.shared.files.file_system().remove(std::move(path));
     if (!removed.has_value() && removed.error() != io::IoError::not_found) co_return removed;
   }
-  const auto synced = co_await store_.shared().files.sync_directory(store_.directory());
+  const auto synced = co_await state_.shared.files.sync_directory(state_.directory);
   co_return synced;
 }
 

@@ -22,13 +22,13 @@ struct OpenPlan;
 
 namespace highwater::engine {
 
-class LogStore;
+struct LogState;
 
 inline constexpr std::string_view extents_name = "segment-extents.deleted";
 
 class SegmentExtents {
  public:
-  explicit SegmentExtents(LogStore& store) : store_(store) {}
+  explicit SegmentExtents(const LogState& state) : state_(state) {}
 
   // Sets Segment::extent of the closed segments. Until this is called, no file is written.
   io::Task<void> load(const recovery::OpenPlan& plan);
@@ -56,13 +56,13 @@ class SegmentExtents {
  private:
   Slice encode() const;
 
-  LogStore& store_;
+  const LogState& state_;
   bool is_loaded_ = false;
   bool is_kept_ = false;
   bool may_have_file_ = true;
   std::uint64_t saves_ = 0;
   std::optional<std::uint32_t> saved_checksum_;  // of the file, unless a write is under way
-  std::optional<std::uint64_t> saved_cuts_;      // LogStore::cuts() when the file last had no outdated entry
+  std::optional<std::uint64_t> saved_cuts_;      // LogState::cuts when the file last had no outdated entry
   Entries contradicted_;                         // they stay in the file until their segments are repaired
   std::optional<std::pair<Offset, Offset>> changing_;
 };

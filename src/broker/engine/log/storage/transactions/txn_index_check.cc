@@ -6,8 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/engine/log/storage/compaction/log_replace.h"
 #include "broker/engine/log/storage/files/file_names.h"
-#include "broker/engine/log/storage/log_store.h"
+#include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/engine/log/storage/transactions/txn_outcomes.h"
@@ -46,16 +47,16 @@ struct TxnIndexCheck::Scan {
   std::uint64_t bytes = 0;
 };
 
-Offset TxnIndexCheck::distrusted_end() const { return std::min(distrusted_end_, store_.written_end()); }
+Offset TxnIndexCheck::distrusted_end() const { return std::min(distrusted_end_, state_.written_end()); }
 
 // Impossible entries go at once: they would also affect reads of later offsets, which are not checked.
 void TxnIndexCheck::distrust_below(Offset end) {
   distrusted_end_ = std::max(distrusted_end_, end);
   checked_.clear();
   obstacle_.reset();
-  for (const auto& segment : store_.segments()) {
-    const Segment* next = store_.segment_after(segment->base);
-    segment->aborted.keep_possible(segment->base, next != nullptr ? next->base : store_.end());
+  for (const auto& segment : state_.segments) {
+    const Segment* next = state_.segment_after(segment->base);
+    segment->aborted.keep_possible(segment->base, next != nullptr ? next->base : state_.end());
   }
 }
 
@@ -78,11 +79,11 @@ void TxnIndexCheck::note_checked(Offset from, Offset until) {
 }
 
 io::Task<TxnIndexCheck::Checked> TxnIndexCheck::check(Offset from, Instant deadline) {
-  io::Reactor& reactor = store_.reactor();
+  io::Reactor& reactor = state_.reactor;
   while (checked_until(from) == from && reactor.now() < deadline) {
     if (obstacle_.has_value() && obstacle_->from == from && reactor.now() < obstacle_->expires)
       co_return Checked{from, obstacle_->segment};
-    if (!std::exchange(is_running_, true)) store_.tasks().spawn(run(from));
+    if (!std::exchange(is_running_, true)) state_.tasks.spawn(run(from));
     co_await reactor.sleep_until(reactor.now() + poll_pause);
   }
   co_return Checked{checked_until(from)};
@@ -91,52 +92,51 @@ io::Task<TxnIndexCheck::Checked> TxnIndexCheck::check(Offset from, Instant deadl
 void TxnIndexCheck::check_with(const TxnOutcomes& whole_log) {
   if (!agrees(whole_log)) {
     must_rebuild_ = true;
-  } else if (store_.start() >= store_.first_segment_base()) {
+  } else if (state_.start() >= state_.first_segment_base()) {
     return note_checked(0, whole_log.end());
   }
   // The local batches alone do not show the transactions that began in remote records.
-  if (!std::exchange(is_running_, true)) store_.tasks().spawn(run(store_.first_segment_base()));
+  if (!std::exchange(is_running_, true)) state_.tasks.spawn(run(state_.first_segment_base()));
 }
 
 bool TxnIndexCheck::agrees(const TxnOutcomes& outcomes) const {
   std::vector<const TxnIndex*> indexes;
-  for (const auto& segment : store_.segments()) indexes.push_back(&segment->aborted);
-  return outcomes.agrees_with(indexes, store_.first_segment_base());
+  for (const auto& segment : state_.segments) indexes.push_back(&segment->aborted);
+  return outcomes.agrees_with(indexes, state_.first_segment_base());
 }
 
 io::Task<void> TxnIndexCheck::run(Offset from) {
-  const bool is_remote = from < store_.first_segment_base() && TieredLog(store_).starts_below_first_segment();
-  Scan scan(is_remote ? store_.first_segment_base() : from, Until::decided, store_.version());
+  const bool is_remote = from < state_.first_segment_base() && state_.starts_below_first_segment();
+  Scan scan(is_remote ? state_.first_segment_base() : from, Until::decided, state_.version());
   scan.needs_remote = is_remote;
   End end = End::enough;
   bool differs = std::exchange(must_rebuild_, false);
   if (!differs) {
-    const Offset first = store_.first_segment_base();
+    const Offset first = state_.first_segment_base();
     end = co_await read_log(scan);
     // If the scan's segment has become the first, it has left out the transactions that are now remote.
-    const Offset new_first = store_.first_segment_base();
-    if (new_first != first && from <= new_first && store_.start() < new_first) end = End::log_changed;
+    const Offset new_first = state_.first_segment_base();
+    if (new_first != first && from <= new_first && state_.start() < new_first) end = End::log_changed;
     differs = end != End::log_changed && !agrees(scan.outcomes);
     const bool has_read_all = scan.outcomes.end() >= distrusted_end();
     if (end != End::log_changed && !differs)
       note_checked(scan.checked_from, has_read_all ? scan.outcomes.end() : scan.outcomes.decided_end());
   }
   if (differs) {
-    scan = Scan(store_.first_segment_base(), Until::distrusted_end, store_.version());
+    scan = Scan(state_.first_segment_base(), Until::distrusted_end, state_.version());
     end = co_await rebuild(scan);
   }
   if (end == End::damaged)
-    obstacle_ = Obstacle{checked_until(from), scan.segment, store_.reactor().now() + obstacle_time};
+    obstacle_ = Obstacle{checked_until(from), scan.segment, state_.reactor.now() + obstacle_time};
   is_running_ = false;
 }
 
 // A transaction whose batches are all remote still needs the entry of its local marker. Only the snapshot at the first
 // segment shows it. Without that, the scan says nothing about remote records.
 io::Task<void> TxnIndexCheck::add_remote_transactions(Scan& scan) {
-  TieredLog tiered(store_);
   log::ProducerTable producers;
-  if (tiered.starts_below_first_segment()) {
-    const TieredLog::Snapshot snapshot = co_await tiered.load_first_snapshot(producers);
+  if (state_.starts_below_first_segment()) {
+    const TieredLog::Snapshot snapshot = co_await tiered_.load_first_snapshot(producers);
     if (snapshot != TieredLog::Snapshot::sound) co_return;
   }
   for (const ProducerId id : producers.ids_after(INT64_MIN, producers.size()))
@@ -145,39 +145,39 @@ io::Task<void> TxnIndexCheck::add_remote_transactions(Scan& scan) {
 }
 
 io::Task<TxnIndexCheck::End> TxnIndexCheck::read_log(Scan& scan) {
-  if (scan.from == store_.first_segment_base()) {
+  if (scan.from == state_.first_segment_base()) {
     co_await add_remote_transactions(scan);
-    if (scan.from != store_.first_segment_base()) co_return End::log_changed;
+    if (scan.from != state_.first_segment_base()) co_return End::log_changed;
     if (scan.needs_remote && scan.checked_from != 0) co_return End::damaged;
   }
   while (scan.outcomes.end() < distrusted_end()) {
-    if (!store_.ready() || store_.is_replacing() || store_.version() != scan.version) co_return End::log_changed;
+    if (!state_.ready() || state_.is_replacing || state_.version() != scan.version) co_return End::log_changed;
     const Offset at = scan.outcomes.end();
-    const Segment& segment = *store_.segment_at(at);
+    const Segment& segment = *state_.segment_at(at);
     scan.segment = segment.base;
     const std::uint64_t position = segment.offsets.lookup(at).position;
     End end = co_await read_segment(scan, segment, position);
     // The offset index may be what is wrong.
     const bool may_be_misled = end == End::damaged && position != 0 && scan.outcomes.end() == at;
-    if (may_be_misled && store_.segment_at(at)->base == scan.segment)
-      end = co_await read_segment(scan, *store_.segment_at(at), 0);
+    if (may_be_misled && state_.segment_at(at)->base == scan.segment)
+      end = co_await read_segment(scan, *state_.segment_at(at), 0);
     if (end != End::end_of_segment) co_return end;
   }
-  co_return store_.ready() && store_.version() == scan.version ? End::enough : End::log_changed;
+  co_return state_.ready() && state_.version() == scan.version ? End::enough : End::log_changed;
 }
 
 // `segment` is not used after the first suspension.
 io::Task<TxnIndexCheck::End> TxnIndexCheck::read_segment(Scan& scan, const Segment& segment, std::uint64_t position) {
   const Offset base = segment.base;
-  const Offset limit = store_.limit_of(segment);
-  const bool may_end_early = segment.extent == Segment::Extent::trusted || limit <= store_.local_start();
+  const Offset limit = state_.limit_of(segment);
+  const bool may_end_early = segment.extent == Segment::Extent::trusted || limit <= state_.local_start();
   if (segment.extent == Segment::Extent::changed) co_return End::damaged;
-  PooledFile file(store_.shared().files, segment.log.path());
-  SegmentScanner scanner(store_.reactor(), file, position, segment.written);
+  PooledFile file(state_.shared.files, segment.log.path());
+  SegmentScanner scanner(state_.reactor, file, position, segment.written);
   for (Offset next = base;;) {
     const auto more = co_await scanner.load();
-    const bool is_there = store_.segment_at(base)->base == base;
-    if (!store_.ready() || store_.version() != scan.version || !is_there) co_return End::log_changed;
+    const bool is_there = state_.segment_at(base)->base == base;
+    if (!state_.ready() || state_.version() != scan.version || !is_there) co_return End::log_changed;
     if (!more.has_value()) co_return more.error() == io::IoError::too_many_files ? End::log_changed : End::damaged;
     if (!*more) {
       if (scanner.end() != records::ScanEnd::clean || (next < limit && !may_end_early)) co_return End::damaged;
@@ -204,36 +204,36 @@ io::Task<TxnIndexCheck::End> TxnIndexCheck::read_segment(Scan& scan, const Segme
 io::Task<TxnIndexCheck::End> TxnIndexCheck::rebuild(Scan& scan) {
   const End end = co_await read_log(scan);
   if (end != End::enough) co_return end;
-  if (scan.checked_from != 0 && scan.from != store_.first_segment_base()) co_return End::log_changed;
-  store_.logger().warn("The transaction indexes of {} do not match its transaction markers; rebuilding them",
-                       store_.directory());
+  if (scan.checked_from != 0 && scan.from != state_.first_segment_base()) co_return End::log_changed;
+  state_.logger.warn("The transaction indexes of {} do not match its transaction markers; rebuilding them",
+                     state_.directory);
   const std::vector<AbortedTxn> aborted = scan.outcomes.aborted();
-  for (const auto& segment : store_.segments()) {
+  for (const auto& segment : state_.segments) {
     const auto first = std::ranges::lower_bound(aborted, segment->base, {}, &AbortedTxn::last_offset);
-    const auto past = std::ranges::lower_bound(aborted, store_.limit_of(*segment), {}, &AbortedTxn::last_offset);
+    const auto past = std::ranges::lower_bound(aborted, state_.limit_of(*segment), {}, &AbortedTxn::last_offset);
     segment->aborted.replace_below(scan.outcomes.end(), std::span(first, std::max(first, past)));
     segment->indexes_have_changed();
   }
-  store_.note_cut();  // ends a compaction pass that has the old entries
+  ++state_.cuts;  // ends a compaction pass that has the old entries
   note_checked(scan.checked_from, scan.outcomes.end());
-  if (!store_.is_removing() && !store_.is_replacing()) co_await write_files();
+  if (!state_.is_removing && !state_.is_replacing) co_await write_files();
   co_return end;
 }
 
 // A file that is not written is found to be wrong again after the next start.
 io::Task<void> TxnIndexCheck::write_files() {
-  store_.replacer().begin();
-  for (Segment* at = store_.segment_after(no_offset); at != nullptr && at->sealed && store_.ready();) {
+  replacer_.begin();
+  for (Segment* at = state_.segment_after(no_offset); at != nullptr && at->sealed && state_.ready();) {
     const Offset base = at->base;
     if (at->has_aborted_file()) {
       at->aborted_on_disk = true;
       const std::string path = at->path(suffix::txn_index);
-      const auto saved = co_await store_.shared().files.replace_file(path, Slice::copy_of(at->aborted.encode()));
-      if (!saved.has_value()) store_.logger().warn("Writing {} failed: {}", path, io::io_error_text(saved.error()));
+      const auto saved = co_await state_.shared.files.replace_file(path, Slice::copy_of(at->aborted.encode()));
+      if (!saved.has_value()) state_.logger.warn("Writing {} failed: {}", path, io::io_error_text(saved.error()));
     }
-    at = store_.segment_after(base);
+    at = state_.segment_after(base);
   }
-  store_.replacer().end();
+  replacer_.end();
 }
 
 }  // namespace highwater::engine

@@ -15,13 +15,16 @@
 
 namespace highwater::engine {
 
-class LogStore;
+struct LogState;
 class Segment;
+class SegmentReplacer;
+class TieredLog;
 class TxnOutcomes;
 
 class TxnIndexCheck {
  public:
-  explicit TxnIndexCheck(LogStore& store) : store_(store) {}
+  TxnIndexCheck(LogState& state, SegmentReplacer& replacer, TieredLog& tiered)
+      : state_(state), replacer_(replacer), tiered_(tiered) {}
 
   // The entries whose markers lie below `end` come from files, or describe segments that were replaced.
   void distrust_below(Offset end);
@@ -57,7 +60,9 @@ class TxnIndexCheck {
   bool agrees(const TxnOutcomes& outcomes) const;
   void note_checked(Offset from, Offset until);
 
-  LogStore& store_;
+  LogState& state_;
+  SegmentReplacer& replacer_;
+  TieredLog& tiered_;
   Offset distrusted_end_ = 0;
   std::map<Offset, Offset> checked_;  // disjoint ranges [first, past)
   std::optional<Obstacle> obstacle_;
