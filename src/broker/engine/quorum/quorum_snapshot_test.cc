@@ -119,6 +119,23 @@ TEST_CASE("a snapshot is made whenever the log has grown enough, and holds the i
   lab.live(look);
 }
 
+// Recovery reads only the last segments, so it cannot find where an epoch began in an earlier one.
+TEST_CASE("the epoch checkpoint of the metadata log has each epoch in which this node has led") {
+  Lab lab(1);
+  lab.witness.segment_bytes = 4'000;
+  std::vector<log::EpochEntry> before;
+  for (int life = 0; life < 3; ++life) {
+    lab.live(twenty_topics);
+    const auto text = lab.machine.disk().content(lab::in_log("leader-epoch-checkpoint"));
+    REQUIRE(text.has_value());
+    const auto epochs = log::EpochCache::from_checkpoint_text(*text);
+    REQUIRE(epochs.has_value());
+    REQUIRE(epochs->entries().size() == before.size() + 1);
+    CHECK(std::ranges::equal(epochs->entries().first(before.size()), before));
+    before.assign(epochs->entries().begin(), epochs->entries().end());
+  }
+}
+
 TEST_CASE("a snapshot is made after the interval, also when only NoOp records came, and none without an interval") {
   for (const bool never : {false, true}) {
     Lab lab(2);
