@@ -14,7 +14,8 @@ server::RequestMemoryLimits request_memory(const configs::BrokerSettings& settin
   return {.bytes = budget.requests,
           .waiting_requests = std::max<std::size_t>(1, requests / cores),
           .answer_bytes = budget.responses,
-          .listing_bytes = budget.listings};
+          .listing_bytes = budget.listings,
+          .send_buffer_bytes = budget.send_buffers};
 }
 
 server::ListenerKind kind_of(const configs::BrokerSettings& settings, const configs::Endpoint& endpoint) {

@@ -13,6 +13,7 @@ MemoryBudget core_memory_budget(const configs::BrokerSettings& settings, std::si
   const std::size_t responses = static_cast<std::size_t>(network.queued_max_response_bytes) / cores;
   return {.requests = requests / cores,
           .responses = responses,
+          .send_buffers = responses,
           .listings = responses / 4,
           .scans = responses / 4,
           .tails = static_cast<std::size_t>(settings.own.tail_bytes),

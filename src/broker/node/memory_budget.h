@@ -10,9 +10,10 @@ namespace highwater::node {
 
 struct MemoryBudget {
   std::size_t requests = 0;
-  std::size_t responses = 0;  // that are not sent yet, except listings
-  std::size_t listings = 0;   // server::ListingMemory
-  std::size_t scans = 0;      // engine::ScanMemory
+  std::size_t responses = 0;     // that are not sent yet, except listings
+  std::size_t send_buffers = 0;  // of large responses, in the kernel
+  std::size_t listings = 0;      // server::ListingMemory
+  std::size_t scans = 0;         // engine::ScanMemory
   std::size_t tails = 0;
   std::size_t indexes = 0;  // of inactive segments
 };

@@ -93,6 +93,7 @@ void add_memory(const CoreComponents& core, Snapshot& out) {
   for (const server::Server* each : core.servers) {
     out.memory["requests"] += each->request_memory();
     out.memory["responses"] += each->response_memory();
+    out.memory["send_buffers"] += each->send_buffer_memory();
     out.memory["listings"] += each->listing_memory();
   }
   if (core.replicas == nullptr) return;

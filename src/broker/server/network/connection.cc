@@ -8,6 +8,7 @@
 #include "broker/server/network/limits.h"
 #include "broker/server/network/login.h"
 #include "broker/server/network/peer_text.h"
+#include "common/io/tls/tls_socket.h"
 
 namespace highwater::server {
 namespace {
@@ -27,11 +28,17 @@ bool follow_directory(Peer& peer, Instant now) {
   return true;
 }
 
+io::SendBuffer* send_buffer_of(io::Socket& socket) {
+  auto* const encrypted = dynamic_cast<io::tls::TlsSocket*>(&socket);
+  return dynamic_cast<io::SendBuffer*>(encrypted != nullptr ? &encrypted->transport() : &socket);
+}
+
 }  // namespace
 
 Connection::Connection(ConnectionRoom& room, ConnectionParts parts)
     : room_(room),
       socket_(std::move(parts.socket)),
+      send_buffer_(send_buffer_of(*socket_)),
       peer_(std::move(parts.peer)),
       frames_(std::move(parts.frames)),
       login_(std::move(parts.login)),
@@ -135,6 +142,12 @@ void Connection::close() {
   if (room_made_.pending()) room_made_.complete({});
 }
 
+// Closes, and also frees what the kernel still holds for the peer.
+void Connection::abort() {
+  if (!closed_ && send_buffer_ != nullptr && send_buffer_->queued_bytes() != 0) send_buffer_->discard_on_close();
+  close();
+}
+
 void Connection::try_again() {
   if (!closed_ && (room_made_.pending() || !waiting_.empty())) start_what_may_start();
 }
@@ -143,7 +156,7 @@ void Connection::shed(std::string_view why) {
   if (closed_) return;
   ++room_.counters.shed;
   room_.refusals.note(peer_.address, std::string(why) + ", closed", room_.reactor.now());
-  close();
+  abort();
 }
 
 bool Connection::is_stalled(Instant now) const {
@@ -180,7 +193,7 @@ void Connection::check_deadlines(Instant now) {
   if (write_late) room_.refusals.note(peer_.address, "the client does not read its responses; connection closed", now);
   if (login_late)
     room_.refusals.note(peer_.address, "no SASL login within highwater.login.timeout.ms; connection closed", now);
-  close();
+  abort();
 }
 
 // Produce ends by itself. What else is in flight may last, and only reading tells that its peer has gone.
@@ -201,6 +214,7 @@ void Connection::account() {
   if (!closed_) {
     now = {unreserved_bytes() + (frame_reservation_.bytes() != 0 ? 0 : frames_.memory()), waiting_.size(),
            unsent_.memory() - std::min(unsent_.memory(), listing_memory())};
+    now.send_buffer_bytes = send_buffer_charge_;
     if (peer_.is_follower) now.follower_answer_bytes = now.answer_bytes;
     if (!peer_.is_follower && !is_fetch(last_started_)) now.other_answer_bytes = now.answer_bytes;
     // The fetches of a pipeline count as one.

@@ -27,6 +27,7 @@
 #include "common/foundation/base/vector_queue.h"
 #include "common/foundation/wire/writer.h"
 #include "common/io/reactor.h"
+#include "common/io/send_buffer.h"
 #include "common/machines/sasl/session.h"
 
 namespace highwater::server {
@@ -156,6 +157,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void consider_moving();
   bool may_leave() const;
   void account();
+  void abort();
 
   // In connection_input.cc.
   bool may_read() const;
@@ -198,6 +200,9 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void hang_up(std::string_view reason);
   void queue_written();
   Left send_what_fits();
+  io::IoResult<std::size_t> send_some();
+  void charge_send_buffer();
+  void release_send_buffer();
   void note_sent(std::size_t bytes);
   io::Task<void> send_the_rest(Left room);
   void close_when_sent();
@@ -228,6 +233,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   ConnectionRoom& room_;
   std::unique_ptr<io::Socket> socket_;
+  io::SendBuffer* send_buffer_;  // of socket_; null in the simulator
   Peer peer_;
   FrameBuffer frames_;
   io::MemoryPool::Lease frame_reservation_;  // if it has bytes, frames_ has a block for just the begun frame
@@ -256,6 +262,9 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   std::optional<wire::Writer> written_;  // answers of direct requests, on their way to unsent_
   SendQueue unsent_;
+  std::size_t send_buffer_charge_ = 0;  // until the peer has read the responses that it is for
+  std::uint64_t charged_end_ = 0;       // of those, as SendQueue::end()
+  std::size_t send_buffer_limit_ = 0;   // as the kernel knows it
 
   Instant last_active_;
   Instant frame_begun_ = Instant::never();

@@ -1,4 +1,5 @@
 // Sends a connection's responses, in the order of the requests.
+#include <algorithm>
 #include <utility>
 
 #include "broker/server/network/connection.h"
@@ -98,9 +99,10 @@ void Connection::note_sent(std::size_t bytes) {
 // Returns whether the socket has room left. Other connections get their turn after turn_bytes_max (rule L1).
 Connection::Left Connection::send_what_fits() {
   Left room = Left::perhaps_more;
+  charge_send_buffer();
   for (std::size_t total = 0; total < turn_bytes_max && room != Left::nothing && !unsent_.empty() && !closed_;) {
-    const io::IoResult<std::size_t> taken = unsent_.send_some(*socket_);
-    taken ? note_sent(*taken) : close();
+    const io::IoResult<std::size_t> taken = send_some();
+    taken ? note_sent(*taken) : abort();
     total += taken.value_or(0);
     if (taken.value_or(0) == 0) room = Left::nothing;
   }
@@ -112,6 +114,31 @@ Connection::Left Connection::send_what_fits() {
     if (!sending_rest_) tasks_.spawn(send_the_rest(room));
   }
   return room;
+}
+
+// The kernel cannot reclaim what a socket holds, and counts it against the node's limit. Without a charge, a response
+// is copied in small steps into a small buffer: that takes more CPU, but nobody waits or is closed.
+io::IoResult<std::size_t> Connection::send_some() {
+  const bool is_charged = unsent_.sent() < charged_end_;
+  const std::size_t limit = is_charged || peer_.is_follower ? large_send_buffer_bytes : small_send_buffer_bytes;
+  if (std::exchange(send_buffer_limit_, limit) != limit && send_buffer_ != nullptr) send_buffer_->limit_unsent(limit);
+  return is_charged ? unsent_.send_some(*socket_, charged_end_ - unsent_.sent()) : unsent_.copy_some(*socket_);
+}
+
+void Connection::charge_send_buffer() {
+  if (unsent_.bytes() <= small_send_bytes || unsent_.sent() < charged_end_) return;
+  if (room_.memory.send_buffers_full() && !peer_.is_follower) return;
+  const std::size_t bytes = unsent_.bytes() + unsent_.file_parts() * pinned_bytes_per_part;
+  send_buffer_charge_ = std::min(send_buffer_charge_ + bytes, send_buffer_charge_max);
+  charged_end_ = unsent_.end();
+}
+
+// An empty send buffer is not enough: a peer on this host pins the pages until it reads them. Its next request tells.
+void Connection::release_send_buffer() {
+  if (unsent_.empty() && (send_buffer_ == nullptr || send_buffer_->queued_bytes() == 0)) {
+    send_buffer_charge_ = 0;
+    account();
+  }
 }
 
 io::Task<void> Connection::send_the_rest(Left room) {

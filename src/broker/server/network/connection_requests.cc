@@ -98,6 +98,7 @@ io::Task<void> Connection::unmute_later() {
 
 void Connection::start(Waiting request) {
   ++room_.counters.requests;
+  if (send_buffer_charge_ != 0) release_send_buffer();
   const std::size_t slot = slot_base_ + slots_.size();
   Slot& place = slots_.emplace_back();
   place.request_bytes = request.bytes();

@@ -35,6 +35,15 @@ inline constexpr Duration stall_time = Duration::from_seconds(3);
 // operation, and give up after 30.
 inline constexpr std::size_t frame_progress_bytes = 64 << 10;
 inline constexpr Duration frame_stall_time = Duration::from_seconds(10);
+// How much a socket may hold that its peer has no window for: with room in the budget for send buffers, and without.
+inline constexpr std::size_t large_send_buffer_bytes = 1 << 20;
+inline constexpr std::size_t small_send_buffer_bytes = 16 << 10;
+// What a connection without such room writes in one call. A response up to this size asks for none.
+inline constexpr std::size_t small_send_bytes = 32 << 10;
+// sendfile pins whole blocks of the page cache (folios), which are up to 2 MiB large. Counted for each part of a file.
+inline constexpr std::size_t pinned_bytes_per_part = 1 << 20;
+// What one connection counts for in that budget. On the same host, its peer's receive buffer pins pages too.
+inline constexpr std::size_t send_buffer_charge_max = 8 << 20;
 // Room for the first answers that are written one behind the other.
 inline constexpr std::size_t written_first_bytes = 4 << 10;
 // Pieces of one gathered write.

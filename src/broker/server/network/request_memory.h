@@ -25,6 +25,7 @@ struct RequestMemoryLimits {
   std::size_t waiting_requests = 500;  // read, and not yet started because of those before them
   std::size_t answer_bytes = std::size_t{1} << 30;
   std::size_t listing_bytes = std::size_t{256} << 20;  // ListingMemory
+  std::size_t send_buffer_bytes = std::size_t{1} << 30;
 };
 
 class RequestMemory {
@@ -35,6 +36,7 @@ class RequestMemory {
     std::size_t answer_bytes = 0;           // without parts of files, and without listings
     std::size_t follower_answer_bytes = 0;  // the part of `answer_bytes` that is for followers
     std::size_t other_answer_bytes = 0;     // the part that is neither for followers nor for consumers' fetches
+    std::size_t send_buffer_bytes = 0;      // what large responses may keep in the kernel
   };
   enum class Change : std::uint8_t { none, room_made };
 
@@ -57,6 +59,7 @@ class RequestMemory {
   bool other_answers_full() const { return answers_full() && used_.other_answer_bytes >= limits_.answer_bytes / 4; }
   // Below three quarters the pressure is over.
   bool answers_relaxed() const { return used_.answer_bytes < limits_.answer_bytes / 4 * 3; }
+  bool send_buffers_full() const { return used_.send_buffer_bytes >= limits_.send_buffer_bytes; }
   const Held& used() const { return used_; }
 
   // One connection held `before` and holds `after`.
@@ -67,6 +70,7 @@ class RequestMemory {
     used_.answer_bytes += after.answer_bytes - before.answer_bytes;
     used_.follower_answer_bytes += after.follower_answer_bytes - before.follower_answer_bytes;
     used_.other_answer_bytes += after.other_answer_bytes - before.other_answer_bytes;
+    used_.send_buffer_bytes += after.send_buffer_bytes - before.send_buffer_bytes;
     return was_full != 0 && (was_full & ~reached_limits()) != 0 ? Change::room_made : Change::none;
   }
 

@@ -1,11 +1,13 @@
 // The responses of one connection that its socket has not taken yet, in order.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
+#include "broker/server/network/limits.h"
 #include "common/foundation/base/file_part.h"
 #include "common/io/memory_pool.h"
 #include "common/io/socket.h"
@@ -17,7 +19,8 @@ class SendQueue {
   bool empty() const { return pieces_.empty(); }
   std::size_t bytes() const { return bytes_; }
   std::size_t memory() const { return memory_; }  // the part that is not in files
-  std::size_t listing_memory() const;             // the part of that which ListingMemory counts
+  std::size_t file_parts() const { return file_parts_; }
+  std::size_t listing_memory() const;  // the part of that which ListingMemory counts
   // Positions in the stream of all responses.
   std::uint64_t sent() const { return sent_; }
   std::uint64_t end() const { return sent_ + bytes_; }
@@ -26,8 +29,11 @@ class SendQueue {
   // Keeps the lease until everything that was added so far is sent.
   void hold_listing(io::MemoryPool::Lease lease) { listings_.push_back({std::move(lease), end()}); }
   void release_listings() { listings_.clear(); }
-  // One call to the socket: as many pieces of memory as there are in a row, and the part of a file behind them.
-  io::IoResult<std::size_t> send_some(io::Socket& socket);
+  // One call to the socket with at most `bytes_max`: as many pieces of memory as there are in a row, and the part of a
+  // file behind them. The socket may keep pages of that file.
+  io::IoResult<std::size_t> send_some(io::Socket& socket, std::size_t bytes_max);
+  // The same with at most small_send_bytes, all of which are copied.
+  io::IoResult<std::size_t> copy_some(io::Socket& socket);
 
  private:
   struct Listing {
@@ -35,6 +41,13 @@ class SendQueue {
     std::uint64_t end = 0;
   };
 
+  struct Front {
+    std::array<ByteView, write_pieces_max> views;
+    std::size_t count = 0;
+    FilePart part;  // follows the views if it has a length
+  };
+
+  Front front(std::size_t bytes_max) const;
   void remove(std::size_t bytes);
 
   std::vector<Piece> pieces_;
@@ -42,6 +55,7 @@ class SendQueue {
   std::vector<Listing> listings_;
   std::size_t bytes_ = 0;
   std::size_t memory_ = 0;
+  std::size_t file_parts_ = 0;
   std::uint64_t sent_ = 0;
 };
 

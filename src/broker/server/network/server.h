@@ -78,6 +78,9 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   io::MemoryUse response_memory() const {
     return {room_.memory.used().answer_bytes, options_.limits.memory.answer_bytes};
   }
+  io::MemoryUse send_buffer_memory() const {
+    return {room_.memory.used().send_buffer_bytes, options_.limits.memory.send_buffer_bytes};
+  }
   io::MemoryUse listing_memory() const { return room_.listings.use(); }
 
  private:

@@ -1,8 +1,10 @@
 #include "common/io/linux/linux_socket.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -146,6 +148,21 @@ IoResult<std::size_t> LinuxSocket::try_send(std::span<const ByteView> head, cons
   const IoResult<std::size_t> gone = sent(result, part.length);
   if (!gone) return gone;
   return before + *gone;
+}
+
+void LinuxSocket::limit_unsent(std::size_t bytes) {
+  const auto value = static_cast<int>(bytes);
+  if (fd_.valid()) setsockopt(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &value, sizeof value);
+}
+
+std::size_t LinuxSocket::queued_bytes() const {
+  int bytes = 0;
+  return fd_.valid() && ::ioctl(fd_.get(), SIOCOUTQ, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
+}
+
+void LinuxSocket::discard_on_close() {
+  const linger none{.l_onoff = 1, .l_linger = 0};
+  if (fd_.valid()) setsockopt(fd_.get(), SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
 void LinuxSocket::shutdown_write() {

@@ -9,11 +9,12 @@
 #include "common/io/linux/descriptor.h"
 #include "common/io/linux/poller.h"
 #include "common/io/ready.h"
+#include "common/io/send_buffer.h"
 #include "common/io/socket.h"
 
 namespace highwater::io {
 
-class LinuxSocket final : public Socket, private EventTarget {
+class LinuxSocket final : public Socket, public SendBuffer, private EventTarget {
  public:
   // Takes a connected socket; TCP_NODELAY is set here. Null with errno set when epoll refuses it.
   static std::unique_ptr<LinuxSocket> adopt(Descriptor fd, Poller& poller, ReadyQueue& queue);
@@ -28,6 +29,9 @@ class LinuxSocket final : public Socket, private EventTarget {
   Address peer() const override { return peer_; }
   Address local() const override { return local_; }
   void detach() override;
+  void limit_unsent(std::size_t bytes) override;
+  std::size_t queued_bytes() const override;
+  void discard_on_close() override;
   // Goes on with a detached one.
   IoStatus attach(Poller& poller, ReadyQueue& queue);
 

@@ -36,6 +36,19 @@ Task<void> meet(Reactor& reactor, Listener& listener, Address at) {
   CHECK(server->local().host == at.host);
 }
 
+Task<void> fill_send_buffer(Listener& listener) {
+  const auto socket = co_await take(listener);
+  auto& buffer = dynamic_cast<SendBuffer&>(*socket);
+  CHECK(buffer.queued_bytes() == 0);
+  buffer.limit_unsent(16 << 10);
+  const std::string bytes(16 << 10, 'x');
+  const ByteView piece = as_bytes(bytes);
+  while (socket->try_write({&piece, 1}).value_or(0) != 0) continue;
+  CHECK(buffer.queued_bytes() > 0);
+  CHECK(buffer.queued_bytes() < 256 << 10);  // megabytes without the limit
+  buffer.discard_on_close();
+}
+
 std::unique_ptr<Listener> listen(Reactor& reactor) { return std::move(*reactor.network().listen(anywhere, {16})); }
 
 }  // namespace
@@ -68,6 +81,22 @@ TEST_CASE("the kernel asks whether a silent peer is still there") {
   REQUIRE(::getsockopt(client, SOL_SOCKET, SO_KEEPALIVE, &on, &length) == 0);
   CHECK(on == 1);
   ::close(client);
+}
+
+TEST_CASE("a limit on unsent bytes bounds what the kernel keeps for a peer that does not read") {
+  const auto reactor = make_reactor();
+  const auto listener = listen(*reactor);
+  const Descriptor client(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const SocketAddress to = resolve(listener->local(), NameLookup::numeric_only).front();
+  REQUIRE(::connect(client.get(), to.get(), to.length) == 0);
+  TaskGroup tasks(reactor->ready());
+  tasks.spawn(fill_send_buffer(*listener));
+  finish(*reactor, tasks);
+
+  std::string received(1 << 20, '\0');
+  ssize_t count = 1;
+  while (count > 0) count = ::recv(client.get(), received.data(), received.size(), 0);
+  CHECK(count < 0);  // a reset
 }
 
 TEST_CASE("a port in use is told, also by one who would share") {

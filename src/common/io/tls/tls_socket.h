@@ -44,6 +44,7 @@ class TlsSocket final : public Socket, private CiphertextSource {
   std::string error() const { return established_ ? session_->error() : std::string(); }
   // Takes the place of Network::adopt().
   IoStatus attach(Reactor& reactor);
+  Socket& transport() { return *transport_; }
 
   Future<IoStatus> readable() override;
   IoResult<std::optional<std::size_t>> try_read(MutableBytes buffer) override;
