@@ -100,6 +100,7 @@ void Connection::note_sent(std::size_t bytes) {
 Connection::Left Connection::send_what_fits() {
   Left room = Left::perhaps_more;
   charge_send_buffer();
+  unsent_.forget_cached_pages();
   for (std::size_t total = 0; total < turn_bytes_max && room != Left::nothing && !unsent_.empty() && !closed_;) {
     const io::IoResult<std::size_t> taken = send_some();
     taken ? note_sent(*taken) : abort();
@@ -147,8 +148,12 @@ io::Task<void> Connection::send_the_rest(Left room) {
   while (!unsent_.empty() && !closed_) {
     if (room == Left::perhaps_more) co_await room_.reactor.sleep_until(room_.reactor.now());
     if (closed_) break;
-    const io::IoStatus status = co_await socket_->writable();
-    if (!status) close();
+    io::IoStatus status = co_await socket_->writable();
+    if (status && unsent_.needs_load()) {
+      write_blocked_ = Instant::never();  // the client is not to blame for this time
+      status = co_await unsent_.load(room_.reactor);
+    }
+    if (!status) abort();
     if (!closed_) room = send_what_fits();
   }
   sending_rest_ = false;

@@ -4,12 +4,15 @@
 #include <array>
 #include <span>
 
-#include "common/io/readable_file_handle.h"
+#include "common/io/part_file.h"
 
 namespace highwater::server {
 
 // Fewer are cheaper to carry along than to remove.
 constexpr std::size_t sent_pieces_max = 256;
+// Of a file, to check or load at once. The most is turn_bytes_max.
+constexpr std::size_t checked_bytes_min = 128 << 10;
+constexpr Duration load_retry_pause = Duration::from_ms(10);
 
 std::size_t SendQueue::listing_memory() const {
   std::size_t bytes = 0;
@@ -25,24 +28,63 @@ void SendQueue::add(Piece piece) {
   pieces_.push_back(std::move(piece));
 }
 
+// How many of the `wanted` first bytes of the part, which is at `position` in the stream, can be sent without the disk.
+std::size_t SendQueue::cached_bytes(const FilePart& part, std::uint64_t position, std::size_t wanted) {
+  const auto* const file = dynamic_cast<const io::PartFile*>(part.file.get());
+  if (file == nullptr) return wanted;
+  if (position >= cached_end_) {
+    const std::size_t length = std::min(part.length, std::clamp(wanted, checked_bytes_min, turn_bytes_max));
+    if (!file->is_cached(part.offset, length)) {
+      if (position == sent_) missing_bytes_ = length;
+      return 0;
+    }
+    cached_end_ = position + length;
+  }
+  return std::min<std::size_t>(wanted, cached_end_ - position);
+}
+
+io::Task<io::IoStatus> SendQueue::load(io::Reactor& reactor) {
+  FilePart range = pieces_[first_].file;
+  range.length = std::exchange(missing_bytes_, 0);
+  const auto& file = static_cast<const io::PartFile&>(*range.file);
+  io::IoResult<Slice> bytes = co_await file.load(reactor, range, small_send_bytes);
+  if (!bytes) co_return std::unexpected(bytes.error());
+  if (bytes->empty()) {
+    co_await reactor.sleep_until(reactor.now() + load_retry_pause);
+    co_return io::IoStatus();
+  }
+  memory_ += bytes->size();
+  pieces_[first_].drop_front(bytes->size());
+  if (pieces_[first_].size() == 0) {
+    --file_parts_;
+    pieces_[first_] = Piece(std::move(*bytes));
+  } else {
+    pieces_.insert(pieces_.begin() + static_cast<std::ptrdiff_t>(first_), Piece(std::move(*bytes)));
+  }
+  co_return io::IoStatus();
+}
+
 // Leaves one view free.
-SendQueue::Front SendQueue::front(std::size_t bytes_max) const {
+SendQueue::Front SendQueue::front(std::size_t bytes_max) {
   Front next;
+  std::uint64_t position = sent_;
   for (const Piece& piece : std::span(pieces_).subspan(first_)) {
     const std::size_t bytes = std::min(piece.size(), bytes_max);
     if (bytes == 0 || next.count + 1 == next.views.size()) break;
     if (!piece.in_memory()) {
-      next.part = {piece.file.file, piece.file.offset, bytes};
+      next.part = {piece.file.file, piece.file.offset, cached_bytes(piece.file, position, bytes)};
       break;
     }
     next.views[next.count++] = piece.bytes.view().first(bytes);
     bytes_max -= bytes;
+    position += bytes;
   }
   return next;
 }
 
 io::IoResult<std::size_t> SendQueue::send_some(io::Socket& socket, std::size_t bytes_max) {
   const Front next = front(bytes_max);
+  if (needs_load()) return std::size_t{0};
   const std::span<const ByteView> head(next.views.data(), next.count);
   const auto taken = next.part.length != 0 ? socket.try_send(head, next.part) : socket.try_write(head);
   if (taken.has_value()) remove(*taken);
@@ -51,6 +93,7 @@ io::IoResult<std::size_t> SendQueue::send_some(io::Socket& socket, std::size_t b
 
 io::IoResult<std::size_t> SendQueue::copy_some(io::Socket& socket) {
   Front next = front(small_send_bytes);
+  if (needs_load()) return std::size_t{0};
   Slice copy;
   if (next.part.length != 0) {
     copy = Slice::allocate(next.part.length);

@@ -1,4 +1,7 @@
 // The responses of one connection that its socket has not taken yet, in order.
+//
+// Pages of a file may be evicted while a response waits for its client. So they are checked again just before they are
+// sent, and a thread loads those that are missing (rule L1).
 #pragma once
 
 #include <array>
@@ -10,7 +13,7 @@
 #include "broker/server/network/limits.h"
 #include "common/foundation/base/file_part.h"
 #include "common/io/memory_pool.h"
-#include "common/io/socket.h"
+#include "common/io/reactor.h"
 
 namespace highwater::server {
 
@@ -34,6 +37,11 @@ class SendQueue {
   io::IoResult<std::size_t> send_some(io::Socket& socket, std::size_t bytes_max);
   // The same with at most small_send_bytes, all of which are copied.
   io::IoResult<std::size_t> copy_some(io::Socket& socket);
+  // Call it when time has passed since the last send.
+  void forget_cached_pages() { cached_end_ = 0; }
+  // If so, nothing is sent until load() has ended.
+  bool needs_load() const { return missing_bytes_ != 0; }
+  io::Task<io::IoStatus> load(io::Reactor& reactor);
 
  private:
   struct Listing {
@@ -47,7 +55,8 @@ class SendQueue {
     FilePart part;  // follows the views if it has a length
   };
 
-  Front front(std::size_t bytes_max) const;
+  Front front(std::size_t bytes_max);
+  std::size_t cached_bytes(const FilePart& part, std::uint64_t position, std::size_t wanted);
   void remove(std::size_t bytes);
 
   std::vector<Piece> pieces_;
@@ -57,6 +66,8 @@ class SendQueue {
   std::size_t memory_ = 0;
   std::size_t file_parts_ = 0;
   std::uint64_t sent_ = 0;
+  std::uint64_t cached_end_ = 0;   // the files before this position were in the page cache a moment ago
+  std::size_t missing_bytes_ = 0;  // of the first piece, which is then part of a file
 };
 
 }  // namespace highwater::server

@@ -2,9 +2,60 @@
 #include <deque>
 
 #include "broker/server/network/test_stage.h"
+#include "common/io/part_file.h"
 
 namespace highwater::server {
 namespace {
+
+constexpr std::size_t scripted_file_bytes = 8 << 20;
+
+char byte_at(std::uint64_t offset) { return static_cast<char>(offset % 251); }
+
+// Once its pages are evicted, they never stay in the cache again.
+struct ScriptedFile final : io::PartFile {
+  std::size_t read(std::uint64_t offset, MutableBytes buffer) const override {
+    CHECK_FALSE(is_evicted);
+    return fill(offset, buffer);
+  }
+  bool is_cached(std::uint64_t, std::size_t) const override { return !is_evicted; }
+  Future<io::IoResult<Slice>> load(io::Reactor&, FilePart range, std::size_t kept_bytes) const override {
+    Slice bytes = Slice::allocate(++loads % 50 == 0 ? 0 : std::min(range.length, kept_bytes));
+    if (!bytes.empty()) fill(range.offset, bytes.writable());
+    return Future<io::IoResult<Slice>>::ready(std::move(bytes));
+  }
+  static std::size_t fill(std::uint64_t offset, MutableBytes buffer) {
+    for (std::uint8_t& byte : buffer) byte = static_cast<std::uint8_t>(byte_at(offset++));
+    return buffer.size();
+  }
+
+  bool is_evicted = false;
+  mutable int loads = 0;
+};
+
+// The simulated socket sends only its own files, so these tests leave no room for send buffers.
+ConnectionLimits always_copying() {
+  ConnectionLimits limits;
+  limits.memory.send_buffer_bytes = 0;
+  return limits;
+}
+
+std::string read_to_end(Stage& stage, Client& client) {
+  std::string received;
+  std::vector<std::uint8_t> buffer(1 << 20);
+  for (int step = 0; step < 1000 && received.size() < scripted_file_bytes + 8; ++step) {
+    const auto count = client.socket->try_read(buffer);
+    if (!count || *count == std::size_t{0}) break;
+    received += as_text(ByteView(buffer).first(count->value_or(0)));
+    stage.run();
+  }
+  return received;
+}
+
+bool is_beginning_of_file(std::string_view received) {
+  for (std::size_t i = 8; i < received.size(); ++i)
+    if (received[i] != byte_at(i - 8)) return false;
+  return true;
+}
 
 void ask_without_reading(Stage& stage, Client& client, std::string_view name) {
   stage.clients->spawn(send_only(stage.client_process->reactor(0), client, fetch(1, name)));
@@ -38,6 +89,22 @@ TEST_CASE("large responses count as send buffers up to the limit, and further on
   for (Client& client : paused) client.socket->close();
   stage.run();
   CHECK(server.send_buffer_memory().bytes == 0);
+}
+
+TEST_CASE("pages that are evicted while a response waits for its client are not read on the event loop") {
+  Stage stage(always_copying());
+  const auto file = std::make_shared<ScriptedFile>();
+  stage.doors().file = {file, 0, scripted_file_bytes};
+  Client slow;
+  ask_without_reading(stage, slow, "file");
+  stage.run(Duration::from_seconds(5));
+  CHECK(file->loads == 0);
+  file->is_evicted = true;
+  const std::string received = read_to_end(stage, slow);
+  CHECK(received.size() == scripted_file_bytes + 8);
+  CHECK(is_beginning_of_file(received));
+  CHECK(file->loads > 50);
+  CHECK(stage.program->server->response_memory().bytes == 0);
 }
 
 }  // namespace highwater::server

@@ -30,6 +30,7 @@ using io::TaskGroup;
 struct ScriptedDoors : Doors {
   std::vector<std::string> events;
   std::map<std::string, Promise<io::Done>, std::less<>> held;
+  FilePart file;  // the response to client "file"
 
   void release(const std::string& name) { held.at(name).complete({}); }
 };
@@ -52,6 +53,7 @@ inline Task<Answer> scripted(RequestContext& context) {
   wire::Writer writer;
   pipeline::begin_answer(writer, context.header);
   if (name == "large") writer.slice(Slice::allocate(8 << 20));
+  if (name == "file") writer.file(std::exchange(doors.file, {}));
   co_return pipeline::take_answer(writer);
 }
 

@@ -45,8 +45,9 @@ class FileEngine::CachedFirst final : public Job {
   bool is_done_ = false;
 };
 
-FileEngine::FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access)
+FileEngine::FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access, std::size_t volume_number)
     : ready_(&deps.reactor.ready()),
+      volume_number_(volume_number),
       limit_(options.file_queue_limit),
       access_(access),
       is_isolated_(options.volume_table->access().size() > 1),

@@ -29,8 +29,9 @@ class FileEngine {
     StandbyThread& standby;
   };
   // `options` must have a volume table.
-  FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access);
+  FileEngine(const Deps& deps, const LinuxOptions& options, LoopAccess access, std::size_t volume_number);
 
+  std::size_t volume_number() const { return volume_number_; }  // the same on every core
   LoopAccess access() const { return access_; }
   FileEngineKind kind() const { return ring_ != nullptr ? FileEngineKind::io_uring : FileEngineKind::thread; }
   ReadyQueue& ready() { return *ready_; }
@@ -86,6 +87,7 @@ class FileEngine {
   void carry_out(std::unique_ptr<FileOperation> operation);
 
   ReadyQueue* ready_;
+  std::size_t volume_number_;
   std::size_t limit_;
   LoopAccess access_;
   bool is_isolated_;

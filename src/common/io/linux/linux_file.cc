@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -22,20 +21,6 @@ namespace {
 
 // Copying this much into the page cache takes about as long as waking the file thread (rule L1 allows twice that).
 constexpr std::size_t most_on_the_loop = 256 * 1024;
-
-// cachestat(2) of Linux 6.5, which the C library here does not know yet.
-constexpr long cachestat_number = 451;
-struct CacheRange {
-  std::uint64_t offset;
-  std::uint64_t length;
-};
-struct CacheFacts {
-  std::uint64_t cached;  // pages, as all others
-  std::uint64_t dirty;
-  std::uint64_t under_writeback;
-  std::uint64_t evicted;
-  std::uint64_t recently_evicted;
-};
 
 }  // namespace
 
@@ -84,29 +69,18 @@ IoResult<std::optional<Slice>> LinuxFile::try_read(std::uint64_t offset, std::si
 
 bool LinuxFile::has_all_pages(std::uint64_t offset, std::size_t length) {
   if (!has_cachestat_ || length == 0 || engine_->access() == LoopAccess::none) return false;
-  CacheRange range{offset, length};
-  CacheFacts facts{};
-  if (::syscall(cachestat_number, file_->fd(), &range, &facts, 0) != 0) {
-    has_cachestat_ = false;  // an older kernel, or a file system without a page cache
-    return false;
-  }
-  const auto page_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return facts.cached >= pages_spanned(offset, length, page_bytes);
+  const std::optional<bool> has_all = io::has_all_pages(file_->fd(), offset, length);
+  has_cachestat_ = has_all.has_value();  // else an older kernel, or a file system without a page cache
+  return has_all.value_or(false);
 }
 
 std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t length) {
   if (length == 0 || cached(offset, length) != Cached::all) return std::nullopt;
-  // sendfile would wait for pages that are being read, and on XFS for a write that holds the file's lock.
-  if (engine_->access() != LoopAccess::unguarded) {
-    std::uint8_t last = 0;
-    const iovec vector{&last, 1};
-    const ssize_t got = ::preadv2(file_->fd(), &vector, 1, static_cast<off_t>(offset + length - 1), RWF_NOWAIT);
-    const bool is_unknown = got < 0 && errno == EOPNOTSUPP;
-    if (got != 1 && !is_unknown) return std::nullopt;
-  }
+  if (engine_->access() != LoopAccess::unguarded && !is_readable_at_once(file_->fd(), offset + length - 1))
+    return std::nullopt;
   Descriptor own(::fcntl(file_->fd(), F_DUPFD_CLOEXEC, 0));
   if (!own.valid()) return std::nullopt;
-  return FilePart{std::make_shared<SentFile>(std::move(own)), offset, length};
+  return FilePart{std::make_shared<SentFile>(std::move(own), engine_->volume_number()), offset, length};
 }
 
 // cachestat is the cheaper call, but mincore also works on older kernels and on stacked file systems.
@@ -118,7 +92,7 @@ Cached LinuxFile::cached(std::uint64_t offset, std::size_t length) {
 
 bool LinuxFile::read_on_thread(std::uint64_t offset, std::size_t length, ThreadRead work,
                                std::move_only_function<void()> done) {
-  return engine_->read_threads().submit(file_, cached(offset, length), std::move(work), std::move(done));
+  return engine_->read_threads().submit(file_->fd(), file_, cached(offset, length), std::move(work), std::move(done));
 }
 
 void LinuxFile::drop_cached(std::uint64_t offset, std::size_t length) {

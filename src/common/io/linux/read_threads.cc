@@ -21,18 +21,20 @@ constexpr std::size_t waiting_reads_max = 1024;
 class ReadThreads::Read final : public Job, private ReadableFileHandle {
  public:
   // `disk` is null if the pages are cached.
-  Read(ReadThreads* disk, std::shared_ptr<OpenFile> file, File::ThreadRead work, std::move_only_function<void()> done)
-      : disk_(disk), file_(std::move(file)), work_(std::move(work)), done_(std::move(done)) {}
+  Read(ReadThreads* disk, int fd, std::shared_ptr<const void> owner, File::ThreadRead work,
+       std::move_only_function<void()> done)
+      : disk_(disk), fd_(fd), owner_(std::move(owner)), work_(std::move(work)), done_(std::move(done)) {}
   void run() override { work_(*this); }
   void finish() override { done_(); }
 
  private:
   std::size_t read(std::uint64_t offset, MutableBytes buffer) const override {
-    return disk_ != nullptr ? disk_->read_from_disk(file_->fd(), offset, buffer) : read_at(file_->fd(), offset, buffer);
+    return disk_ != nullptr ? disk_->read_from_disk(fd_, offset, buffer) : read_at(fd_, offset, buffer);
   }
 
   ReadThreads* disk_;
-  std::shared_ptr<OpenFile> file_;
+  int fd_;
+  std::shared_ptr<const void> owner_;
   File::ThreadRead work_;
   std::move_only_function<void()> done_;
 };
@@ -41,12 +43,12 @@ ReadThreads::ReadThreads(Inbox& inbox)
     : cached_(inbox, "hw-check", read_threads_max, read_thread_niceness),
       loading_(inbox, "hw-load", read_threads_max, read_thread_niceness) {}
 
-bool ReadThreads::submit(std::shared_ptr<OpenFile> file, Cached cached, File::ThreadRead work,
+bool ReadThreads::submit(int fd, std::shared_ptr<const void> owner, Cached cached, File::ThreadRead work,
                          std::move_only_function<void()> done) {
   JobPool& pool = cached == Cached::all ? cached_ : loading_;
   if (pool.under_way() >= waiting_reads_max) return false;
   ReadThreads* const disk = cached == Cached::all ? nullptr : this;
-  pool.submit(std::make_unique<Read>(disk, std::move(file), std::move(work), std::move(done)));
+  pool.submit(std::make_unique<Read>(disk, fd, std::move(owner), std::move(work), std::move(done)));
   return true;
 }
 

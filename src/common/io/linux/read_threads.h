@@ -19,7 +19,8 @@ class ReadThreads {
  public:
   explicit ReadThreads(Inbox& inbox);
 
-  bool submit(std::shared_ptr<OpenFile> file, Cached cached, File::ThreadRead work,
+  // `owner` keeps `fd` open.
+  bool submit(int fd, std::shared_ptr<const void> owner, Cached cached, File::ThreadRead work,
               std::move_only_function<void()> done);
   void stop();
 

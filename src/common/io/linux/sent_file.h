@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/io/linux/descriptor.h"
-#include "common/io/readable_file_handle.h"
+#include "common/io/part_file.h"
 
 namespace highwater::io {
 
@@ -15,14 +15,17 @@ inline std::size_t read_at(int fd, std::uint64_t offset, MutableBytes buffer) {
   return count > 0 ? static_cast<std::size_t>(count) : 0;
 }
 
-class SentFile final : public ReadableFileHandle {
+class SentFile final : public PartFile {
  public:
-  explicit SentFile(Descriptor fd) : fd_(std::move(fd)) {}
+  explicit SentFile(Descriptor fd, std::size_t volume_number = 0) : fd_(std::move(fd)), volume_number_(volume_number) {}
   int fd() const { return fd_.get(); }
   std::size_t read(std::uint64_t offset, MutableBytes buffer) const override { return read_at(fd(), offset, buffer); }
+  bool is_cached(std::uint64_t offset, std::size_t length) const override;
+  Future<IoResult<Slice>> load(Reactor& reactor, FilePart range, std::size_t kept_bytes) const override;
 
  private:
   Descriptor fd_;
+  std::size_t volume_number_;
 };
 
 }  // namespace highwater::io

@@ -18,7 +18,8 @@ Task<void> complete_after_all(std::vector<Future<IoStatus>> parts, Promise<IoSta
 VolumeRouter::VolumeRouter(const FileEngine::Deps& deps, LinuxOptions options) : tasks_(deps.reactor.ready()) {
   if (options.volume_table == nullptr) options.volume_table = std::make_shared<VolumeTable>();
   table_ = options.volume_table;
-  for (const LoopAccess access : table_->access()) files_.emplace_back(engines_.emplace_back(deps, options, access));
+  for (const LoopAccess access : table_->access())
+    files_.emplace_back(engines_.emplace_back(deps, options, access, engines_.size()));
 }
 
 Future<IoStatus> VolumeRouter::replace_files(std::vector<NewFile> files) {

@@ -45,6 +45,7 @@ class VolumeRouter final : public FileSystem {
   Future<std::vector<std::optional<std::uint64_t>>> sizes(std::vector<std::string> paths) override;
 
   FileEngine& engine_of(std::string_view path) { return engines_[table_->number_of(path)]; }
+  FileEngine& engine_at(std::size_t volume_number) { return engines_.at(volume_number); }
   // As those of FileEngine.
   FileEngineKind kind() const { return engines_.front().kind(); }
   bool submit();
