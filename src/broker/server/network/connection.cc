@@ -170,6 +170,13 @@ bool Connection::has_stalled_request(Instant now) const {
   return may_read() && frames_.frame_begun() && now - std::max(frame_begun_, frame_progressed_) > frame_stall_time;
 }
 
+// Costs a system call for each partition of the response, so the connections ask at different times.
+bool Connection::keeps_deleted_file(Instant now) {
+  if (now < next_file_check_ || !is_stalled(now)) return false;
+  next_file_check_ = now + Duration::from_seconds(static_cast<std::int64_t>(2 + index % 4));
+  return unsent_.has_deleted_file();
+}
+
 void Connection::check_deadlines(Instant now) {
   if (closed_) return;
   if (!follow_directory(peer_, now)) {
@@ -178,6 +185,8 @@ void Connection::check_deadlines(Instant now) {
         shown(peer_.principal.name) + " is no longer in the LDAP directory or is disabled; connection closed", now);
     return close();
   }
+  if (keeps_deleted_file(now))
+    return shed("this client does not read a response that keeps the space of a deleted segment");
   if (bytes_since_progress_ >= frame_progress_bytes || !may_read()) {
     bytes_since_progress_ = 0;
     frame_progressed_ = now;

@@ -158,6 +158,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool may_leave() const;
   void account();
   void abort();
+  bool keeps_deleted_file(Instant now);
 
   // In connection_input.cc.
   bool may_read() const;
@@ -271,6 +272,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   Instant frame_progressed_;  // by frame_progress_bytes, as check_deadlines() saw it
   std::size_t bytes_since_progress_ = 0;
   Instant write_blocked_ = Instant::never();
+  Instant next_file_check_;
   Instant sending_since_;  // while sending_rest_
   std::optional<engine::CoreIndex> destination_;
   io::Promise<io::Done> room_made_;

@@ -4,9 +4,11 @@
 #include <array>
 #include <span>
 
+#include "common/foundation/base/try.h"
 #include "common/io/part_file.h"
 
 namespace highwater::server {
+namespace {
 
 // Fewer are cheaper to carry along than to remove.
 constexpr std::size_t sent_pieces_max = 256;
@@ -14,10 +16,21 @@ constexpr std::size_t sent_pieces_max = 256;
 constexpr std::size_t checked_bytes_min = 128 << 10;
 constexpr Duration load_retry_pause = Duration::from_ms(10);
 
+const io::PartFile* part_file(const FilePart& part) { return dynamic_cast<const io::PartFile*>(part.file.get()); }
+
+}  // namespace
+
 std::size_t SendQueue::listing_memory() const {
   std::size_t bytes = 0;
   for (const Listing& listing : listings_) bytes += listing.lease.bytes();
   return bytes;
+}
+
+bool SendQueue::has_deleted_file() const {
+  return file_parts_ != 0 && std::ranges::any_of(pieces_, [](const Piece& piece) {
+           const io::PartFile* const file = part_file(piece.file);
+           return file != nullptr && file->is_deleted();
+         });
 }
 
 void SendQueue::add(Piece piece) {
@@ -30,7 +43,7 @@ void SendQueue::add(Piece piece) {
 
 // How many of the `wanted` first bytes of the part, which is at `position` in the stream, can be sent without the disk.
 std::size_t SendQueue::cached_bytes(const FilePart& part, std::uint64_t position, std::size_t wanted) {
-  const auto* const file = dynamic_cast<const io::PartFile*>(part.file.get());
+  const io::PartFile* const file = part_file(part);
   if (file == nullptr) return wanted;
   if (position >= cached_end_) {
     const std::size_t length = std::min(part.length, std::clamp(wanted, checked_bytes_min, turn_bytes_max));
@@ -48,7 +61,7 @@ io::Task<io::IoStatus> SendQueue::load(io::Reactor& reactor) {
   range.length = std::exchange(missing_bytes_, 0);
   const auto& file = static_cast<const io::PartFile&>(*range.file);
   io::IoResult<Slice> bytes = co_await file.load(reactor, range, small_send_bytes);
-  if (!bytes) co_return std::unexpected(bytes.error());
+  if (!bytes || file.is_truncated()) co_return std::unexpected(io::IoError::other);
   if (bytes->empty()) {
     co_await reactor.sleep_until(reactor.now() + load_retry_pause);
     co_return io::IoStatus();
@@ -65,13 +78,14 @@ io::Task<io::IoStatus> SendQueue::load(io::Reactor& reactor) {
 }
 
 // Leaves one view free.
-SendQueue::Front SendQueue::front(std::size_t bytes_max) {
-  Front next;
+io::IoStatus SendQueue::gather(Front& next, std::size_t bytes_max) {
   std::uint64_t position = sent_;
   for (const Piece& piece : std::span(pieces_).subspan(first_)) {
     const std::size_t bytes = std::min(piece.size(), bytes_max);
     if (bytes == 0 || next.count + 1 == next.views.size()) break;
     if (!piece.in_memory()) {
+      const io::PartFile* const file = part_file(piece.file);
+      if (file != nullptr && file->is_truncated()) return std::unexpected(io::IoError::other);
       next.part = {piece.file.file, piece.file.offset, cached_bytes(piece.file, position, bytes)};
       break;
     }
@@ -79,11 +93,12 @@ SendQueue::Front SendQueue::front(std::size_t bytes_max) {
     bytes_max -= bytes;
     position += bytes;
   }
-  return next;
+  return {};
 }
 
 io::IoResult<std::size_t> SendQueue::send_some(io::Socket& socket, std::size_t bytes_max) {
-  const Front next = front(bytes_max);
+  Front next;
+  HW_TRY(gather(next, bytes_max));
   if (needs_load()) return std::size_t{0};
   const std::span<const ByteView> head(next.views.data(), next.count);
   const auto taken = next.part.length != 0 ? socket.try_send(head, next.part) : socket.try_write(head);
@@ -92,7 +107,8 @@ io::IoResult<std::size_t> SendQueue::send_some(io::Socket& socket, std::size_t b
 }
 
 io::IoResult<std::size_t> SendQueue::copy_some(io::Socket& socket) {
-  Front next = front(small_send_bytes);
+  Front next;
+  HW_TRY(gather(next, small_send_bytes));
   if (needs_load()) return std::size_t{0};
   Slice copy;
   if (next.part.length != 0) {

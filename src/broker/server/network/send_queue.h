@@ -24,6 +24,7 @@ class SendQueue {
   std::size_t memory() const { return memory_; }  // the part that is not in files
   std::size_t file_parts() const { return file_parts_; }
   std::size_t listing_memory() const;  // the part of that which ListingMemory counts
+  bool has_deleted_file() const;
   // Positions in the stream of all responses.
   std::uint64_t sent() const { return sent_; }
   std::uint64_t end() const { return sent_ + bytes_; }
@@ -33,7 +34,7 @@ class SendQueue {
   void hold_listing(io::MemoryPool::Lease lease) { listings_.push_back({std::move(lease), end()}); }
   void release_listings() { listings_.clear(); }
   // One call to the socket with at most `bytes_max`: as many pieces of memory as there are in a row, and the part of a
-  // file behind them. The socket may keep pages of that file.
+  // file behind them. The socket may keep pages of that file. Fails if the file was truncated since.
   io::IoResult<std::size_t> send_some(io::Socket& socket, std::size_t bytes_max);
   // The same with at most small_send_bytes, all of which are copied.
   io::IoResult<std::size_t> copy_some(io::Socket& socket);
@@ -55,7 +56,7 @@ class SendQueue {
     FilePart part;  // follows the views if it has a length
   };
 
-  Front front(std::size_t bytes_max);
+  io::IoStatus gather(Front& next, std::size_t bytes_max);
   std::size_t cached_bytes(const FilePart& part, std::uint64_t position, std::size_t wanted);
   void remove(std::size_t bytes);
 

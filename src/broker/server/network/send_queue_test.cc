@@ -14,7 +14,7 @@ char byte_at(std::uint64_t offset) { return static_cast<char>(offset % 251); }
 // Once its pages are evicted, they never stay in the cache again.
 struct ScriptedFile final : io::PartFile {
   std::size_t read(std::uint64_t offset, MutableBytes buffer) const override {
-    CHECK_FALSE(is_evicted);
+    CHECK_FALSE((is_evicted || was_truncated));
     return fill(offset, buffer);
   }
   bool is_cached(std::uint64_t, std::size_t) const override { return !is_evicted; }
@@ -23,12 +23,16 @@ struct ScriptedFile final : io::PartFile {
     if (!bytes.empty()) fill(range.offset, bytes.writable());
     return Future<io::IoResult<Slice>>::ready(std::move(bytes));
   }
+  bool is_truncated() const override { return was_truncated; }
+  bool is_deleted() const override { return was_deleted; }
   static std::size_t fill(std::uint64_t offset, MutableBytes buffer) {
     for (std::uint8_t& byte : buffer) byte = static_cast<std::uint8_t>(byte_at(offset++));
     return buffer.size();
   }
 
   bool is_evicted = false;
+  bool was_truncated = false;
+  bool was_deleted = false;
   mutable int loads = 0;
 };
 
@@ -105,6 +109,37 @@ TEST_CASE("pages that are evicted while a response waits for its client are not 
   CHECK(is_beginning_of_file(received));
   CHECK(file->loads > 50);
   CHECK(stage.program->server->response_memory().bytes == 0);
+}
+
+TEST_CASE("a response that is not read gives up its file once that is deleted") {
+  Stage stage(always_copying());
+  const auto file = std::make_shared<ScriptedFile>();
+  stage.doors().file = {file, 0, scripted_file_bytes};
+  Client paused;
+  ask_without_reading(stage, paused, "file");
+  stage.run(Duration::from_seconds(100));
+  CHECK(stage.open() == 1);
+  file->was_deleted = true;
+  stage.run(Duration::from_seconds(6));
+  CHECK(stage.open() == 0);
+  CHECK(file.use_count() == 1);
+}
+
+TEST_CASE(
+    "a response from a file that is deleted is completed for a client that reads it, but not after a truncation") {
+  for (const bool is_truncated : {false, true}) {
+    Stage stage(always_copying());
+    const auto file = std::make_shared<ScriptedFile>();
+    stage.doors().file = {file, 0, scripted_file_bytes};
+    Client slow;
+    ask_without_reading(stage, slow, "file");
+    file->was_deleted = true;
+    file->was_truncated = is_truncated;
+    const std::string received = read_to_end(stage, slow);
+    CHECK((received.size() < scripted_file_bytes) == is_truncated);
+    CHECK(is_beginning_of_file(received));
+    CHECK(stage.open() == (is_truncated ? 0 : 1));
+  }
 }
 
 }  // namespace highwater::server

@@ -13,6 +13,7 @@
 #include "common/io/linux/linux_reactor.h"
 #include "common/io/linux/read_threads.h"
 #include "common/io/linux/ring.h"
+#include "common/io/linux/sent_file.h"
 #include "common/io/linux/shared_syncs.h"
 #include "common/io/linux/small_writes.h"
 #include "common/io/linux/volumes.h"
@@ -37,6 +38,7 @@ class FileEngine {
   ReadyQueue& ready() { return *ready_; }
   Background& thread() { return thread_; }
   ReadThreads& read_threads() { return read_threads_; }
+  SentFiles& sent_files() { return sent_files_; }
 
   // False, and the operation gone, when there are too many under way.
   bool start(std::unique_ptr<FileOperation> operation);
@@ -104,6 +106,7 @@ class FileEngine {
   Volumes volumes_;
   SharedSyncs syncs_;
   GroupSyncs groups_;
+  SentFiles sent_files_;
   std::uint64_t refused_ = 0;
 };
 

@@ -80,7 +80,15 @@ std::optional<FilePart> LinuxFile::cached_part(std::uint64_t offset, std::size_t
     return std::nullopt;
   Descriptor own(::fcntl(file_->fd(), F_DUPFD_CLOEXEC, 0));
   if (!own.valid()) return std::nullopt;
-  return FilePart{std::make_shared<SentFile>(std::move(own), engine_->volume_number()), offset, length};
+  auto sent = std::make_shared<SentFile>(std::move(own), engine_->volume_number());
+  engine_->sent_files().add(inode(), offset + length, sent);
+  return FilePart{std::move(sent), offset, length};
+}
+
+std::uint64_t LinuxFile::inode() {
+  struct stat facts{};
+  if (inode_ == 0 && ::fstat(file_->fd(), &facts) == 0) inode_ = facts.st_ino;
+  return inode_;
 }
 
 // cachestat is the cheaper call, but mincore also works on older kernels and on stacked file systems.
@@ -193,6 +201,8 @@ Future<IoStatus> LinuxFile::sync(SyncKind kind) {
 
 Future<IoStatus> LinuxFile::truncate(std::uint64_t size) {
   file_->forget_size();
+  // Without access there are no parts, and fstat may wait.
+  if (engine_->access() != LoopAccess::none) engine_->sent_files().note_truncation(inode(), size);
   return engine_->call<void>([file = file_, size, own_names = had_other_names_ ? 0u : 1u]() -> IoStatus {
     struct stat facts{};
     if (::fstat(file->fd(), &facts) != 0) return std::unexpected(io_error_of(errno));

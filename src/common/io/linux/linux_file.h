@@ -42,12 +42,14 @@ class LinuxFile final : public File {
   IoResult<std::uint64_t> cached_size() const;
   // How much of a read can be there at all: memory is not taken for what lies beyond the end.
   IoResult<std::size_t> clamp(std::uint64_t offset, std::size_t length) const;
+  std::uint64_t inode();
   // By cachestat(2); false where the kernel lacks it.
   bool has_all_pages(std::uint64_t offset, std::size_t length);
 
   std::shared_ptr<OpenFile> file_;
   FileEngine* engine_;
-  bool had_other_names_;  // when it was opened; its own name may be gone by now
+  std::uint64_t inode_ = 0;  // 0: not asked for yet
+  bool had_other_names_;     // when it was opened; its own name may be gone by now
   bool has_nowait_ = true;
   bool has_cachestat_ = true;
   bool is_direct_ = false;

@@ -1,5 +1,7 @@
 #include "common/io/linux/sent_file.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <memory>
 
@@ -28,6 +30,26 @@ Future<IoResult<Slice>> SentFile::load(Reactor& reactor, FilePart range, std::si
   if (threads.submit(fd(), std::move(range.file), Cached::none, std::move(read), std::move(done)))
     return std::move(future);
   return Future<Loaded>::ready(Slice());
+}
+
+bool SentFile::is_deleted() const {
+  struct stat facts{};
+  return ::fstat(fd(), &facts) == 0 && facts.st_nlink == 0;
+}
+
+void SentFiles::add(std::uint64_t inode, std::uint64_t end, const std::shared_ptr<SentFile>& file) {
+  if (parts_.size() >= sweep_at_) {
+    std::erase_if(parts_, [](const Part& part) { return part.file.expired(); });
+    sweep_at_ = 2 * parts_.size() + 64;
+  }
+  parts_.push_back({inode, end, file});
+}
+
+void SentFiles::note_truncation(std::uint64_t inode, std::uint64_t size) {
+  for (const Part& part : parts_) {
+    if (part.inode != inode || part.end <= size) continue;
+    if (const std::shared_ptr<SentFile> file = part.file.lock()) file->note_truncated();
+  }
 }
 
 }  // namespace highwater::io

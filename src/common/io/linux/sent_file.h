@@ -3,7 +3,10 @@
 
 #include <unistd.h>
 
+#include <atomic>
+#include <memory>
 #include <utility>
+#include <vector>
 
 #include "common/io/linux/descriptor.h"
 #include "common/io/part_file.h"
@@ -22,10 +25,33 @@ class SentFile final : public PartFile {
   std::size_t read(std::uint64_t offset, MutableBytes buffer) const override { return read_at(fd(), offset, buffer); }
   bool is_cached(std::uint64_t offset, std::size_t length) const override;
   Future<IoResult<Slice>> load(Reactor& reactor, FilePart range, std::size_t kept_bytes) const override;
+  bool is_truncated() const override { return is_truncated_; }
+  bool is_deleted() const override;
+  void note_truncated() { is_truncated_ = true; }
 
  private:
   Descriptor fd_;
   std::size_t volume_number_;
+  std::atomic<bool> is_truncated_ = false;
+};
+
+// The parts that one core has handed out of the files of one volume. They outlive the File that made them, which may be
+// closed and opened again, so they are found by inode.
+class SentFiles {
+ public:
+  void add(std::uint64_t inode, std::uint64_t end, const std::shared_ptr<SentFile>& file);
+  // Call it before the file is cut.
+  void note_truncation(std::uint64_t inode, std::uint64_t size);
+
+ private:
+  struct Part {
+    std::uint64_t inode;
+    std::uint64_t end;
+    std::weak_ptr<SentFile> file;
+  };
+
+  std::vector<Part> parts_;
+  std::size_t sweep_at_ = 0;  // about twice the number that were unsent at the last sweep
 };
 
 }  // namespace highwater::io

@@ -46,6 +46,27 @@ Task<void> load_after_eviction(Reactor& reactor, std::string path) {
   CHECK_FALSE(beyond);
 }
 
+Task<void> truncate_and_delete(Reactor& reactor, std::string path) {
+  auto file = co_await filled_file(reactor, path, 'a');
+  const auto other = co_await filled_file(reactor, path + "-other", 'a');
+  const FilePart kept = file->cached_part(0, 1000).value();
+  const FilePart cut = file->cached_part(500, 501).value();
+  const FilePart unrelated = other->cached_part(500, 501).value();
+  auto reopened = co_await reactor.files().open(path, OpenMode::read_write);
+  const IoStatus truncated = co_await reopened.value()->truncate(1000);
+  REQUIRE(truncated);
+  file = co_await filled_file(reactor, path, 'b');
+  CHECK_FALSE(sent_file_of(kept).is_truncated());
+  CHECK(sent_file_of(cut).is_truncated());
+  CHECK_FALSE(sent_file_of(unrelated).is_truncated());
+  CHECK_FALSE(sent_file_of(file->cached_part(500, 501).value()).is_truncated());
+
+  CHECK_FALSE(sent_file_of(kept).is_deleted());
+  const IoStatus removed = co_await reactor.files().remove(path);
+  REQUIRE(removed);
+  CHECK(sent_file_of(kept).is_deleted());
+}
+
 void run_on_file(Task<void> (*test)(Reactor&, std::string)) {
   const TemporaryFolder folder;
   const auto reactor = make_reactor();
@@ -58,6 +79,10 @@ void run_on_file(Task<void> (*test)(Reactor&, std::string)) {
 
 TEST_CASE("a part of a file tells that its pages were evicted, and loads them again") {
   run_on_file(load_after_eviction);
+}
+
+TEST_CASE("a part of a file tells that it was cut off, even if the file has grown again, or that the file is deleted") {
+  run_on_file(truncate_and_delete);
 }
 
 }  // namespace highwater::io
