@@ -51,6 +51,8 @@ void fit_memory_budgets(configs::BrokerSettings& settings, const io::CgroupLimit
   settings.own.tail_bytes = fit("highwater.tail.bytes", cache_parts);
   settings.own.index_bytes = fit("highwater.index.bytes", cache_parts);
   fit("log.cleaner.dedupe.buffer.size", 8);
+  // A start after a crash holds one journal at a time in memory, before any other part is in use.
+  fit("highwater.journal.bytes", 4);
   if (configs::has_tiered_storage(settings.text)) fit_remote_caches(settings.text, limits);
 }
 

@@ -20,6 +20,7 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, record_batch, string
+from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
 MIB = 1 << 20
 BATCH = record_batch([b"v" * 50_000])
@@ -73,6 +74,20 @@ class MemoryPressure(NodeTest):
             stop()
             start_on_large_batches(node, 40)
             self.assert_within_limit(node)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_a_start_after_a_kill_replays_the_journal_within_the_limit(self):
+        node, batch = self.limited_node({}), record_batch([bytes(16_000)])
+        with Connection(node.port) as client:
+            self.assertEqual(client.create_topic("small", 40), 0)
+            until(PATIENCE, "every partition", lambda: end_offsets(client, "small", 40))
+            for _ in range(250):
+                write_to_all(client, "small", 40, batch)
+        node.kill()
+        node.start()
+        with Connection(node.port) as client:
+            self.assertEqual(until(PATIENCE, "every partition", lambda: end_offsets(client, "small", 40)), [250] * 40)
+        self.assert_within_limit(node)
 
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_a_burst_of_requests_for_all_metadata_waits_for_memory(self):
