@@ -24,9 +24,11 @@ highwater_test(sim_checkers LABELS unit NEEDS sim_test COMMAND sim_test)
 
 add_executable(highwater_sim runner/main.cc)
 target_link_libraries(highwater_sim PRIVATE sim_world)
-# A handful of seeds, small enough for sanitizers, each run twice.
+# One seed of each scenario of the gate, small enough for sanitizers, each run twice.
+file(GLOB sim_gate CONFIGURE_DEPENDS gate/*.scn)
+list(LENGTH sim_gate sim_gate_seeds)
 highwater_test(sim_seeds LABELS sim TIMEOUT 1800 NEEDS highwater_sim
-  COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds 20 --jobs 2 --twice)
+  COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --seeds ${sim_gate_seeds} --jobs 2 --twice)
 highwater_test(sim_dead_letters LABELS sim TIMEOUT 1800 NEEDS highwater_sim
   COMMAND highwater_sim --scenarios ${CMAKE_CURRENT_SOURCE_DIR}/gate --scenario dead_letters --seeds 3 --jobs 2)
 highwater_test_program(sim_world_test SOURCES world/long_links_test.cc world/run_test.cc DEPS sim_world doctest_main)

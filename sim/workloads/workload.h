@@ -74,6 +74,12 @@ struct Streaming {
   bool is_finished = false;  // every task has its owner
 };
 
+// The memory of each node for requests and for responses; 0: the default.
+struct Budgets {
+  std::int64_t request_bytes = 0;
+  std::int64_t response_bytes = 0;
+};
+
 // Shared by the clients of one cluster and by the run that watches them; outlives the world.
 struct Workload {
   History* history = nullptr;
@@ -108,6 +114,7 @@ struct Workload {
   Instant healed;                     // when the last fault ended; zero before
   io::sim::Bucket* bucket = nullptr;  // both null unless the scenario is tiered
   StoreFaults* store_faults = nullptr;
+  Budgets budgets;
   Groups groups;
   Copying copying;
   Sharing sharing;
@@ -154,6 +161,8 @@ std::unique_ptr<io::sim::Program> make_copy_verifier(io::sim::Process& process, 
 std::unique_ptr<io::sim::Program> make_member(io::sim::Process& process, Workload& workload, Random random);
 // Reads what groups have committed, and says when they are settled.
 std::unique_ptr<io::sim::Program> make_group_observer(io::sim::Process& process, Workload& workload, Random random);
+// Fills a leader's budgets with new producers and stalled consumers, again and again.
+std::unique_ptr<io::sim::Program> make_crowd(io::sim::Process& process, Workload& workload, Random random);
 // Has controllers join the quorum and leave it.
 std::unique_ptr<io::sim::Program> make_elector(io::sim::Process& process, Workload& workload, Random random);
 // After everything is healed: reads everything, looks at the topics, and sees that a parked fetch is woken.

@@ -36,6 +36,7 @@ constexpr Duration failover_max = Duration::from_seconds(20);  // sessions are h
 constexpr Duration stop_max = Duration::from_seconds(60);
 constexpr Duration stopped_for = stop_max * 2;  // a power cut comes first
 constexpr Duration look_interval = Duration::from_ms(500);
+constexpr Range small_budget_bytes{64 << 10, 512 << 10};
 
 // One cluster: its nodes, its history, and its clients.
 struct ClusterRun {
@@ -96,6 +97,7 @@ class Run {
  private:
   void lengthen_links(io::sim::NetworkConditions& network);
   void add_cluster(std::uint64_t index);
+  Budgets draw_budgets(std::uint64_t index);
   std::vector<NodePlace> draw_nodes(ClusterRun& cluster, configs::ConfigMap& changes, std::uint64_t index);
   void draw_quorum(std::vector<NodePlace>& places, configs::ConfigMap& changes, std::uint64_t index);
   void draw_replication(ClusterRun& cluster, configs::ConfigMap& changes, Random& draws, std::int64_t brokers);
@@ -177,12 +179,24 @@ void Run::lengthen_links(io::sim::NetworkConditions& network) {
   drawn_ += fmt::format("link_delay {}us ", delay.us());
 }
 
+// Unless the scenario names them, they are small in a quarter of the seeds, and in all that have a crowd.
+Budgets Run::draw_budgets(std::uint64_t index) {
+  Random draws = world_.stream(io::sim::Purpose::workload, 51'000'000 + index);
+  const Range otherwise = draws.below(4) == 0 || scenario_->crowds.high > 0 ? small_budget_bytes : Range{};
+  const auto draw = [&](const Range& named) { return (named.high > 0 ? named : otherwise).draw(draws); };
+  const Budgets budgets{draw(scenario_->request_bytes), draw(scenario_->response_bytes)};
+  if (budgets.request_bytes > 0) drawn_ += fmt::format("request_bytes {} ", budgets.request_bytes);
+  if (budgets.response_bytes > 0) drawn_ += fmt::format("response_bytes {} ", budgets.response_bytes);
+  return budgets;
+}
+
 void Run::add_cluster(std::uint64_t index) {
   const std::string name = fmt::format("node{}", index + 1);
   clusters_.push_back(std::make_unique<ClusterRun>(name, *scenario_));
   ClusterRun& cluster = *clusters_.back();
   cluster.workload.history = &cluster.history;
   cluster.workload.scenario = scenario_;
+  cluster.workload.budgets = draw_budgets(index);
   const auto cores = static_cast<std::uint32_t>(scenario_->cores.draw(draws_));
   configs::ConfigMap changes;
   changes["log.durability"] = scenario_->durability;
@@ -309,6 +323,10 @@ bool Run::add_node(ClusterRun& cluster, const NodePlace& place, const configs::C
     cluster.history.violation(Checker::answered, settings.error().text);
     return false;
   }
+  // As a memory limit lowers them. No key allows so little.
+  const Budgets& budgets = cluster.workload.budgets;
+  if (budgets.request_bytes > 0) settings->network.queued_max_request_bytes = budgets.request_bytes;
+  if (budgets.response_bytes > 0) settings->network.queued_max_response_bytes = budgets.response_bytes;
   logs_.push_back(std::make_unique<WorldLog>(
       world_, place.host, options_.log == nullptr ? silent_log_sink() : *options_.log, cluster.workload));
   NodeSpec spec{.name = place.host,
@@ -424,6 +442,7 @@ void Run::add_administration(ClusterRun& cluster, std::uint64_t index) {
     add_kind(cluster, index, {"reassigner", scenario_->reassigners, make_reassigner}, draws, stream);
   if (scenario_->switchers.high > 0)
     add_kind(cluster, index, {"switcher", scenario_->switchers, make_switcher}, draws, stream);
+  if (scenario_->crowds.high > 0) add_kind(cluster, index, {"crowd", scenario_->crowds, make_crowd}, draws, stream);
   if (scenario_->members.high > 0) add_groups(cluster, index);
   if (scenario_->copiers.high > 0) {
     add_kind(cluster, index, {"copier", scenario_->copiers, make_copier}, draws, stream);

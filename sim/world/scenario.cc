@@ -145,6 +145,8 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"restart_cores", &scenario.restart_cores},
            {"link_delay", &scenario.link_delay_us},
            {"sync_max", &scenario.sync_max_us},
+           {"request_bytes", &scenario.request_bytes},
+           {"response_bytes", &scenario.response_bytes},
            {"clients", &scenario.clients},
            {"topics", &scenario.topics},
            {"partitions", &scenario.partitions},
@@ -171,6 +173,7 @@ NamedRanges ranges_of(Scenario& scenario) {
            {"copiers", &scenario.copiers},
            {"reassigners", &scenario.reassigners},
            {"switchers", &scenario.switchers},
+           {"crowds", &scenario.crowds},
            {"tiered", &scenario.tiered},
            {"electors", &scenario.electors}}};
 }

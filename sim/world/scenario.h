@@ -111,6 +111,8 @@ struct Scenario {
   Range cores{1, 1};
   Range link_delay_us;  // added to each message; 0: see Run::lengthen_links()
   Range sync_max_us;    // of each node's disk; 0: as in io/sim/disk.h
+  Range request_bytes;  // the budgets of each node; 0: see Run::draw_budgets()
+  Range response_bytes;
   Range restart_cores;  // drawn for each later start; 0: as at the first
   Range clients{4, 8};  // per cluster
   Range topics{1, 3};
@@ -137,6 +139,7 @@ struct Scenario {
   Range copiers;
   Range reassigners;
   Range switchers;
+  Range crowds;
   Range electors;  // more than none: the first controller votes alone, and others join and leave
   Range tiered;    // 1: topics use an object store
   Range log_dirs{1, 1};
@@ -151,7 +154,7 @@ struct Scenario {
 
 std::string_view checker_name(Checker checker);
 
-inline constexpr std::size_t scenario_range_count = 38;
+inline constexpr std::size_t scenario_range_count = 41;
 // The words of a scenario file that have one range each.
 using NamedRanges = std::array<std::pair<std::string_view, Range*>, scenario_range_count>;
 NamedRanges ranges_of(Scenario& scenario);
