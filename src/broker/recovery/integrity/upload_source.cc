@@ -15,7 +15,7 @@
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/machines/log/producer_snapshot.h"
-#include "broker/recovery/integrity/checked_read.h"
+#include "broker/recovery/integrity/segment_checks.h"
 #include "broker/recovery/integrity/segment_scan.h"
 
 namespace highwater::engine {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/recovery/integrity/checked_read.h"
+#include "broker/recovery/integrity/segment_checks.h"
 
 namespace highwater::engine {
 

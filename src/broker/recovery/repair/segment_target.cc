@@ -5,8 +5,8 @@
 
 #include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/engine/log/storage/files/file_names.h"
-#include "broker/recovery/integrity/checked_read.h"
 #include "broker/recovery/integrity/refused_read.h"
+#include "broker/recovery/integrity/segment_checks.h"
 
 namespace highwater::engine {
 

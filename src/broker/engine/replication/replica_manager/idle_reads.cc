@@ -39,7 +39,8 @@ bool IdleReads::may_ignore_change(const Partition& partition) const {
   if (replica_ >= 0 || has_rack_) return false;
   const Entry& entry = entries_.at(partition.identity().id);
   return partition.check_leader(entry.seen.leader_epoch) == ErrorCode::none &&
-         partition.high_watermark() == entry.high_watermark && partition.last_stable_offset() == entry.seen.stable &&
+         partition.high_watermark() == entry.high_watermark &&
+         partition.last_stable_offset() == entry.seen.last_stable_offset &&
          partition.store().start() == entry.log_start;
 }
 

@@ -16,22 +16,10 @@
 
 #include "broker/engine/replication/partition/outcomes.h"
 #include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/replica_manager/core_read.h"
 #include "broker/engine/replication/replica_manager/session_watch.h"
 
 namespace highwater::engine {
-
-// A partition as a read found it, to decide cheaply whether another attempt is worthwhile.
-struct SeenPartition {
-  TopicPartition id;
-  Partition* partition = nullptr;
-  Epoch leader_epoch = no_epoch;
-  Offset stable = 0;
-  Offset segment = 0;
-  std::uint64_t visible = 0;
-  bool holds_undecided = false;                    // visible bytes that an open transaction keeps from being stable
-  std::uint64_t counted = 0;                       // bytes that came since, as far as the parked read has counted them
-  std::optional<std::uint64_t> remote_loads = {};  // only if the read may need remote storage
-};
 
 // Of one session.
 class IdleReads {

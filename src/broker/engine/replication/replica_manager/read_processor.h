@@ -17,6 +17,7 @@
 #include "broker/engine/replication/replica_manager/deadlines.h"
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
 #include "broker/engine/replication/replica_manager/idle_reads.h"
+#include "broker/engine/replication/replica_manager/partition_reader.h"
 #include "broker/machines/quota/replication_throttle.h"
 #include "common/io/reactor.h"
 
@@ -64,7 +65,9 @@ class ReadProcessor final : private io::TurnEndHook {
     Reply<std::vector<ReadOutcome>> reply;
     // The state at the last attempt, to decide cheaply whether another is worthwhile.
     std::size_t bytes_found = 0;
-    std::uint64_t bytes_since = 0;  // the sum of SeenPartition::counted
+    std::uint64_t bytes_since = 0;       // the sum of `counted`
+    std::vector<std::uint64_t> counted;  // for each of `seen`
+    CoreRead read;
     std::vector<SeenPartition> seen;
     Instant until;               // of the wait; a follower's update may bring it forward
     Instant watermark_deadline;  // until then, a deferrable update waits for records to go with
@@ -75,7 +78,6 @@ class ReadProcessor final : private io::TurnEndHook {
   };
 
   void at_turn_end() override;
-  bool is_throttled(const Partition& partition, const ReadOptions& options);
   bool is_recalled(const Call& call);
   bool needs_lease(const Call& call) const;
   io::Task<void> serve_with_lease(std::uint64_t id);
@@ -83,13 +85,11 @@ class ReadProcessor final : private io::TurnEndHook {
   void note_response(const Call& call, std::vector<ReadOutcome>& outcomes);
   void serve(std::uint64_t id, When when);
   io::Task<void> serve_with_memory(std::uint64_t id, std::size_t needs_bytes, When when);
-  bool read_from_memory(const Call& call, std::vector<ReadOutcome>& outcomes);
-  io::Task<void> read_from_files(std::uint64_t id, When when);
-  io::Task<std::vector<ReadOutcome>> read_parts(std::vector<ReadPart> parts, ReadOptions options);
+  io::Task<void> read_from_files(std::uint64_t id, PartitionReader reader, When when);
+  void end_read(std::uint64_t id, When when);
   void complete_or_park(std::uint64_t id, std::vector<ReadOutcome> outcomes, When when);
   static Instant update_due(const Call& call, const Partition& partition);
   Instant first_update_due(const Call& call, const std::vector<ReadOutcome>& outcomes) const;
-  void note_seen(Call& call);
   void park(std::uint64_t id, Call& call, std::size_t bytes, Instant until);
   void unpark(std::uint64_t id, Call& call);
   bool is_gone(const SeenPartition& seen) const;
@@ -100,13 +100,13 @@ class ReadProcessor final : private io::TurnEndHook {
   void wake_idle(Partition& partition, Change change);
 
   io::Reactor& reactor_;
-  Logger logger_;
   HostedPartitions& partitions_;
   Deadlines& deadlines_;
   FollowerMonitor& followers_;
   LeaderLease& lease_;
   FetchMemory& memory_;
   quota::ReplicationThrottle leader_throttle_;
+  PartitionReader::Deps reader_deps_;
   std::uint64_t reads_ = 0;
   std::uint64_t partitions_read_ = 0;
   std::uint64_t reads_parked_ = 0;

@@ -5,21 +5,14 @@
 // So does a read at offsets that are missing, and a read_committed read of transactions whose outcome is not confirmed
 // (txn_index_check.h).
 //
-// A large read is a run that a thread has checked (checked_run.h), unless it is of pages that this process wrote
-// (log_send.cc). What remains is copied and checked on the loop: small reads, faults, and a follower's repeated fetch,
-// which is what it sends after it has rejected a batch.
+// It serves the three sources of replica::choose_source() that are files.
 #pragma once
 
 #include "broker/engine/log/storage/segments/batch_rules.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
+#include "broker/machines/replica/read_source.h"
 
 namespace highwater::engine {
-
-// The rules for one segment of an open log.
-BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment);
-
-// Afterwards Segment::origin tells whether the segment is the log's own. The replica may have gone by then.
-io::Task<void> check_origin(HostedPartition& hosted, Offset base);
 
 class CheckedRead {
  public:
@@ -27,11 +20,11 @@ class CheckedRead {
   CheckedRead(io::Reactor& reactor, const HostedPartitions& partitions, HostedPartition& hosted)
       : reactor_(reactor), partitions_(partitions), hosted_(hosted), partition_(*hosted.partition) {}
 
-  // `reader` is a follower, or no_node.
-  io::Task<Result<LogRead, ErrorCode>> read(ReadLimits limits, NodeId reader, Isolation isolation);
+  // For a read that is not in the tail. `reader` is a follower, or no_node.
+  replica::ReadFacts facts(const ReadLimits& limits, NodeId reader, Isolation isolation) const;
+  io::Task<Result<LogRead, ErrorCode>> read(replica::ReadSource source, ReadLimits limits, Isolation isolation);
 
  private:
-  bool is_repeated(Offset from, NodeId reader) const;
   bool may_use_run(Offset from, std::uint64_t version) const;
   std::optional<ErrorCode> refusal_at(Offset from) const;
   io::Task<std::optional<LogRead>> read_run(ReadLimits limits, Isolation isolation);

@@ -1,11 +1,12 @@
-#include "broker/recovery/integrity/checked_read.h"
+#include "broker/engine/replication/replica_manager/checked_read.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "broker/engine/log/storage/reading/log_send.h"
-#include "broker/engine/replication/partition/log_use.h"
+#include "broker/recovery/integrity/segment_checks.h"
 #include "broker/recovery/integrity/segment_scan.h"
+#include "common/foundation/base/check.h"
 
 namespace highwater::engine {
 
@@ -40,29 +41,6 @@ bool is_cached(const Segment& segment, const ReadLimits& limits) {
 
 }  // namespace
 
-BatchRules batch_rules_of(const HostedPartition& hosted, const Segment& segment) {
-  Partition& partition = *hosted.partition;
-  BatchRules rules{.base = segment.base, .limit = partition.store().segments().limit_of(segment)};
-  rules.is_compacted = partition.store().settings().cleanup_compact || partition.compacted_to.has_value();
-  rules.log_start = partition.store().local_start();
-  if (segment.extent == Segment::Extent::unknown && segment.sealed)
-    rules.gaps = rules.is_compacted ? Gaps::not_at_end : Gaps::none;
-  // The epoch cache has no checksum either. Only another replica can tell which of the two is wrong.
-  if (hosted.assignment.replicas.size() < 2) return rules;
-  rules.epochs = partition.store().admission().epochs();
-  if (partition.leader_epoch() != no_epoch) rules.epoch_max = partition.leader_epoch();
-  return rules;
-}
-
-io::Task<void> check_origin(HostedPartition& hosted, Offset base) {
-  const SegmentView segments = hosted.partition->store().segments();
-  const Segment* const segment = segments.find(base);
-  if (segment == nullptr || segment->origin != Segment::Origin::unchecked || !segment->sealed) co_return;
-  const LogUse use(hosted);
-  const Segment::Pin pin(*segment);
-  (void)co_await hosted.partition->store().load_indexes(*segment);
-}
-
 // Records with a valid checksum are served if their epoch cannot be corrected.
 BatchRules CheckedRead::rules_for(const Segment& segment) const {
   BatchRules rules = batch_rules_of(hosted_, segment);
@@ -73,9 +51,19 @@ BatchRules CheckedRead::rules_for(const Segment& segment) const {
   return rules;
 }
 
-bool CheckedRead::is_repeated(Offset from, NodeId reader) const {
+replica::ReadFacts CheckedRead::facts(const ReadLimits& limits, NodeId reader, Isolation isolation) const {
+  const LogStore& store = partition_.store();
+  const Segment& segment = store.segments().holding(limits.from);
   const auto sent = partition_.integrity.sent_unchecked.find(reader);
-  return sent != partition_.integrity.sent_unchecked.end() && sent->second == from;
+  replica::ReadFacts facts;
+  facts.is_repeated = sent != partition_.integrity.sent_unchecked.end() && sent->second == limits.from;
+  facts.is_small = std::min<std::uint64_t>(limits.max_bytes, segment.written) < sent_from_file_min;
+  // Asking the cache takes a system call.
+  facts.has_own_pages = !facts.is_small && has_own_pages(segment, reactor_.wall_now()) && is_cached(segment, limits);
+  facts.must_inspect =
+      !partition_.integrity.damaged.empty() ||
+      (isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX);
+  return facts;
 }
 
 std::optional<ErrorCode> CheckedRead::refusal_at(Offset from) const {
@@ -97,10 +85,7 @@ io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolat
   LogStore& store = partition_.store();
   const std::uint64_t version = store.segments().version();
   const Segment& segment = store.segments().holding(limits.from);
-  const bool is_small = std::min<std::uint64_t>(limits.max_bytes, segment.written) < sent_from_file_min;
-  if (is_small || !may_use_run(limits.from, version)) co_return std::nullopt;
-  // A read on the loop that misses the cache would start the kernel's read-ahead, which nothing can pace.
-  if (has_own_pages(segment, reactor_.wall_now()) && is_cached(segment, limits)) co_return std::nullopt;
+  if (!may_use_run(limits.from, version)) co_return std::nullopt;
   const Segment::Pin pin(segment);
   const auto file = co_await segment.log.use();
   if (!file.has_value()) co_return std::nullopt;
@@ -129,15 +114,14 @@ io::Task<std::optional<LogRead>> CheckedRead::read_run(ReadLimits limits, Isolat
   co_return found;
 }
 
-io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(ReadLimits limits, NodeId reader, Isolation isolation) {
+io::Task<Result<LogRead, ErrorCode>> CheckedRead::read(replica::ReadSource source, ReadLimits limits,
+                                                       Isolation isolation) {
+  HW_CHECK(source != replica::ReadSource::remote && source != replica::ReadSource::tail);
   LogStore& store = partition_.store();
-  if (auto in_memory = store.try_read(limits)) co_return std::move(*in_memory);
   if (const auto error = refusal_at(limits.from)) co_return std::unexpected(*error);
   limits.is_checked = true;
-  limits.must_copy =
-      !partition_.integrity.damaged.empty() || is_repeated(limits.from, reader) ||
-      (isolation == Isolation::read_committed && store.txn_index_check().checked_until(limits.from) != INT64_MAX);
-  if (!is_repeated(limits.from, reader)) {
+  limits.must_copy = source != replica::ReadSource::own_pages;
+  if (source == replica::ReadSource::checked_run) {
     auto run = co_await read_run(limits, isolation);
     if (run.has_value()) co_return std::move(*run);
   }
