@@ -44,7 +44,7 @@ highwater_module(broker/machines/log NO_EXCEPTIONS
 highwater_module(broker/machines/disk NO_EXCEPTIONS)
 highwater_module(broker/machines/raft NO_EXCEPTIONS DEPS common/protocol/api common/protocol/messages)
 highwater_module(broker/machines/recovery NO_EXCEPTIONS DEPS common/protocol/records)
-highwater_module(broker/machines/replica NO_EXCEPTIONS)
+highwater_module(broker/machines/replica NO_EXCEPTIONS LIBRARIES PkgConfig::ABSL)
 highwater_module(broker/machines/schema NO_EXCEPTIONS PARSER
   DEPS common/foundation/json common/machines/configs common/protocol/records
   LIBRARIES PkgConfig::ABSL)

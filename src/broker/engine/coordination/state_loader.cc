@@ -116,9 +116,7 @@ io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self,
     ReadOptions options;
     options.max_bytes = read_bytes;
     options.deadline = reactor.now() + read_patience;
-    auto reading = cores.call<std::vector<ReadOutcome>>(self, self, [&](Reply<std::vector<ReadOutcome>> reply) {
-      host.read(std::move(parts), options, 0, std::move(reply));
-    });
+    auto reading = host.read(std::move(parts), options);
     const std::vector<ReadOutcome> outcomes = co_await std::move(reading);
     const ReadOutcome& outcome = outcomes.front();
     if (outcome.error != ErrorCode::none) co_return std::unexpected(outcome.error);

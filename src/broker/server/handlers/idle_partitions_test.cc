@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "broker/engine/replication/replica_manager/idle_reads.h"
-#include "broker/engine/replication/replica_manager/read_wait.h"
 #include "broker/engine/test_node/test_rig.h"
+#include "broker/machines/replica/fetch_wait.h"
 #include "broker/machines/replica/follower_update.h"
 #include "broker/server/handlers/fetch_sessions.h"
 #include "broker/server/handlers/handlers.h"
@@ -270,13 +270,13 @@ io::Task<void> send_watermark_with_records(TestNode& node) {
   Instant began = node.reactor().now();
   Answers told = co_await follower.poll(long_poll);
   CHECK(told == Answers{{.index = 7, .high_watermark = 1, .batches = 1}});
-  CHECK(node.reactor().now() - began < engine::watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay);
 
   began = node.reactor().now();
   told = co_await follower.poll(long_poll);
   CHECK(told == Answers{{.index = 7, .high_watermark = 2}});
-  CHECK(node.reactor().now() - began >= engine::watermark_delay);
-  CHECK(node.reactor().now() - began < engine::watermark_delay * 2);
+  CHECK(node.reactor().now() - began >= replica::watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay * 2);
 }
 
 TEST_CASE("a follower gets a new high watermark with the next records, or alone after a short delay") {
@@ -292,7 +292,7 @@ io::Task<void> send_watermark_to_rack(TestNode& node) {
   const Instant began = node.reactor().now();
   const Answers told = co_await follower.poll(long_poll);
   CHECK(told == Answers{{.index = 7, .high_watermark = 1}});
-  CHECK(node.reactor().now() - began < engine::watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay);
 }
 
 TEST_CASE("a follower that consumers may be sent to gets a new high watermark at once") {
@@ -307,7 +307,7 @@ io::Task<void> send_watermark_by_default(TestNode& node) {
   const Instant began = node.reactor().now();
   const Answers told = co_await follower.poll(long_poll);
   CHECK(told == Answers{{.index = 7, .high_watermark = 1}});
-  CHECK(node.reactor().now() - began < engine::watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay);
 }
 
 TEST_CASE("a follower that allows no delay, such as Apache's, gets a new high watermark at once") {
@@ -342,7 +342,7 @@ io::Task<void> send_watermark_to_parked_fetch(TestNode& node) {
     const Instant began = node.reactor().now();
     const Answers told = co_await fast.poll(long_poll);
     CHECK(told == Answers{{.index = 7, .high_watermark = ++end}});
-    const Duration due = std::max(lag, engine::watermark_delay);
+    const Duration due = std::max(lag, replica::watermark_delay);
     CHECK(node.reactor().now() - began >= due);
     CHECK(node.reactor().now() - began < due + Duration::from_ms(20));
     co_await engine::pause(node, Duration::from_ms(20));

@@ -68,7 +68,7 @@ io::Task<void> LeaderLoop::copy(TopicPartition id, FetchWish asked, const Partit
   using Kind = CopyOutcome::Kind;
   Partition* partition = find(id);
   if (partition == nullptr) co_return;
-  if (!partition->parked.empty() || !partition->idle_sessions.empty()) consumer_seen_ = reactor_.now();
+  if (!partition->watches.empty() || !partition->idle_sessions.empty()) consumer_seen_ = reactor_.now();
   ByteView records = data.records.has_value() ? data.records->view() : ByteView{};
   LeaderResponse answer{leader_, asked.leader_epoch, asked.offset, data.high_watermark, data.log_start_offset};
   Evidence evidence = Evidence::none;

@@ -184,7 +184,7 @@ io::Task<messages::FetchResponse> TestListener::fetch(messages::FetchRequest req
     ReadOutcome& outcome = outcomes[i];
     Wish& wish = session.wishes.at(parts[i].partition);
     const bool is_new = outcome.high_watermark != wish.told_watermark || outcome.log_start_offset != wish.told_start;
-    if (!outcome.must_tell() && outcome.records.empty() && !is_new) continue;
+    if (!outcome.must_respond() && !outcome.has_offset_update && outcome.records.empty() && !is_new) continue;
     wish.told_watermark = outcome.high_watermark;
     wish.told_start = outcome.log_start_offset;
     if (response.responses.empty() || response.responses.back().topic_id != parts[i].partition.topic_id)

@@ -84,7 +84,7 @@ struct ReadSession {
   ReadSessionId id = 0;
   std::vector<std::uint32_t> cores;     // that know it
   std::shared_ptr<SessionWatch> watch;  // null on a node with one core
-  std::uint64_t reads = 0;              // so far
+  std::uint64_t last_fetch = 0;         // see DelayedFetches::end_wait()
 };
 
 enum class Isolation : std::uint8_t { read_uncommitted, read_committed };
@@ -96,7 +96,6 @@ struct ReadOptions {
   Instant deadline;          // end of the long poll; one in the past means no wait
   NodeId replica = no_node;  // -1: a consumer
   BrokerEpoch replica_epoch = -1;
-  bool has_arrived_now = true;  // false when the router re-reads for a waiting request
   // Fetch from follower (KIP-392). A consumer with a non-empty rack is redirected to a replica in that rack. In a
   // follower's fetch, the flag says that it should get a new high watermark at once.
   bool may_read_from_follower = false;
@@ -105,7 +104,6 @@ struct ReadOptions {
   bool may_stay_in_file = false;
   bool lacks_lease = false;      // set by the ReadProcessor: leaders that may have been replaced refuse the read
   ReadSessionId session = 0;     // set by the PartitionRouter
-  std::uint64_t number = 0;      // likewise: of the read in its session, from 1
   bool is_window_full = false;   // of a pipelined fetch, which then gets no records
   Instant remote_deadline = {};  // a read that has only remote parts waits until then, even past `deadline`
   // If set, the read takes its memory from FetchMemory, and leaves the lease for its records here when it completes.
@@ -141,15 +139,13 @@ struct ReadOutcome {
   std::size_t needs_bytes = 0;  // it has records, but ReadOptions::memory_bytes must be this large for the first batch
   NodeId preferred_replica = no_node;  // where the consumer should read instead
   bool has_offset_update = false;      // for followers: the high watermark or log start changed
-  bool may_defer_update = false;       // that change may wait for records to go with
   bool awaits_remote = false;          // its records are being loaded from the remote store
-  // In a session only: what was read, and whether later reads may leave it out.
-  ReadPart part;
-  bool is_idle = false;
+  ReadPart part;                       // what was read
+  bool is_idle = false;                // in a session: later reads may leave it out
 
   // Whether the fetch must complete regardless of min_bytes.
-  bool must_tell() const {
-    return error != ErrorCode::none || diverging.has_value() || has_offset_update || preferred_replica != no_node;
+  bool must_respond() const {
+    return error != ErrorCode::none || diverging.has_value() || preferred_replica != no_node;
   }
   std::size_t size() const {
     std::size_t sum = file.length;

@@ -285,12 +285,13 @@ class Partition final : private StoreListener {
   // Maintained by HostedPartitions: the next checkpoint of high watermarks will look at it.
   bool is_checkpoint_due = false;
 
-  // Maintained by ReadProcessor: the reads that wait for this partition, and the sessions in which it is idle.
-  struct Parked {
-    std::uint64_t call;
-    std::size_t place;  // among the partitions that the call waits for
+  // Maintained by ReadProcessor: the watches of fetches that wait for this partition, and the sessions in which it is
+  // idle.
+  struct Watch {
+    std::uint64_t id;
+    std::size_t place;  // among the partitions of that watch
   };
-  std::vector<Parked> parked;
+  std::vector<Watch> watches;
   std::vector<ReadSessionId> idle_sessions;
   bool change_pending = false;
 

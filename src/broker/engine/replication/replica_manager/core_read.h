@@ -29,13 +29,15 @@ struct SeenPartition {
 struct CoreRead {
   std::vector<ReadPart> parts;  // a read adds the idle partitions of the session that have changed
   ReadOptions options;
-  bool is_on_arrival = true;  // of the request; later, a follower's offsets may be stale
-  bool is_open = false;       // it was read, and ReadProcessor::complete() has not followed yet
+  bool is_on_arrival = true;       // of the request; later, a follower's offsets may be stale
+  bool completes_at_once = false;  // see ReadProcessor::read_and_reply()
+  bool is_open = false;            // it was read, and ReadProcessor::complete() has not followed yet
 
   // The results of the last read. Element i belongs to part i.
   std::vector<ReadOutcome> outcomes = {};
   std::vector<SeenPartition> seen = {};
   replica::Update update = replica::Update::none;  // the most urgent one among the outcomes
+  bool is_stopping = false;                        // that core
 };
 
 }  // namespace highwater::engine

@@ -43,14 +43,12 @@ class IdleReads {
   // Makes the session's current or next fetch read on this core.
   void report() const;
 
-  bool has_changes() const { return !changed_.empty(); }
   // Moves the changed entries into `parts`, which are and stay ordered by rank.
   void take_changed(std::vector<ReadPart>& parts);
   // The next changed entry that this has not returned yet, or null. Its partition may have been destroyed.
   const SeenPartition* next_changed();
 
-  std::uint64_t parked_call = 0;    // maintained by ReadProcessor
-  std::uint64_t recalled_read = 0;  // likewise; see PartitionRouter::recall()
+  std::uint64_t watch_id = 0;  // of the fetch that waits on this core; maintained by ReadProcessor
 
  private:
   struct Entry {

@@ -59,6 +59,7 @@ PartitionReader::PartitionReader(const Deps& deps, CoreRead& read)
   read.outcomes.resize(read.parts.size());
   read.seen.assign(read.parts.size(), SeenPartition());
   read.update = replica::Update::none;
+  read.is_stopping = deps.partitions.is_stopping();
 }
 
 bool PartitionReader::advance() {
@@ -232,7 +233,8 @@ PartitionReader::Step PartitionReader::take(const Partition& partition, LogRead 
   }
   ReadOutcome& result = outcome();
   // If a limit or the end of a segment stopped the read, there is at least what the client's limits allow.
-  result.readable = found.next_offset < upper ? std::max(found.bytes, allowed_bytes()) : found.bytes;
+  result.readable =
+      found.next_offset < upper ? std::max({found.bytes, found.needs_bytes, allowed_bytes()}) : found.bytes;
   result.needs_bytes = found.needs_bytes;
   result.records = std::move(found.slices);
   result.file = std::move(found.file);

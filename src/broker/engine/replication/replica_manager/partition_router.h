@@ -98,30 +98,14 @@ class PartitionRouter {
     CoreIndex core = 0;
     std::vector<std::size_t> parts;
   };
-  // The outcomes of the last round of a read, and the cores whose share of them still holds.
-  struct LastRound {
-    std::vector<ReadOutcome> outcomes;
-    std::vector<CoreIndex> unchanged;
-    std::size_t needs_bytes = 0;  // for the first batch on `needy_core`
-    CoreIndex needy_core = 0;
-  };
   template <class Part>
   std::vector<SubRequest> split(const std::vector<Part>& parts) const;
 
-  static void add_cores(std::vector<SubRequest>& sub_requests, const std::vector<CoreIndex>& cores);
   template <class Work>
   void with_sessions(CoreIndex core, Work work, Wake wake = Wake::now);
-  io::Future<std::vector<ReadOutcome>> read_split(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts,
-                                                  ReadOptions options, std::shared_ptr<SessionWatch> session);
-  io::Task<std::vector<ReadOutcome>> read_round(std::vector<SubRequest>& sub_requests, std::vector<ReadPart>& parts,
-                                                ReadOptions options, LastRound last, io::MemoryPool::Lease* lease);
 
   io::Future<std::vector<AppendOutcome>> append_on(CoreIndex core, std::vector<AppendPart> parts,
                                                    AppendOptions options);
-  io::Future<std::vector<ReadOutcome>> read_on(CoreIndex core, std::vector<ReadPart> parts, ReadOptions options,
-                                               std::uint64_t watch);
-  io::Task<void> read_reserved(std::vector<ReadPart> parts, ReadOptions options,
-                               io::Promise<std::vector<ReadOutcome>> promise);
   io::Future<std::vector<OffsetResult>> find_on(CoreIndex core, std::vector<OffsetQuery> queries, Isolation isolation);
 
   // Calls `serve(manager, parts, reply)` on each core with its share of the parts.
@@ -134,19 +118,13 @@ class PartitionRouter {
 
   io::Task<void> gather_appends(std::vector<SubRequest> sub_requests, std::vector<AppendPart> parts,
                                 AppendOptions options, io::Promise<std::vector<AppendOutcome>> promise);
-  io::Task<void> gather_reads(std::vector<SubRequest> sub_requests, std::vector<ReadPart> parts, ReadOptions options,
-                              std::shared_ptr<SessionWatch> session, io::Promise<std::vector<ReadOutcome>> promise);
   io::Task<void> gather_offsets(std::vector<SubRequest> sub_requests, std::vector<OffsetQuery> queries,
                                 Isolation isolation, io::Promise<std::vector<OffsetResult>> promise);
-  // Returns those of the `watched` cores that have reported no change. A report to `session` also ends the wait.
-  io::Task<std::vector<CoreIndex>> wait_for_change(std::vector<SubRequest> watched, std::vector<ReadPart> parts,
-                                                   ReadOptions options, std::shared_ptr<SessionWatch> session);
 
   Cores& cores_;
   CoreIndex self_;
   std::vector<ReplicaManager*> managers_;
   const metadata::ImageHandle& image_;
-  std::uint64_t last_watch_ = 0;
   std::uint64_t last_session_ = 0;
   io::TaskGroup tasks_;
 };

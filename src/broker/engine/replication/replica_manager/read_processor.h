@@ -1,120 +1,115 @@
-// Runs the fetch requests of one core. A read is served synchronously from memory if possible, otherwise by a task that
-// reads files. With fewer than min_bytes it is parked until one of its partitions changes. A read in a session also
-// covers the idle partitions of that session (idle_reads.h). A partition whose records must come from remote storage
-// counts as empty until they are in memory (remote_reader.h).
-// Kafka: ReplicaManager.readFromLog, DelayedFetch.
+// The side of fetches on the core that owns their partitions: it reads, and it watches partitions for fetches that
+// wait. It never decides to wait; DelayedFetches does. A read or a watch in a session also covers the idle partitions
+// of that session (idle_reads.h).
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <memory>
-#include <utility>
+#include <optional>
 #include <vector>
 
-#include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/partition/leader_lease.h"
-#include "broker/engine/replication/replica_manager/deadlines.h"
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
 #include "broker/engine/replication/replica_manager/idle_reads.h"
 #include "broker/engine/replication/replica_manager/partition_reader.h"
 #include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/replica/fetch_wait.h"
 #include "common/io/reactor.h"
 
 namespace highwater::engine {
 
+// Both are unique on this node.
+struct WatchId {
+  std::uint64_t fetch = 0;
+  std::uint64_t watch = 0;
+};
+
+class WatchListener {
+ public:
+  // Called on the watched core, at the end of a loop iteration.
+  virtual void on_watched_change(CoreIndex core, WatchId id, const replica::FetchWait::Change& change) = 0;
+
+ protected:
+  ~WatchListener() = default;
+};
+
 class ReadProcessor final : private io::TurnEndHook {
  public:
-  ReadProcessor(io::Reactor& reactor, Logger logger, HostedPartitions& partitions, Deadlines& deadlines,
-                FollowerMonitor& followers, LeaderLease& lease, FetchMemory& memory);
+  struct Deps {
+    io::Reactor& reactor;
+    CoreIndex self;
+    Logger logger;
+    HostedPartitions& partitions;
+    FollowerMonitor& followers;
+    LeaderLease& lease;
+  };
+  explicit ReadProcessor(const Deps& deps);
 
-  // A non-zero `watch` identifies the read for cancel().
-  void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
-            Reply<std::vector<ReadOutcome>> reply);
-  void cancel(std::uint64_t watch);
-  void recall(ReadSessionId id, std::uint64_t number);
+  // Returns nothing if the read is finished. Otherwise the caller starts the task at once, and keeps `read` in place.
+  std::optional<io::Task<void>> read(CoreRead& read);
+  // The outcomes count as sent: a follower has been told their offsets, and partitions may become idle.
+  void complete(CoreRead& read);
+  // The same read as a call. It is followed by complete() if CoreRead::completes_at_once is set.
+  void read_and_reply(CoreRead read, Reply<CoreRead> reply);
 
-  // Rechecks the partition's parked reads at the end of this loop iteration.
+  // Reports what changes after a read has seen these partitions. Its last report is one that needs a read.
+  void watch(WatchId id, WatchListener& listener, ReadOptions options, std::vector<SeenPartition> seen);
+  void unwatch(WatchId id);
+
   void on_change(Partition& partition);
-  // Completes the reads parked on a partition that is about to be destroyed.
+  // The partition is about to be destroyed.
   void release(Partition& partition);
-  // Fails all parked reads, at shutdown.
+  // Makes every waiting fetch read again, at shutdown.
   void end_all();
 
   quota::ReplicationThrottle& leader_throttle() { return leader_throttle_; }
   ReadSessions& sessions() { return sessions_; }
   std::uint64_t reads() const { return reads_; }
   std::uint64_t partitions_read() const { return partitions_read_; }
-  std::uint64_t reads_parked() const { return reads_parked_; }
 
  private:
-  enum class When : std::uint8_t { enough, at_once };  // whether min_bytes still counts
-  enum class Change : std::uint8_t { state, removal };
+  enum class Event : std::uint8_t { change, removal };
 
-  struct Call final : Deadline {
-    Call(ReadProcessor& in, std::uint64_t number, std::vector<ReadPart> what, ReadOptions how,
-         Reply<std::vector<ReadOutcome>> caller)
-        : reads(in), id(number), parts(std::move(what)), options(how), reply(std::move(caller)) {}
-    void on_deadline() override;
-
-    ReadProcessor& reads;
-    std::uint64_t id;
-    std::vector<ReadPart> parts;
+  struct Watch {
+    WatchId id;
+    WatchListener* listener;
     ReadOptions options;
-    std::uint64_t watch = 0;
-    Reply<std::vector<ReadOutcome>> reply;
-    // The state at the last attempt, to decide cheaply whether another is worthwhile.
-    std::size_t bytes_found = 0;
-    std::uint64_t bytes_since = 0;       // the sum of `counted`
-    std::vector<std::uint64_t> counted;  // for each of `seen`
-    CoreRead read;
-    std::vector<SeenPartition> seen;
-    Instant until;               // of the wait; a follower's update may bring it forward
-    Instant watermark_deadline;  // until then, a deferrable update waits for records to go with
-    bool parked = false;         // listed in Partition::parked
-    bool reading = false;        // a task is reading files for it, or waits for the lease or for memory
-    bool is_due = false;         // at_turn_end() is about to serve it
-    bool cancelled = false;
+    // Each exists, and lists this watch in Partition::watches. Empty after a report that needs a read.
+    std::vector<SeenPartition> seen = {};
+    replica::FetchWait::Change change = {};  // not reported yet; unless it is empty, the watch is in `due_`
   };
 
   void at_turn_end() override;
-  bool is_recalled(const Call& call);
-  bool needs_lease(const Call& call) const;
-  io::Task<void> serve_with_lease(std::uint64_t id);
-  void note_fetches(const Call& call);
-  void note_response(const Call& call, std::vector<ReadOutcome>& outcomes);
-  void serve(std::uint64_t id, When when);
-  io::Task<void> serve_with_memory(std::uint64_t id, std::size_t needs_bytes, When when);
-  io::Task<void> read_from_files(std::uint64_t id, PartitionReader reader, When when);
-  void end_read(std::uint64_t id, When when);
-  void complete_or_park(std::uint64_t id, std::vector<ReadOutcome> outcomes, When when);
-  static Instant update_due(const Call& call, const Partition& partition);
-  Instant first_update_due(const Call& call, const std::vector<ReadOutcome>& outcomes) const;
-  void park(std::uint64_t id, Call& call, std::size_t bytes, Instant until);
-  void unpark(std::uint64_t id, Call& call);
+  void join_session(CoreRead& read, IdleReads& session);
+  bool needs_lease(const CoreRead& read) const;
+  io::Task<void> read_with_lease(CoreRead& read);
+  io::Task<void> reply_when_read(CoreRead core_read, Reply<CoreRead> reply);
+  void note_sent(const CoreRead& read);
+  void note_idle(CoreRead& read, IdleReads& session);
+
   bool is_gone(const SeenPartition& seen) const;
-  bool is_worth_reading(Call& call, SeenPartition& seen);
-  bool park_on_changed(Call& call, IdleReads& session);
-  void join_session(Call& call, IdleReads& session);
-  void note_idle(const Call& call, std::vector<ReadOutcome>& outcomes);
-  void wake_idle(Partition& partition, Change change);
+  void add_partition(Watch& watch, std::size_t place);
+  void add_changed_idle(Watch& watch, IdleReads& session);
+  replica::FetchWait::Change find_change(const ReadOptions& options, SeenPartition& seen);
+  void note_change(Watch& watch, const replica::FetchWait::Change& change);
+  void detach(Watch& watch);
+  void wake_idle(Partition& partition, Event event);
 
   io::Reactor& reactor_;
+  CoreIndex self_;
   HostedPartitions& partitions_;
-  Deadlines& deadlines_;
   FollowerMonitor& followers_;
   LeaderLease& lease_;
-  FetchMemory& memory_;
   quota::ReplicationThrottle leader_throttle_;
   PartitionReader::Deps reader_deps_;
   std::uint64_t reads_ = 0;
   std::uint64_t partitions_read_ = 0;
-  std::uint64_t reads_parked_ = 0;
   ReadSessions sessions_;
-  std::map<std::uint64_t, std::unique_ptr<Call>> calls_;
-  std::uint64_t last_ = 0;
+  std::map<std::uint64_t, Watch> watches_;
   std::vector<TopicPartition> changed_;          // in this loop iteration
-  std::vector<ReadSessionId> changed_sessions_;  // likewise, of those with a parked read
+  std::vector<ReadSessionId> changed_sessions_;  // likewise, of those with a watch
+  std::vector<std::uint64_t> due_;               // watches with a change to report; some may have ended
   io::TaskGroup tasks_;
 };
 

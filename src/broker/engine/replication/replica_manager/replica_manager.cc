@@ -17,6 +17,7 @@
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/replica_manager/append_processor.h"
 #include "broker/engine/replication/replica_manager/deferred_logs.h"
+#include "broker/engine/replication/replica_manager/delayed_fetches.h"
 #include "broker/engine/replication/replica_manager/follower_monitor.h"
 #include "broker/engine/replication/replica_manager/log_closer.h"
 #include "broker/engine/replication/replica_manager/log_flusher.h"
@@ -68,14 +69,16 @@ std::string_view path_of(const HostedPartition& hosted) {
 
 // Owns and connects the components. Each is declared after those it depends on.
 struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
-  Impl(const Deps& deps, ReplicaManagerOptions with_options)
+  Impl(ReplicaManager& owner, const Deps& deps, ReplicaManagerOptions with_options)
       : reactor(deps.cores.reactor(deps.self)),
+        self(deps.self),
         logger(deps.logger),
         options(std::move(with_options)),
         sweeps_directories(deps.self == 0),
         log_dirs(deps.cores, deps.self, deps.directories),
         cleaner(reactor, logger, partitions, log_dirs, {deps.cores, deps.self, deps.cleaner_slots}, brokers),
-        mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}) {
+        mirror_truncator({deps.cores, deps.self, partitions, set_aside, truncator, cleaner}),
+        fetches({deps.cores, deps.self, owner, reads, deferred, fetch_memory, deadlines}) {
     tasks.spawn(close_idle_files());
     store.producer_expiration_ms = options.producer_expiration_ms;
     store.files_per_directory /= std::max<std::size_t>(options.directories.size(), 1);
@@ -174,6 +177,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   IsrChangeSender* in_sync = nullptr;
   FollowingListener* following = nullptr;
   io::Reactor& reactor;
+  const CoreIndex self;
   Logger logger;
   const ReplicaManagerOptions options;
   const bool sweeps_directories;
@@ -198,7 +202,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   FollowerMonitor followers{
       reactor, partitions, {.lag_max = options.lag_max, .silence_max = options.follower_silence_max}};
   FetchMemory fetch_memory{reactor.ready(), options.fetch_bytes};
-  ReadProcessor reads{reactor, logger, partitions, deadlines, followers, lease, fetch_memory};
+  ReadProcessor reads{{reactor, self, logger, partitions, followers, lease}};
   SetAside set_aside{reactor, logger, partitions, set_aside_options(options, sweeps_directories)};
   LogStartUpdater log_starts{reactor, partitions, log_dirs};
 
@@ -215,6 +219,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   QueryProcessor queries{reactor, logger, partitions, log_dirs, lease, deferred};
   LogTruncator truncator{reactor, logger, partitions, folders, set_aside, opener.suspects()};
   MirrorTruncator mirror_truncator;
+  DelayedFetches fetches;
   ReplicaMover mover{reactor, logger, partitions, log_dirs, health, folders, appends, reads, opener, cleaner};
   LogCloser closer{reactor, logger, partitions, health, log_dirs};
   io::TaskGroup tasks{reactor.ready()};
@@ -259,7 +264,7 @@ io::Task<void> ReplicaManager::Impl::collect_positions(Reply<std::vector<LogPosi
 }
 
 ReplicaManager::ReplicaManager(Deps deps, ReplicaManagerOptions options)
-    : impl_(std::make_unique<Impl>(deps, std::move(options))) {}
+    : impl_(std::make_unique<Impl>(*this, deps, std::move(options))) {}
 ReplicaManager::~ReplicaManager() = default;
 
 // -- Lifecycle
@@ -450,7 +455,6 @@ ReplicaManagerCounters ReplicaManager::counters() const {
           .journal = journals,
           .reads = impl_->reads.reads(),
           .partitions_read = impl_->reads.partitions_read(),
-          .reads_parked = impl_->reads.reads_parked(),
           .timeouts = impl_->appends.timeouts(),
           .producers_expired = impl_->producer_expiry.producers_expired(),
           .compactions = impl_->cleaner.compactions(),
@@ -505,18 +509,23 @@ void ReplicaManager::begin_transactions(std::vector<TransactionQuery> queries,
   });
 }
 
-void ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
-                          Reply<std::vector<ReadOutcome>> reply) {
-  // A watch follows a read of the same partitions, and cancel_read() must find it.
-  if (watch != 0) return impl_->reads.read(std::move(parts), options, watch, std::move(reply));
-  impl_->when_opened(std::move(parts), [this, options, reply = std::move(reply)](auto opened) mutable {
-    impl_->reads.read(std::move(opened), options, 0, std::move(reply));
+io::Future<std::vector<ReadOutcome>> ReplicaManager::read(std::vector<ReadPart> parts, ReadOptions options) {
+  DelayedFetches::Request request{.options = std::move(options)};
+  request.cores.push_back({impl_->self, std::move(parts)});
+  return impl_->fetches.start(std::move(request));
+}
+
+void ReplicaManager::read(CoreRead read, Reply<CoreRead> reply) {
+  std::vector<ReadPart> parts = std::move(read.parts);
+  impl_->when_opened(std::move(parts), [this, read = std::move(read), reply = std::move(reply)](auto opened) mutable {
+    read.parts = std::move(opened);
+    impl_->reads.read_and_reply(std::move(read), std::move(reply));
   });
 }
 
-void ReplicaManager::cancel_read(std::uint64_t watch) { impl_->reads.cancel(watch); }
+ReadProcessor& ReplicaManager::reads() { return impl_->reads; }
 
-void ReplicaManager::recall_read(ReadSessionId session, std::uint64_t number) { impl_->reads.recall(session, number); }
+DelayedFetches& ReplicaManager::fetches() { return impl_->fetches; }
 
 ReadSessions& ReplicaManager::read_sessions() { return impl_->reads.sessions(); }
 

@@ -31,8 +31,11 @@
 namespace highwater::engine {
 
 class AppendWaits;
+struct CoreRead;
+class DelayedFetches;
 class FetchMemory;
 class JournalGroups;
+class ReadProcessor;
 class ReadSessions;
 
 struct ReplicaManagerOptions {
@@ -67,8 +70,7 @@ struct ReplicaManagerCounters {
   StoreCounters store;
   JournalCounters journal;
   std::uint64_t reads = 0;
-  std::uint64_t partitions_read = 0;  // also when a parked read looks at one again
-  std::uint64_t reads_parked = 0;
+  std::uint64_t partitions_read = 0;  // also when a watch looks at one again
   std::uint64_t timeouts = 0;
   std::uint64_t producers_expired = 0;
   std::uint64_t compactions = 0;  // completed passes
@@ -215,15 +217,17 @@ class ReplicaManager {
 
   void set_compaction(const CompactionSettings& settings);
 
-  // See PartitionRouter for the requests. A non-zero `watch` identifies a read for cancel_read().
+  // See PartitionRouter for the requests.
   void append(std::vector<AppendPart> parts, AppendOptions options, Reply<std::vector<AppendOutcome>> reply);
   bool append_here(AppendCall& call);
   const AppendWaits& append_waits() const;  // on any core
   void begin_transactions(std::vector<TransactionQuery> queries, Reply<std::vector<TransactionResult>> reply);
-  void read(std::vector<ReadPart> parts, ReadOptions options, std::uint64_t watch,
-            Reply<std::vector<ReadOutcome>> reply);
-  void cancel_read(std::uint64_t watch);
-  void recall_read(ReadSessionId session, std::uint64_t number);
+  // Of partitions on this core, outside of a session.
+  io::Future<std::vector<ReadOutcome>> read(std::vector<ReadPart> parts, ReadOptions options);
+  // These are for the DelayedFetches of all cores.
+  void read(CoreRead read, Reply<CoreRead> reply);
+  ReadProcessor& reads();
+  DelayedFetches& fetches();
   ReadSessions& read_sessions();
   FetchMemory& fetch_memory() const;
   // For tasks that wait for a reply of this object.

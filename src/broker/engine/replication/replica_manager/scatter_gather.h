@@ -33,14 +33,6 @@ std::vector<Part> pick(std::vector<Part>& from, const std::vector<std::size_t>& 
   return picked;
 }
 
-template <class Part>
-std::vector<Part> copy(const std::vector<Part>& from, const std::vector<std::size_t>& which) {
-  std::vector<Part> picked;
-  picked.reserve(which.size());
-  for (const std::size_t i : which) picked.push_back(from[i]);
-  return picked;
-}
-
 template <class Outcome>
 void put_back(std::vector<Outcome>& into, std::vector<Outcome> outcomes, const std::vector<std::size_t>& which) {
   for (std::size_t i = 0; i < which.size(); ++i) into[which[i]] = std::move(outcomes[i]);

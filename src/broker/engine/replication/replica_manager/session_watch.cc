@@ -32,14 +32,6 @@ void SessionWatch::stop_waiting() {
   wake_ = nullptr;
 }
 
-void SessionWatch::recall(std::uint64_t number) {
-  recalled_.store(number);
-  std::unique_lock lock(mutex_);
-  WakeUp wake = std::exchange(wake_, nullptr);
-  lock.unlock();
-  if (wake) wake();
-}
-
 void SessionWatch::note_fetch(Instant now) {
   fetched_at_.store(now);
   responded_at_.store(Instant::never());

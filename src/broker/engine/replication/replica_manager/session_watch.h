@@ -24,9 +24,6 @@ class SessionWatch {
   // `wake` runs once, on the core that reports next. Returns false, and drops it, if there is a report already.
   bool wait(WakeUp wake);
   void stop_waiting();
-  // That read of the session must not wait any longer. Only on the router's core.
-  void recall(std::uint64_t number);
-  bool is_recalled(std::uint64_t number) const { return recalled_.load() == number; }
 
   // A fetch also stands for the cores that it does not visit: they look here whether a follower is alive.
   void note_fetch(Instant now);
@@ -38,7 +35,6 @@ class SessionWatch {
   std::mutex mutex_;
   std::vector<CoreIndex> reports_;  // each core at most once
   WakeUp wake_;                     // only while there are none
-  std::atomic<std::uint64_t> recalled_ = 0;
   std::atomic<Instant> fetched_at_;
   std::atomic<Instant> responded_at_;  // never, while a fetch is under way
 };

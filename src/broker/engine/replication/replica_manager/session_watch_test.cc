@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/engine/replication/replica_manager/read_wait.h"
 #include "broker/engine/test_node/test_rig.h"
+#include "broker/machines/replica/fetch_wait.h"
 
 namespace highwater::engine {
 namespace {
@@ -270,11 +270,11 @@ io::Task<void> replicate_one_record(TestNode& node) {
   (void)co_await second.fetch(no_wait);
   const auto consumed = co_await std::move(consuming);
   CHECK(consumer.take(consumed) == std::set{9});
-  CHECK(node.reactor().now() - began < watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay);
 
   const auto update = co_await std::move(confirming);
-  CHECK(node.reactor().now() - began >= watermark_delay);
-  CHECK(node.reactor().now() - began < watermark_delay * 2);
+  CHECK(node.reactor().now() - began >= replica::watermark_delay);
+  CHECK(node.reactor().now() - began < replica::watermark_delay * 2);
   CHECK(std::ranges::any_of(update, [](const ReadOutcome& one) { return one.high_watermark == 1; }));
 }
 
