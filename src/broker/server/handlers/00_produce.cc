@@ -278,7 +278,7 @@ class Planner {
 // waits for the disk too, so that a shorter time would fail what Kafka acknowledges.
 constexpr std::int32_t least_timeout_ms = 1000;
 
-// Of acks that there are not no part has come this far.
+// A request with an invalid `acks` has been rejected before.
 engine::AppendOptions append_options(const ProduceRequest& request, const RequestContext& context) {
   const bool is_mirror = is_mirror_append(request, context);
   return {.acks = is_mirror ? engine::Acks::all : static_cast<engine::Acks>(request.acks),

@@ -17,6 +17,7 @@
 #include "broker/server/network/authorizer.h"
 #include "broker/server/network/client_usage.h"
 #include "broker/server/network/server_metrics.h"
+#include "common/foundation/base/check.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
@@ -35,8 +36,8 @@ using Naming = FetchSession::Naming;
 constexpr std::int8_t read_uncommitted_level = 0;
 constexpr std::int8_t read_committed_level = 1;
 
-// A negative size asks for nothing. Where Kafka fails over one, read_with_negative_sizes() does.
-std::size_t size_of(std::int32_t asked) { return static_cast<std::size_t>(std::max(asked, 0)); }
+// A negative size counts as zero, except where Kafka fails on one (negative_sizes.h).
+std::size_t size_of(std::int32_t size) { return static_cast<std::size_t>(std::max(size, 0)); }
 
 NodeId replica_of(const FetchRequest& request, std::int16_t version) {
   return api::fetch_has_replica_state(version) ? request.replica_state.replica_id : request.replica_id;
@@ -47,52 +48,52 @@ bool reads_ahead(const FetchRequest& request, std::int16_t version) {
   return request.can_fetch_ahead && replica_of(request, version) >= 0;
 }
 
-FetchWish wish_of(const FetchRequest::FetchPartition& asked, bool may_be_ahead) {
-  FetchWish wish{asked.fetch_offset, asked.log_start_offset, asked.partition_max_bytes, asked.current_leader_epoch,
-                 asked.last_fetched_epoch};
-  if (may_be_ahead && asked.fetch_offset >= 0 && asked.ahead_offset > asked.fetch_offset) {
-    wish.committed_end = std::exchange(wish.offset, asked.ahead_offset);
-    wish.last_fetched_epoch = asked.ahead_epoch;
+FetchParams params_of(const FetchRequest::FetchPartition& partition, bool may_be_ahead) {
+  FetchParams params{partition.fetch_offset, partition.log_start_offset, partition.partition_max_bytes,
+                     partition.current_leader_epoch, partition.last_fetched_epoch};
+  if (may_be_ahead && partition.fetch_offset >= 0 && partition.ahead_offset > partition.fetch_offset) {
+    params.committed_end = std::exchange(params.offset, partition.ahead_offset);
+    params.last_fetched_epoch = partition.ahead_epoch;
   }
-  const auto mode = static_cast<replica::ReadMode>(asked.read_mode);
-  if (mode == replica::ReadMode::single || mode == replica::ReadMode::stream) wish.mode = mode;
-  return wish;
+  const auto mode = static_cast<replica::ReadMode>(partition.read_mode);
+  if (mode == replica::ReadMode::single || mode == replica::ReadMode::stream) params.mode = mode;
+  return params;
 }
 
-// Of a partition that is named twice Kafka takes the last wish, in the place of the first.
-void keep_last_of_each(std::vector<FetchPartitionWish>& wishes) {
+// If a partition is named twice, Kafka takes the last entry, in the place of the first.
+void keep_last_of_each(std::vector<RequestedPartition>& partitions) {
   absl::flat_hash_map<FetchKey, std::size_t> places;
-  places.reserve(wishes.size());
+  places.reserve(partitions.size());
   std::size_t kept = 0;
-  for (std::size_t i = 0; i < wishes.size(); ++i) {
-    const auto [place, is_new] = places.try_emplace(wishes[i].key, kept);
+  for (std::size_t i = 0; i < partitions.size(); ++i) {
+    const auto [place, is_new] = places.try_emplace(partitions[i].key, kept);
     if (!is_new) {
-      wishes[place->second].wanted = wishes[i].wanted;
+      partitions[place->second].params = partitions[i].params;
       continue;
     }
-    if (kept != i) wishes[kept] = std::move(wishes[i]);
+    if (kept != i) partitions[kept] = std::move(partitions[i]);
     ++kept;
   }
-  wishes.resize(kept);
+  partitions.resize(kept);
 }
 
-FetchSessions::Request session_request(const FetchRequest& request, std::int16_t version) {
+FetchSessions::Request session_request_of(const FetchRequest& request, std::int16_t version) {
   FetchSessions::Request result;
   result.session_id = request.session_id;
   result.epoch = api::fetch_has_sessions(version) ? request.session_epoch : -1;
   result.naming = api::fetch_uses_topic_ids(version) ? Naming::by_id : Naming::by_name;
   std::size_t count = 0;
   for (const auto& topic : request.topics) count += topic.partitions.size();
-  result.wishes.reserve(count);
+  result.partitions.reserve(count);
   const bool may_be_ahead = reads_ahead(request, version);
   result.is_pipelined = may_be_ahead && request.received_bytes >= 0 && result.epoch > 0;
   for (const auto& topic : request.topics) {
     for (const auto& partition : topic.partitions) {
-      result.wishes.push_back(
-          {{topic.topic.str(), topic.topic_id, partition.partition}, wish_of(partition, may_be_ahead)});
+      result.partitions.push_back(
+          {{topic.topic.str(), topic.topic_id, partition.partition}, params_of(partition, may_be_ahead)});
     }
   }
-  if (result.wishes.size() > 1) keep_last_of_each(result.wishes);
+  if (result.partitions.size() > 1) keep_last_of_each(result.partitions);
   for (const auto& topic : request.forgotten_topics_data) {
     for (const std::int32_t partition : topic.partitions) {
       result.forgotten.push_back({topic.topic.str(), topic.topic_id, partition});
@@ -101,17 +102,17 @@ FetchSessions::Request session_request(const FetchRequest& request, std::int16_t
   return result;
 }
 
-// One partition of the request and what became of it.
-struct Asked {
-  const FetchPartitionWish* wish;
+// A partition of the request, looked up in the metadata.
+struct ResolvedPartition {
+  const RequestedPartition* requested;
   TopicPartition partition;
-  ErrorCode error = ErrorCode::none;  // found before the door was asked
+  ErrorCode error = ErrorCode::none;  // found before the read
 };
 
-// What is asked of the door first, then what failed already: the order in which Kafka answers.
+// Kafka's response lists the partitions that are read before those that have failed already.
 struct Plan {
-  std::vector<Asked> asked;
-  std::vector<Asked> failed;
+  std::vector<ResolvedPartition> resolved;
+  std::vector<ResolvedPartition> failed;
   std::vector<engine::ReadPart> parts;
 };
 
@@ -124,14 +125,14 @@ FetchRole role_of(NodeId replica, const RequestContext& context) {
                                                                                         : FetchRole::denied_follower;
 }
 
-ErrorCode check(const FetchPartitionWish& wish, Naming naming, const metadata::TopicImage* topic, FetchRole role,
+ErrorCode check(const RequestedPartition& requested, Naming naming, const metadata::TopicImage* topic, FetchRole role,
                 const RequestContext& context) {
   if (role == FetchRole::denied_follower) return ErrorCode::topic_authorization_failed;
   if (topic == nullptr && naming == Naming::by_id) return ErrorCode::unknown_topic_id;
-  const std::string_view name = topic != nullptr ? std::string_view(topic->name) : std::string_view(wish.key.name);
+  const std::string_view name = topic != nullptr ? std::string_view(topic->name) : std::string_view(requested.key.name);
   if (role == FetchRole::consumer && !context.allows(Operation::read, Resource::topic, name))
     return ErrorCode::topic_authorization_failed;
-  const bool exists = topic != nullptr && topic->find_partition(wish.key.partition) != nullptr;
+  const bool exists = topic != nullptr && topic->find_partition(requested.key.partition) != nullptr;
   return exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition;
 }
 
@@ -139,33 +140,34 @@ const metadata::TopicImage* topic_of(const FetchKey& key, Naming naming, const R
   return naming == Naming::by_id ? context.image->find_topic(key.topic_id) : context.image->find_topic(key.name);
 }
 
-Plan plan(const std::vector<FetchPartitionWish>& wishes, Naming naming, FetchRole role, const RequestContext& context) {
+Plan plan(const std::vector<RequestedPartition>& partitions, Naming naming, FetchRole role,
+          const RequestContext& context) {
   Plan plan;
-  plan.parts.reserve(wishes.size());
-  plan.asked.reserve(wishes.size());
-  for (const FetchPartitionWish& wish : wishes) {
-    const metadata::TopicImage* topic = topic_of(wish.key, naming, context);
-    const ErrorCode error = check(wish, naming, topic, role, context);
+  plan.parts.reserve(partitions.size());
+  plan.resolved.reserve(partitions.size());
+  for (const RequestedPartition& requested : partitions) {
+    const metadata::TopicImage* topic = topic_of(requested.key, naming, context);
+    const ErrorCode error = check(requested, naming, topic, role, context);
     if (error != ErrorCode::none) {
-      plan.failed.push_back({&wish, {}, error});
+      plan.failed.push_back({&requested, {}, error});
       continue;
     }
-    const TopicPartition partition{topic->id, wish.key.partition};
-    plan.asked.push_back({&wish, partition});
+    const TopicPartition partition{topic->id, requested.key.partition};
+    plan.resolved.push_back({&requested, partition});
     plan.parts.push_back({.partition = partition,
-                          .offset = wish.wanted.offset,
-                          .current_leader_epoch = std::max(wish.wanted.current_leader_epoch, no_epoch),
-                          .last_fetched_epoch = std::max(wish.wanted.last_fetched_epoch, no_epoch),
-                          .log_start_offset = wish.wanted.log_start_offset,
-                          .max_bytes = size_of(wish.wanted.max_bytes),
-                          .rank = wish.rank,
-                          .committed_end = wish.wanted.committed_end});
+                          .offset = requested.params.offset,
+                          .current_leader_epoch = std::max(requested.params.current_leader_epoch, no_epoch),
+                          .last_fetched_epoch = std::max(requested.params.last_fetched_epoch, no_epoch),
+                          .log_start_offset = requested.params.log_start_offset,
+                          .max_bytes = size_of(requested.params.max_bytes),
+                          .rank = requested.rank,
+                          .committed_end = requested.params.committed_end});
   }
   return plan;
 }
 
-// The wishes that this request has to read. Whatever may change the answer for idle partitions makes it read all.
-std::vector<FetchPartitionWish> begin_in_session(FetchSession& session, const FetchRequest& request,
+// The partitions that this request has to read. If the response for an idle one may have changed, it reads all.
+std::vector<RequestedPartition> begin_in_session(FetchSession& session, const FetchRequest& request,
                                                  RequestContext& context) {
   engine::PartitionRouter& router = *context.doors.partitions;
   Authorizer* const authorizer = context.doors.authorizer;
@@ -177,44 +179,45 @@ std::vector<FetchPartitionWish> begin_in_session(FetchSession& session, const Fe
                                               .rack = request.rack_id.str(),
                                               .groups = groups},
                                              context.image->acl_index());
-  std::vector<FetchPartitionWish> wishes = session.wishes();
+  std::vector<RequestedPartition> partitions = session.active_partitions();
   // read_with_negative_sizes() knows no sessions.
   const bool has_negative_size =
       request.max_bytes < 0 ||
-      std::ranges::any_of(wishes, [](const FetchPartitionWish& wish) { return wish.wanted.max_bytes < 0; });
+      std::ranges::any_of(
+          partitions, [](const RequestedPartition& requested) { return requested.params.max_bytes < 0; });
   if (goes_on && !has_negative_size && context.peer.fetch_session == session.id()) {
     router.forget(session.reads(), session.take_forgotten());
-    return wishes;
+    return partitions;
   }
   router.end(session.restart_reads());
-  return session.wishes();
+  return session.active_partitions();
 }
 
-// Makes `work.asked` match the outcomes of a read in a session, which include idle partitions that have changed.
+// Makes `work.resolved` match the outcomes of a read in a session, which include idle partitions that have changed.
 void add_changed(const FetchSession& session, Naming naming, FetchRole role, const RequestContext& context, Plan& work,
                  std::vector<engine::ReadOutcome>& outcomes) {
-  if (outcomes.size() == work.asked.size()) return;
-  const std::vector<Asked> named = std::exchange(work.asked, {});
-  work.asked.reserve(outcomes.size());
+  if (outcomes.size() == work.resolved.size()) return;
+  const std::vector<ResolvedPartition> named = std::exchange(work.resolved, {});
+  work.resolved.reserve(outcomes.size());
   auto next = named.begin();
   for (engine::ReadOutcome& outcome : outcomes) {
-    Asked asked{nullptr, outcome.part.partition};
-    if (next != named.end() && next->wish->rank == outcome.part.rank && next->partition == asked.partition) {
-      asked = *next++;
+    ResolvedPartition entry{nullptr, outcome.part.partition};
+    if (next != named.end() && next->requested->rank == outcome.part.rank && next->partition == entry.partition) {
+      entry = *next++;
     } else {
-      asked.wish = session.find_idle(outcome.part.rank);
-      if (asked.wish == nullptr) continue;  // it became idle on its core, but was answered with an error
-      asked.error = check(*asked.wish, naming, topic_of(asked.wish->key, naming, context), role, context);
+      entry.requested = session.find_idle(outcome.part.rank);
+      if (entry.requested == nullptr) continue;  // it became idle on its core, but was answered with an error
+      entry.error = check(*entry.requested, naming, topic_of(entry.requested->key, naming, context), role, context);
     }
-    if (asked.error != ErrorCode::none) {
-      work.failed.push_back(asked);
+    if (entry.error != ErrorCode::none) {
+      work.failed.push_back(entry);
       continue;
     }
-    engine::ReadOutcome& place = outcomes[work.asked.size()];
+    engine::ReadOutcome& place = outcomes[work.resolved.size()];
     if (&place != &outcome) place = std::move(outcome);
-    work.asked.push_back(asked);
+    work.resolved.push_back(entry);
   }
-  outcomes.resize(work.asked.size());
+  outcomes.resize(work.resolved.size());
 }
 
 bool knows_isolation(const FetchRequest& request) {
@@ -267,30 +270,34 @@ void prepare_pipelined(const FetchRequest& request, const FetchSession& session,
   context.peer.waiting_fetch = {recall, session.id(), request.session_epoch};
 }
 
-// Which parts name a negative number of bytes; empty when none does. That of the request counts for its first part
-// alone: Kafka measures the others against what is left, which is never negative.
-std::vector<bool> negative_sizes(const FetchRequest& request, const std::vector<Asked>& asked) {
-  const auto names_one = [](const Asked& part) { return part.wish->wanted.max_bytes < 0; };
+// Which parts have a negative size limit; empty if none has. The request's limit counts only for its first part: Kafka
+// measures the others against what is left, which is never negative.
+std::vector<bool> negative_sizes(const FetchRequest& request, const std::vector<ResolvedPartition>& resolved) {
+  const auto names_one = [](const ResolvedPartition& part) { return part.requested->params.max_bytes < 0; };
   std::vector<bool> negative;
-  if (request.max_bytes >= 0 && std::ranges::none_of(asked, names_one)) return negative;
-  for (const Asked& part : asked) negative.push_back(names_one(part));
+  if (request.max_bytes >= 0 && std::ranges::none_of(resolved, names_one)) return negative;
+  for (const ResolvedPartition& part : resolved) negative.push_back(names_one(part));
   if (request.max_bytes < 0) negative.front() = true;
   return negative;
 }
 
-class Answering {
+class ResponseBuilder {
  public:
-  Answering(const FetchRequest& request, const FetchSessions::Request& wanted, FetchSession* session,
-            RequestContext& context, std::size_t partitions)
-      : request_(request), wanted_(wanted), session_(session), context_(context), partitions_(partitions) {
+  ResponseBuilder(const FetchRequest& request, const FetchSessions::Request& session_request, FetchSession* session,
+                  RequestContext& context, std::size_t partitions)
+      : request_(request),
+        session_request_(session_request),
+        session_(session),
+        context_(context),
+        partitions_(partitions) {
     if (session == nullptr) entries_.reserve(partitions);
   }
 
-  void add(const Asked& asked, engine::ReadOutcome outcome) {
+  void add(const ResolvedPartition& entry, engine::ReadOutcome outcome) {
     FetchResponse::PartitionData data;
-    data.partition_index = asked.wish->key.partition;
-    data.error_code = api::wire_code(told(outcome.error));
-    // With an error Kafka tells no offsets, except to a follower that must start from remote storage.
+    data.partition_index = entry.requested->key.partition;
+    data.error_code = api::wire_code(error_for_version(outcome.error));
+    // With an error Kafka returns no offsets, except to a follower that must start from remote storage.
     const bool good = outcome.error == ErrorCode::none;
     const bool has_bounds = good || outcome.error == ErrorCode::offset_moved_to_tiered_storage;
     data.high_watermark = has_bounds ? outcome.high_watermark : no_offset;
@@ -307,26 +314,26 @@ class Answering {
     const bool elsewhere =
         outcome.error == ErrorCode::not_leader_or_follower || outcome.error == ErrorCode::fenced_leader_epoch;
     if (elsewhere && api::fetch_carries_leader_hint(context_.version())) {
-      // Replicas know where their leaders are; Kafka tells them no endpoints.
-      std::vector<FetchResponse::NodeEndpoint> untold;
+      // Replicas know where their leaders are; Kafka sends them no endpoints.
+      std::vector<FetchResponse::NodeEndpoint> unused;
       const bool to_replica = replica_of(request_, context_.version()) >= 0;
-      hint_leader(context_, asked.partition, data.current_leader, to_replica ? untold : response_.node_endpoints);
+      hint_leader(context_, entry.partition, data.current_leader, to_replica ? unused : response_.node_endpoints);
     }
     data.preferred_read_replica = outcome.preferred_replica;
-    if (wanted_.is_pipelined && outcome.size() != 0) data.next_offset = outcome.next_offset;
+    if (session_request_.is_pipelined && outcome.size() != 0) data.next_offset = outcome.next_offset;
     data.records = wire::Records(std::move(outcome.records));
     if (outcome.file.file != nullptr) data.records->append(std::move(outcome.file));
-    keep(asked, std::move(data), outcome.is_idle ? std::optional(asked.partition) : std::nullopt);
+    keep(entry, std::move(data), outcome.is_idle ? std::optional(entry.partition) : std::nullopt);
   }
 
-  void add_failed(const Asked& asked) {
+  void add_failed(const ResolvedPartition& entry) {
     FetchResponse::PartitionData data;
-    data.partition_index = asked.wish->key.partition;
-    data.error_code = api::wire_code(asked.error);
+    data.partition_index = entry.requested->key.partition;
+    data.error_code = api::wire_code(entry.error);
     data.high_watermark = no_offset;
     data.aborted_transactions.emplace();
     data.records = wire::Records();
-    keep(asked, std::move(data), std::nullopt);
+    keep(entry, std::move(data), std::nullopt);
   }
 
   FetchResponse finish(FetchSession::Owner owner) {
@@ -335,7 +342,7 @@ class Answering {
       response_.session_id = session_->id();
     } else {
       response_.session_id =
-          context_.doors.fetch_sessions->create(wanted_, owner, entries_, context_.doors.reactor->now());
+          context_.doors.fetch_sessions->create(session_request_, owner, entries_, context_.doors.reactor->now());
     }
     response_.reads_ahead = reads_ahead(request_, context_.version());
     if (response_.reads_ahead) {
@@ -347,7 +354,7 @@ class Answering {
   }
 
  private:
-  ErrorCode told(ErrorCode error) const {
+  ErrorCode error_for_version(ErrorCode error) const {
     const bool unknown = error == ErrorCode::kafka_storage_error && !api::fetch_knows_storage_error(context_.version());
     return unknown ? ErrorCode::not_leader_or_follower : error;
   }
@@ -359,22 +366,22 @@ class Answering {
     }
   }
 
-  // A session leaves out what has not changed since its last answer.
-  void keep(const Asked& asked, FetchResponse::PartitionData data, std::optional<TopicPartition> idle_as) {
-    FetchNews news{data.high_watermark, data.log_start_offset};
-    news.idle_as = idle_as;
-    news.has_records = data.records && !data.records->empty();
-    news.tell_again = data.error_code != 0 || data.diverging_epoch.epoch != no_epoch;
-    news.must_tell = news.has_records || data.preferred_read_replica != no_node;
-    if (wanted_.is_pipelined) {
-      data.read_offset = asked.wish->wanted.offset;
-      news.sent_end = data.next_offset = std::max(data.next_offset, data.read_offset);
-      news.sent_bytes = data.records->size();
+  // A session leaves out what has not changed since its last response.
+  void keep(const ResolvedPartition& entry, FetchResponse::PartitionData data, std::optional<TopicPartition> idle_as) {
+    PartitionResult result{data.high_watermark, data.log_start_offset};
+    result.idle_as = idle_as;
+    result.has_records = data.records && !data.records->empty();
+    result.has_error = data.error_code != 0 || data.diverging_epoch.epoch != no_epoch;
+    result.must_respond = result.has_records || data.preferred_read_replica != no_node;
+    if (session_request_.is_pipelined) {
+      data.read_offset = entry.requested->params.offset;
+      result.sent_end = data.next_offset = std::max(data.next_offset, data.read_offset);
+      result.sent_bytes = data.records->size();
     }
-    const FetchKey& key = asked.wish->key;
+    const FetchKey& key = entry.requested->key;
     if (session_ == nullptr) {
-      entries_.push_back({asked.wish, news});
-    } else if (!session_->take_news(key, news)) {
+      entries_.push_back({entry.requested, result});
+    } else if (!session_->update(key, result)) {
       return;
     }
     if (response_.responses.empty() || last_key_->topic_id != key.topic_id || last_key_->name != key.name) {
@@ -389,7 +396,7 @@ class Answering {
   }
 
   const FetchRequest& request_;
-  const FetchSessions::Request& wanted_;
+  const FetchSessions::Request& session_request_;
   FetchSession* session_;
   RequestContext& context_;
   std::size_t partitions_;  // that may be added
@@ -406,9 +413,9 @@ void drop_revoked(const Plan& work, NodeId replica, std::vector<engine::ReadOutc
     return;
   const FetchRole role = role_of(replica, context);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
-    const auto& [topic_id, index] = work.asked[i].partition;
+    const auto& [topic_id, index] = work.resolved[i].partition;
     const ErrorCode error =
-        check(*work.asked[i].wish, Naming::by_id, context.image->find_topic(topic_id), role, context);
+        check(*work.resolved[i].requested, Naming::by_id, context.image->find_topic(topic_id), role, context);
     if (error == ErrorCode::none) continue;
     outcomes[i] = {};
     outcomes[i].error = error;
@@ -432,7 +439,7 @@ void count_fetched(const Plan& work, const std::vector<engine::ReadOutcome>& out
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     TopicTraffic traffic{.fetches = 1, .failed_fetches = counts_as_failure(outcomes[i].error) ? 1U : 0U};
     (role == FetchRole::follower ? metrics.replication_bytes_out : traffic.bytes_out) += outcomes[i].size();
-    metrics.add(work.asked[i].partition.topic_id, traffic);
+    metrics.add(work.resolved[i].partition.topic_id, traffic);
   }
 }
 
@@ -443,15 +450,15 @@ FetchResponse failed(ErrorCode error, std::int32_t session_id) {
   return response;
 }
 
-// The whole request failed where Kafka's own server would have thrown. Versions without topic ids may have no place for
-// one error of all, so there each partition carries it.
-FetchResponse failed_inside(const FetchRequest& request, std::int16_t version) {
+// The response where Kafka would throw an exception. Versions without topic ids may have no top-level error, so there
+// each partition carries it.
+FetchResponse unknown_server_error(const FetchRequest& request, std::int16_t version) {
   FetchResponse response = failed(ErrorCode::unknown_server_error, request.session_id);
   if (api::fetch_uses_topic_ids(version)) return response;
-  for (const auto& asked : request.topics) {
+  for (const auto& named : request.topics) {
     FetchResponse::FetchableTopicResponse topic;
-    topic.topic = asked.topic;
-    for (const auto& partition : asked.partitions) {
+    topic.topic = named.topic;
+    for (const auto& partition : named.partitions) {
       FetchResponse::PartitionData data;
       data.partition_index = partition.partition;
       data.error_code = response.error_code;
@@ -469,31 +476,31 @@ FetchResponse failed_inside(const FetchRequest& request, std::int16_t version) {
 
 io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& context) {
   FetchSessions& sessions = *context.doors.fetch_sessions;
-  const FetchSessions::Request wanted = session_request(request, context.version());
-  const auto resumed = sessions.resume(wanted, context.received);
+  const FetchSessions::Request session_request = session_request_of(request, context.version());
+  const auto resumed = sessions.resume(session_request, context.received);
   for (const engine::ReadSession& ended : sessions.take_ended_reads()) context.doors.partitions->end(ended);
   if (!resumed) co_return failed(resumed.error(), 0);
   FetchSession* session = *resumed;
   const std::int32_t session_id = session == nullptr ? 0 : session->id();
-  std::vector<FetchPartitionWish> in_session;
+  std::vector<RequestedPartition> in_session;
   if (session != nullptr) in_session = begin_in_session(*session, request, context);
-  const std::vector<FetchPartitionWish>& wishes = session == nullptr ? wanted.wishes : in_session;
+  const std::vector<RequestedPartition>& partitions = session == nullptr ? session_request.partitions : in_session;
 
   const NodeId replica = replica_of(request, context.version());
   const FetchRole role = role_of(replica, context);
   if (role == FetchRole::follower) context.exempt_from_request_quota();
   context.peer.is_follower = role == FetchRole::follower;
-  Plan work = plan(wishes, wanted.naming, role, context);
+  Plan work = plan(partitions, session_request.naming, role, context);
   std::vector<engine::ReadOutcome> outcomes;
-  if (!work.parts.empty() || (session != nullptr && wishes.size() < session->size())) {
-    if (!knows_isolation(request)) co_return failed_inside(request, context.version());
+  if (!work.parts.empty() || (session != nullptr && partitions.size() < session->size())) {
+    if (!knows_isolation(request)) co_return unknown_server_error(request, context.version());
     engine::ReadOptions options = read_options(request, replica, context);
-    const std::vector<bool> negative = negative_sizes(request, work.asked);
+    const std::vector<bool> negative = negative_sizes(request, work.resolved);
     engine::PartitionRouter& router = *context.doors.partitions;
-    const bool has_idle_partitions = session != nullptr && wishes.size() < session->size();
+    const bool has_idle_partitions = session != nullptr && partitions.size() < session->size();
     if (!has_idle_partitions) options.remote_deadline = context.received + router.remote_fetch_wait();
     if (session != nullptr && negative.empty()) {
-      if (wanted.is_pipelined) prepare_pipelined(request, *session, options, context);
+      if (session_request.is_pipelined) prepare_pipelined(request, *session, options, context);
       auto reading = router.read_in_session(session->reads(), std::move(work.parts), options);
       const std::vector<engine::CoreIndex>& cores = session->reads().cores;
       context.peer.affinity.note(cores.size() == 1 ? std::optional(cores.front()) : std::nullopt);
@@ -509,22 +516,22 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
   }
 
   if (session != nullptr) {
-    session = sessions.find(session_id, FetchSessions::epoch_after(wanted.epoch));
+    session = sessions.find(session_id, FetchSessions::epoch_after(session_request.epoch));
     if (session == nullptr) co_return failed(ErrorCode::invalid_fetch_session_epoch, session_id);
-    add_changed(*session, wanted.naming, role, context, work, outcomes);
+    add_changed(*session, session_request.naming, role, context, work, outcomes);
   }
+  HW_CHECK(outcomes.size() == work.resolved.size());
   if (context.doors.authorizer != nullptr) drop_revoked(work, replica, outcomes, context);
   if (role == FetchRole::consumer && !charge_records(outcomes, context)) co_return failed(ErrorCode::none, session_id);
   if (context.doors.metrics != nullptr) count_fetched(work, outcomes, role, *context.doors.metrics);
   if (role == FetchRole::consumer && context.usage != nullptr)
     for (std::size_t i = 0; i < outcomes.size(); ++i)
       if (const std::size_t bytes = outcomes[i].size(); bytes > 0)
-        context.usage->traffic(work.asked[i].partition).bytes_out += bytes;
-  Answering answering(request, wanted, session, context, outcomes.size() + work.failed.size());
-  for (std::size_t i = 0; i < outcomes.size(); ++i) answering.add(work.asked[i], std::move(outcomes[i]));
-  for (const Asked& asked : work.failed) answering.add_failed(asked);
-  co_return answering.finish(role == FetchRole::follower ? FetchSession::Owner::replica
-                                                         : FetchSession::Owner::consumer);
+        context.usage->traffic(work.resolved[i].partition).bytes_out += bytes;
+  ResponseBuilder builder(request, session_request, session, context, outcomes.size() + work.failed.size());
+  for (std::size_t i = 0; i < outcomes.size(); ++i) builder.add(work.resolved[i], std::move(outcomes[i]));
+  for (const ResolvedPartition& entry : work.failed) builder.add_failed(entry);
+  co_return builder.finish(role == FetchRole::follower ? FetchSession::Owner::replica : FetchSession::Owner::consumer);
 }
 
 }  // namespace highwater::server

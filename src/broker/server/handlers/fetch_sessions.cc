@@ -22,50 +22,50 @@ bool is_full(const FetchSessions::Request& request) {
 }
 
 // The follower's log was compared before those records were sent, in this leader epoch. What it acknowledges stays.
-void skip_sent(FetchWish& wish, Offset sent_end) {
-  if (sent_end <= wish.offset || wish.offset < 0) return;
-  if (wish.committed_end == no_offset && !HW_PLANTED("sent_offset_counts")) wish.committed_end = wish.offset;
-  wish.offset = sent_end;
-  wish.last_fetched_epoch = no_epoch;
-  if (wish.mode != replica::ReadMode::stream) wish.max_bytes = 0;
+void skip_sent(FetchParams& params, Offset sent_end) {
+  if (sent_end <= params.offset || params.offset < 0) return;
+  if (params.committed_end == no_offset && !HW_PLANTED("sent_offset_counts")) params.committed_end = params.offset;
+  params.offset = sent_end;
+  params.last_fetched_epoch = no_epoch;
+  if (params.mode != replica::ReadMode::stream) params.max_bytes = 0;
 }
 
 }  // namespace
 
-std::vector<FetchPartitionWish> FetchSession::wishes() const {
-  std::vector<FetchPartitionWish> list;
+std::vector<RequestedPartition> FetchSession::active_partitions() const {
+  std::vector<RequestedPartition> list;
   list.reserve(active_.size());
-  for (const auto& [rank, cached] : active_) list.push_back(cached.wish);
+  for (const auto& [rank, cached] : active_) list.push_back(cached.requested);
   return list;
 }
 
-const FetchPartitionWish* FetchSession::find_idle(std::uint64_t rank) const {
+const RequestedPartition* FetchSession::find_idle(std::uint64_t rank) const {
   const auto found = idle_.find(rank);
-  return found == idle_.end() ? nullptr : &found->second.wish;
+  return found == idle_.end() ? nullptr : &found->second.requested;
 }
 
-bool FetchSession::take_news(const FetchKey& key, const FetchNews& news) {
+bool FetchSession::update(const FetchKey& key, const PartitionResult& result) {
   const auto found = by_key_.find(key);
   if (found == by_key_.end()) return false;
-  Cached& cached = *found->second;
-  const bool tell = news.must_tell || news.tell_again || cached.high_watermark != news.high_watermark ||
-                    cached.log_start_offset != news.log_start_offset;
-  cached.high_watermark = news.tell_again ? no_offset : news.high_watermark;
-  cached.log_start_offset = news.log_start_offset;
-  if (news.sent_bytes != 0) {
-    sent_bytes_ += news.sent_bytes;
-    cached.sent_end = news.sent_end;
-    skip_sent(cached.wish.wanted, cached.sent_end);
+  CachedPartition& cached = *found->second;
+  const bool is_included = result.must_respond || result.has_error || cached.high_watermark != result.high_watermark ||
+                           cached.log_start_offset != result.log_start_offset;
+  cached.high_watermark = result.has_error ? no_offset : result.high_watermark;
+  cached.log_start_offset = result.log_start_offset;
+  if (result.sent_bytes != 0) {
+    sent_bytes_ += result.sent_bytes;
+    cached.sent_end = result.sent_end;
+    skip_sent(cached.requested.params, cached.sent_end);
   }
-  move(cached, news.has_records ? next_rank_++ : cached.wish.rank, news.idle_as);
-  return tell;
+  move(cached, result.has_records ? next_rank_++ : cached.requested.rank, result.idle_as);
+  return is_included;
 }
 
 // The node is reused, so `cached` keeps its address.
-void FetchSession::move(Cached& cached, std::uint64_t rank, std::optional<TopicPartition> idle_as) {
-  if (rank == cached.wish.rank && idle_as == cached.idle_as) return;
-  ByRank::node_type node = (cached.idle_as.has_value() ? idle_ : active_).extract(cached.wish.rank);
-  node.key() = node.mapped().wish.rank = rank;
+void FetchSession::move(CachedPartition& cached, std::uint64_t rank, std::optional<TopicPartition> idle_as) {
+  if (rank == cached.requested.rank && idle_as == cached.idle_as) return;
+  ByRank::node_type node = (cached.idle_as.has_value() ? idle_ : active_).extract(cached.requested.rank);
+  node.key() = node.mapped().requested.rank = rank;
   node.mapped().idle_as = idle_as;
   ByRank& to = idle_as.has_value() ? idle_ : active_;
   to.insert(to.end(), std::move(node));
@@ -89,33 +89,34 @@ engine::ReadSession FetchSession::restart_reads() {
   return std::exchange(reads_, {});
 }
 
-FetchSession::Cached& FetchSession::put(const FetchPartitionWish& wish) {
-  Cached*& cached = by_key_[wish.key];
+FetchSession::CachedPartition& FetchSession::put(const RequestedPartition& requested) {
+  CachedPartition*& cached = by_key_[requested.key];
   if (cached == nullptr) {
     const std::uint64_t rank = next_rank_++;
-    cached = &active_.emplace_hint(active_.end(), rank, Cached{{wish.key, wish.wanted, rank}})->second;
+    cached =
+        &active_.emplace_hint(active_.end(), rank, CachedPartition{{requested.key, requested.params, rank}})->second;
   } else {
-    const bool is_same_epoch = wish.wanted.current_leader_epoch == cached->wish.wanted.current_leader_epoch;
-    if (wish.wanted.mode == replica::ReadMode::restart || !is_same_epoch) cached->sent_end = no_offset;
-    cached->wish.wanted = wish.wanted;
+    const bool is_same_epoch = requested.params.current_leader_epoch == cached->requested.params.current_leader_epoch;
+    if (requested.params.mode == replica::ReadMode::restart || !is_same_epoch) cached->sent_end = no_offset;
+    cached->requested.params = requested.params;
     if (cached->idle_as.has_value()) forgotten_.push_back(*cached->idle_as);
-    move(*cached, cached->wish.rank, std::nullopt);
+    move(*cached, cached->requested.rank, std::nullopt);
   }
   return *cached;
 }
 
-void FetchSession::put_pipelined(const FetchPartitionWish& wish) {
-  Cached& cached = put(wish);
-  skip_sent(cached.wish.wanted, cached.sent_end);
+void FetchSession::put_pipelined(const RequestedPartition& requested) {
+  CachedPartition& cached = put(requested);
+  skip_sent(cached.requested.params, cached.sent_end);
   // The follower ignores what the responses in flight say of it.
-  if (wish.wanted.mode == replica::ReadMode::restart) cached.high_watermark = no_offset;
+  if (requested.params.mode == replica::ReadMode::restart) cached.high_watermark = no_offset;
 }
 
 void FetchSession::forget(const FetchKey& key) {
   const auto found = by_key_.find(key);
   if (found == by_key_.end()) return;
   const std::optional<TopicPartition> idle_as = found->second->idle_as;
-  const std::uint64_t rank = found->second->wish.rank;
+  const std::uint64_t rank = found->second->requested.rank;
   if (idle_as.has_value()) forgotten_.push_back(*idle_as);
   (idle_as.has_value() ? idle_ : active_).erase(rank);
   by_key_.erase(found);
@@ -132,11 +133,11 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
   FetchSession& session = *found->second;
   if (session.epoch_ != request.epoch) return std::unexpected(api::ErrorCode::invalid_fetch_session_epoch);
   if (session.naming_ != request.naming) return std::unexpected(api::ErrorCode::fetch_session_topic_id_error);
-  for (const FetchPartitionWish& wish : request.wishes) {
+  for (const RequestedPartition& requested : request.partitions) {
     if (request.is_pipelined) {
-      session.put_pipelined(wish);
+      session.put_pipelined(requested);
     } else {
-      session.put(wish);
+      session.put(requested);
     }
   }
   for (const FetchKey& key : request.forgotten) session.forget(key);
@@ -151,7 +152,7 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
 
 std::int32_t FetchSessions::create(const Request& request, FetchSession::Owner owner, const std::vector<Entry>& entries,
                                    Instant now) {
-  if (request.epoch != initial_epoch || !make_room(owner, entries.size(), now)) return no_session;
+  if (request.epoch != initial_epoch || !free_slot(owner, entries.size(), now)) return no_session;
   auto session = std::make_unique<FetchSession>();
   session->id_ = new_id();
   session->epoch_ = epoch_after(initial_epoch);
@@ -159,9 +160,9 @@ std::int32_t FetchSessions::create(const Request& request, FetchSession::Owner o
   session->owner_ = owner;
   session->created_ = session->last_used_ = now;
   for (const Entry& entry : entries) {
-    FetchSession::Cached& cached = session->put(*entry.wish);
-    cached.high_watermark = entry.news.tell_again ? no_offset : entry.news.high_watermark;
-    cached.log_start_offset = entry.news.log_start_offset;
+    FetchSession::CachedPartition& cached = session->put(*entry.requested);
+    cached.high_watermark = entry.result.has_error ? no_offset : entry.result.high_watermark;
+    cached.log_start_offset = entry.result.log_start_offset;
   }
   const std::int32_t id = session->id_;
   touch(*sessions_.emplace(id, std::move(session)).first->second, now);
@@ -178,7 +179,7 @@ std::int32_t FetchSessions::epoch_after(std::int32_t epoch) {
   return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
 }
 
-bool FetchSessions::make_room(FetchSession::Owner owner, std::size_t size, Instant now) {
+bool FetchSessions::free_slot(FetchSession::Owner owner, std::size_t size, Instant now) {
   while (!by_last_use_.empty() && now - by_last_use_.begin()->first.first > abandoned_after)
     remove(by_last_use_.begin()->second->id_);
   if (sessions_.size() < options_.slots) return true;
@@ -190,7 +191,7 @@ bool FetchSessions::make_room(FetchSession::Owner owner, std::size_t size, Insta
     return true;
   }
   const auto& candidates = owner == FetchSession::Owner::replica ? evictable_by_replicas_ : evictable_by_all_;
-  if (candidates.empty() || Worth(owner, size, 0) < candidates.begin()->first) return false;
+  if (candidates.empty() || EvictionKey(owner, size, 0) < candidates.begin()->first) return false;
   remove(candidates.begin()->second->id_);
   ++evictions_;
   return true;
@@ -198,16 +199,16 @@ bool FetchSessions::make_room(FetchSession::Owner owner, std::size_t size, Insta
 
 void FetchSessions::touch(FetchSession& session, Instant now) {
   by_last_use_.erase({session.last_used_, session.id_});
-  const Worth before(session.owner_, session.counted_size_, session.id_);
+  const EvictionKey before(session.owner_, session.counted_size_, session.id_);
   evictable_by_replicas_.erase(before);
   evictable_by_all_.erase(before);
   session.last_used_ = now;
   session.counted_size_ = session.size();
   by_last_use_.emplace(std::pair(now, session.id_), &session);
-  const Worth worth(session.owner_, session.counted_size_, session.id_);
+  const EvictionKey key(session.owner_, session.counted_size_, session.id_);
   const bool settled = now - session.created_ > options_.stale_after;
-  if (session.owner_ == FetchSession::Owner::consumer || settled) evictable_by_replicas_.emplace(worth, &session);
-  if (settled) evictable_by_all_.emplace(worth, &session);
+  if (session.owner_ == FetchSession::Owner::consumer || settled) evictable_by_replicas_.emplace(key, &session);
+  if (settled) evictable_by_all_.emplace(key, &session);
 }
 
 void FetchSessions::remove(std::int32_t id) { drop(take_out(id)); }
@@ -222,9 +223,9 @@ std::unique_ptr<FetchSession> FetchSessions::take_out(std::int32_t id) {
   std::unique_ptr<FetchSession> taken = std::move(found->second);
   const FetchSession& session = *taken;
   by_last_use_.erase({session.last_used_, id});
-  const Worth worth(session.owner_, session.counted_size_, id);
-  evictable_by_replicas_.erase(worth);
-  evictable_by_all_.erase(worth);
+  const EvictionKey key(session.owner_, session.counted_size_, id);
+  evictable_by_replicas_.erase(key);
+  evictable_by_all_.erase(key);
   sessions_.erase(found);
   return taken;
 }
@@ -233,7 +234,7 @@ std::unique_ptr<Belongings> FetchSessions::pack(const Peer& peer) { return take_
 
 void FetchSessions::unpack(std::unique_ptr<Belongings> belongings, Instant now) {
   std::unique_ptr<FetchSession> session(static_cast<FetchSession*>(belongings.release()));
-  if (sessions_.contains(session->id_) || !make_room(session->owner_, session->size(), now))
+  if (sessions_.contains(session->id_) || !free_slot(session->owner_, session->size(), now))
     return drop(std::move(session));
   touch(*sessions_.emplace(session->id_, std::move(session)).first->second, now);
 }

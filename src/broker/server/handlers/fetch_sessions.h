@@ -1,9 +1,8 @@
-// Incremental fetch sessions (KIP-227): what a client fetches, remembered between its requests, so that a request names
-// only what changed and an answer only what is new. One table per core; the id of a session carries the core that made
-// it, so that no two are the same. A session goes along when its connection moves to another core; for any other
-// connection there it is simply not found. Bounded by slots (max.incremental.fetch.session.cache.slots,
-// split over the cores); eviction by Kafka's rules: stale ones first, then smaller by larger, never a replica's by a
-// consumer's. Kafka: FetchSession, FetchSessionCacheShard, FetchManager.
+// Incremental fetch sessions (KIP-227). A session remembers a client's partitions, so that requests and responses name
+// only what has changed. Each core has a table, with its share of max.incremental.fetch.session.cache.slots. A session
+// moves with its connection to another core, and is found only on that core. Eviction follows Kafka: stale sessions
+// first, then smaller ones by larger ones, and never a replica's by a consumer's.
+// Kafka: FetchSession, FetchSessionCacheShard, FetchManager.
 //
 // Partitions with nothing to read are idle: requests do not read them, and their cores report when they change
 // (PartitionRouter::read_in_session).
@@ -45,8 +44,8 @@ struct FetchKey {
   }
 };
 
-// What a client wants of one partition.
-struct FetchWish {
+// Kafka: FetchRequest.PartitionData.
+struct FetchParams {
   Offset offset = 0;
   Offset log_start_offset = no_offset;
   std::int32_t max_bytes = 0;
@@ -56,26 +55,26 @@ struct FetchWish {
   replica::ReadMode mode = replica::ReadMode::restart;
 };
 
-struct FetchPartitionWish {
+struct RequestedPartition {
   FetchKey key;
-  FetchWish wanted;
+  FetchParams params;
   std::uint64_t rank = 0;  // in its session
 };
 
-// What an answer says of one partition, as far as a session must remember or compare it.
-struct FetchNews {
+// What a session must remember or compare of one partition in a response.
+struct PartitionResult {
   Offset high_watermark = no_offset;
   Offset log_start_offset = no_offset;
-  bool must_tell = false;  // records or a preferred replica
+  bool must_respond = false;  // records or a preferred replica
   bool has_records = false;
-  bool tell_again = false;  // the peer has no use for the offsets beside an error or a diverging epoch
+  bool has_error = false;                      // or a diverging epoch; the client then ignores the offsets
   std::optional<TopicPartition> idle_as = {};  // set if the partition's core keeps it as idle
   // Only for a pipelined fetch: the size of the records, and the offset behind them.
   std::size_t sent_bytes = 0;
   Offset sent_end = no_offset;
 };
 
-// Besides the partition and the wish, what the result of a read depends on.
+// Besides the partition and its FetchParams, what the result of a read depends on.
 struct FetchReader {
   NodeId replica = no_node;
   BrokerEpoch replica_epoch = -1;
@@ -95,20 +94,20 @@ class FetchSession final : public Belongings {
   std::int32_t id() const { return id_; }
   std::size_t size() const { return by_key_.size(); }
   // Of the partitions that are not idle, in the order in which they are served: those that gave records last come last.
-  std::vector<FetchPartitionWish> wishes() const;
+  std::vector<RequestedPartition> active_partitions() const;
   // Null unless that partition is idle.
-  const FetchPartitionWish* find_idle(std::uint64_t rank) const;
-  // Remembers the news; true when the answer has to carry this partition.
-  bool take_news(const FetchKey& key, const FetchNews& news);
+  const RequestedPartition* find_idle(std::uint64_t rank) const;
+  // Remembers the result. True if the response must include this partition.
+  bool update(const FetchKey& key, const PartitionResult& result);
   // Of the records in pipelined responses, if the follower has taken `received` bytes of them.
   std::uint64_t bytes_in_flight(std::uint64_t received) const { return sent_bytes_ - std::min(received, sent_bytes_); }
 
-  // Call at the start of each request. False if idle partitions can no longer be assumed to have no news.
+  // Call at the start of each request. False if idle partitions can no longer be assumed to be unchanged.
   bool begin_request(FetchReader reader, const metadata::AclIndex& acls);
-  // Call when take_news() got all outcomes of the request.
+  // Call when update() got all outcomes of the request.
   void end_request() { is_reading_ = false; }
   engine::ReadSession& reads() { return reads_; }
-  // The idle partitions that were forgotten or got another wish since the last call.
+  // The idle partitions that were forgotten or got other parameters since the last call.
   std::vector<TopicPartition> take_forgotten() { return std::exchange(forgotten_, {}); }
   // Makes no partition idle. The caller ends the returned session.
   engine::ReadSession restart_reads();
@@ -116,19 +115,19 @@ class FetchSession final : public Belongings {
  private:
   friend class FetchSessions;
 
-  struct Cached {
-    FetchPartitionWish wish;
+  struct CachedPartition {
+    RequestedPartition requested;
     Offset high_watermark = no_offset;
     Offset log_start_offset = no_offset;
     std::optional<TopicPartition> idle_as = {};  // set in idle_, and only there
     Offset sent_end = no_offset;                 // of the records in pipelined responses, since the last restart
   };
-  using ByRank = std::map<std::uint64_t, Cached>;
+  using ByRank = std::map<std::uint64_t, CachedPartition>;
 
-  Cached& put(const FetchPartitionWish& wish);
-  void put_pipelined(const FetchPartitionWish& wish);
+  CachedPartition& put(const RequestedPartition& requested);
+  void put_pipelined(const RequestedPartition& requested);
   void forget(const FetchKey& key);
-  void move(Cached& cached, std::uint64_t rank, std::optional<TopicPartition> idle_as);
+  void move(CachedPartition& cached, std::uint64_t rank, std::optional<TopicPartition> idle_as);
 
   std::int32_t id_ = 0;
   std::int32_t epoch_ = 0;  // that the next request must carry
@@ -141,7 +140,7 @@ class FetchSession final : public Belongings {
   std::uint64_t sent_bytes_ = 0;
   ByRank active_;
   ByRank idle_;
-  absl::flat_hash_map<FetchKey, Cached*> by_key_;  // all of both
+  absl::flat_hash_map<FetchKey, CachedPartition*> by_key_;  // all of both
 
   engine::ReadSession reads_;
   FetchReader reader_;
@@ -166,23 +165,23 @@ class FetchSessions final : public BelongingsKeeper {
     std::int32_t session_id = 0;
     std::int32_t epoch = -1;
     FetchSession::Naming naming = FetchSession::Naming::by_name;
-    std::vector<FetchPartitionWish> wishes;
+    std::vector<RequestedPartition> partitions;
     std::vector<FetchKey> forgotten;
     bool is_pipelined = false;
   };
-  // The session that an incremental request goes on with, its wishes brought up to date; null when the request stands
-  // for itself (it is full, or it emptied its session); else the error of the whole request.
+  // Updates and returns the session of an incremental request. Null if the request is full or has emptied its session.
+  // An error applies to the whole request.
   std::expected<FetchSession*, api::ErrorCode> resume(const Request& request, Instant now);
 
-  // A session for a full request, filled with what was asked and answered; 0 when there is no room or none is wanted.
+  // A session for a full request, with its partitions and their results. 0 if none is requested or no slot is free.
   struct Entry {
-    const FetchPartitionWish* wish;
-    FetchNews news;
+    const RequestedPartition* requested;
+    PartitionResult result;
   };
   std::int32_t create(const Request& request, FetchSession::Owner owner, const std::vector<Entry>& entries,
                       Instant now);
 
-  // Still the session that resume() gave? A second request with the same epoch may have gone by while this one waited.
+  // Null if the session was removed, or used by another request, while this one waited.
   FetchSession* find(std::int32_t id, std::int32_t next_epoch);
   static std::int32_t epoch_after(std::int32_t epoch);
 
@@ -196,10 +195,10 @@ class FetchSessions final : public BelongingsKeeper {
   std::uint64_t evictions() const { return evictions_; }
 
  private:
-  // Less is evicted first. Where a session stands in the order of eviction (EvictableKey).
-  using Worth = std::tuple<FetchSession::Owner, std::size_t, std::int32_t>;
+  // The lowest is evicted first.
+  using EvictionKey = std::tuple<FetchSession::Owner, std::size_t, std::int32_t>;
 
-  bool make_room(FetchSession::Owner owner, std::size_t size, Instant now);
+  bool free_slot(FetchSession::Owner owner, std::size_t size, Instant now);
   void touch(FetchSession& session, Instant now);
   void remove(std::int32_t id);
   void drop(std::unique_ptr<FetchSession> session);
@@ -210,8 +209,8 @@ class FetchSessions final : public BelongingsKeeper {
   Random random_;
   std::map<std::int32_t, std::unique_ptr<FetchSession>> sessions_;
   std::map<std::pair<Instant, std::int32_t>, FetchSession*> by_last_use_;
-  std::map<Worth, FetchSession*> evictable_by_replicas_;
-  std::map<Worth, FetchSession*> evictable_by_all_;
+  std::map<EvictionKey, FetchSession*> evictable_by_replicas_;
+  std::map<EvictionKey, FetchSession*> evictable_by_all_;
   std::vector<engine::ReadSession> ended_reads_;
   std::uint64_t evictions_ = 0;
 };

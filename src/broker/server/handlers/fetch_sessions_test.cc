@@ -10,7 +10,7 @@ namespace {
 using Owner = FetchSession::Owner;
 using Naming = FetchSession::Naming;
 
-FetchPartitionWish wish(std::int32_t partition, Offset offset = 0) {
+RequestedPartition requested(std::int32_t partition, Offset offset = 0) {
   return {{"t", {}, partition}, {.offset = offset}};
 }
 Instant at(std::int64_t seconds) { return Instant{} + Duration::from_seconds(seconds); }
@@ -21,18 +21,18 @@ struct Table {
   std::int32_t create(std::int32_t partitions, Owner owner, Instant now) {
     FetchSessions::Request request;
     request.epoch = 0;
-    for (std::int32_t i = 0; i < partitions; ++i) request.wishes.push_back(wish(i));
+    for (std::int32_t i = 0; i < partitions; ++i) request.partitions.push_back(requested(i));
     std::vector<FetchSessions::Entry> entries;
-    for (const auto& one : request.wishes) entries.push_back({&one, {.high_watermark = 0, .log_start_offset = 0}});
+    for (const auto& one : request.partitions) entries.push_back({&one, {.high_watermark = 0, .log_start_offset = 0}});
     return sessions.create(request, owner, entries, now);
   }
   std::expected<FetchSession*, api::ErrorCode> resume(std::int32_t id, std::int32_t epoch, Instant now,
-                                                      std::vector<FetchPartitionWish> wishes = {},
+                                                      std::vector<RequestedPartition> partitions = {},
                                                       std::vector<FetchKey> forgotten = {}) {
     FetchSessions::Request request;
     request.session_id = id;
     request.epoch = epoch;
-    request.wishes = std::move(wishes);
+    request.partitions = std::move(partitions);
     request.forgotten = std::move(forgotten);
     return sessions.resume(request, now);
   }
@@ -42,7 +42,7 @@ struct Table {
 
 std::vector<std::int32_t> order(const FetchSession& session) {
   std::vector<std::int32_t> list;
-  for (const auto& one : session.wishes()) list.push_back(one.key.partition);
+  for (const auto& one : session.active_partitions()) list.push_back(one.key.partition);
   return list;
 }
 
@@ -70,17 +70,18 @@ TEST_CASE("a pipelined session reads behind what it has sent, which acknowledges
   // The offset to read, the committed end and the size.
   using Read = std::tuple<Offset, Offset, std::int32_t>;
   const auto next_read = [&] {
-    const FetchWish wanted = session->wishes().at(0).wanted;
+    const FetchParams wanted = session->active_partitions().at(0).params;
     return Read{wanted.offset, wanted.committed_end, wanted.max_bytes};
   };
   const auto name = [&](Offset offset, replica::ReadMode mode, Epoch epoch = 1) {
     ++request.epoch;
-    request.wishes = {{wish(0).key, {.offset = offset, .max_bytes = 9, .current_leader_epoch = epoch, .mode = mode}}};
+    request.partitions = {
+        {requested(0).key, {.offset = offset, .max_bytes = 9, .current_leader_epoch = epoch, .mode = mode}}};
     session = *table.sessions.resume(request, at(1));
     return next_read();
   };
   const auto send = [&](Offset end) {
-    session->take_news(wish(0).key, {.high_watermark = 0, .sent_bytes = 100, .sent_end = end});
+    session->update(requested(0).key, {.high_watermark = 0, .sent_bytes = 100, .sent_end = end});
     return next_read();
   };
   CHECK(name(5, restart) == Read{5, no_offset, 9});
@@ -94,9 +95,9 @@ TEST_CASE("a pipelined session reads behind what it has sent, which acknowledges
   CHECK(session->bytes_in_flight(200) == 100);
   CHECK(session->bytes_in_flight(INT64_MAX) == 0);
 
-  CHECK_FALSE(session->take_news(wish(0).key, {.high_watermark = 0}));
+  CHECK_FALSE(session->update(requested(0).key, {.high_watermark = 0}));
   CHECK(name(20, restart) == Read{20, no_offset, 9});
-  CHECK(session->take_news(wish(0).key, {.high_watermark = 0}));
+  CHECK(session->update(requested(0).key, {.high_watermark = 0}));
   send(30);
   CHECK(name(20, stream, 2) == Read{20, no_offset, 9});
 }
@@ -114,9 +115,9 @@ TEST_CASE("a session of names is not a session of ids") {
 TEST_CASE("partitions are added, changed and forgotten between requests") {
   Table table(10);
   const std::int32_t id = table.create(2, Owner::consumer, at(0));
-  FetchSession* session = *table.resume(id, 1, at(1), {wish(7), wish(1, 50)}, {{"t", {}, 0}});
+  FetchSession* session = *table.resume(id, 1, at(1), {requested(7), requested(1, 50)}, {{"t", {}, 0}});
   CHECK(order(*session) == std::vector<std::int32_t>{1, 7});
-  CHECK(session->wishes().front().wanted.offset == 50);
+  CHECK(session->active_partitions().front().params.offset == 50);
   CHECK(*table.resume(id, 2, at(1), {}, {{"t", {}, 1}, {"t", {}, 7}}) == nullptr);
   CHECK(table.sessions.size() == 0);
 }
@@ -125,7 +126,7 @@ TEST_CASE("a session whose partitions were exchanged finds out which cores it st
   Table table(10);
   const std::int32_t id = table.create(2, Owner::consumer, at(0));
   const auto goes_on = [&](std::int32_t epoch, std::int32_t added, std::int32_t removed) {
-    FetchSession* session = *table.resume(id, epoch, at(1), {wish(added)}, {{"t", {}, removed}});
+    FetchSession* session = *table.resume(id, epoch, at(1), {requested(added)}, {{"t", {}, removed}});
     session->reads().cores = {0, 1};
     const bool keeps_idle_partitions = session->begin_request({}, {});
     session->end_request();
@@ -140,16 +141,16 @@ TEST_CASE("an answer carries what is new, and after an error or a differing log 
   const std::int32_t id = table.create(3, Owner::consumer, at(0));
   FetchSession* session = *table.resume(id, 1, at(1));
   const FetchKey key{"t", {}, 0};
-  CHECK_FALSE(session->take_news(key, {.high_watermark = 0, .log_start_offset = 0}));
-  CHECK(session->take_news(key, {.high_watermark = 1, .log_start_offset = 0}));
-  CHECK_FALSE(session->take_news(key, {.high_watermark = 1, .log_start_offset = 0}));
-  CHECK(session->take_news(key, {.high_watermark = 1, .log_start_offset = 0, .tell_again = true}));
-  CHECK(session->take_news(key, {.high_watermark = 1, .log_start_offset = 0}));
-  CHECK(session->take_news(key, {.high_watermark = 1, .log_start_offset = 0, .must_tell = true, .has_records = true}));
+  CHECK_FALSE(session->update(key, {.high_watermark = 0, .log_start_offset = 0}));
+  CHECK(session->update(key, {.high_watermark = 1, .log_start_offset = 0}));
+  CHECK_FALSE(session->update(key, {.high_watermark = 1, .log_start_offset = 0}));
+  CHECK(session->update(key, {.high_watermark = 1, .log_start_offset = 0, .has_error = true}));
+  CHECK(session->update(key, {.high_watermark = 1, .log_start_offset = 0}));
+  CHECK(session->update(key, {.high_watermark = 1, .log_start_offset = 0, .must_respond = true, .has_records = true}));
   CHECK(order(*session) == std::vector<std::int32_t>{1, 2, 0});
 }
 
-TEST_CASE("a full table gives a slot to who is worth more and never takes a fresh one") {
+TEST_CASE("a full table gives a slot to who is key more and never takes a fresh one") {
   Table table(2);
   const std::int32_t small = table.create(1, Owner::consumer, at(0));
   const std::int32_t replica = table.create(1, Owner::replica, at(0));

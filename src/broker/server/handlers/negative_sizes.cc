@@ -10,7 +10,7 @@ namespace {
 
 using api::ErrorCode;
 
-// Where there is nothing to read nobody asks a segment.
+// Without records to read, Kafka does not reach the segment.
 void fail_where_read(Offset offset, engine::Isolation isolation, engine::ReadOutcome& outcome) {
   if (outcome.must_respond() || outcome.has_offset_update) return;
   const bool committed = isolation == engine::Isolation::read_committed;

@@ -1,5 +1,5 @@
-// Fetches of a negative number of bytes. Kafka's segments fail over one: a partition that has something to read answers
-// UNKNOWN_SERVER_ERROR, and one that has nothing answers as if no size had been named (LogSegment.read).
+// Fetches with a negative size limit. Kafka's LogSegment.read throws on one, so a partition that has records to read
+// returns UNKNOWN_SERVER_ERROR, and one that has none ignores the limit.
 #pragma once
 
 #include <vector>
@@ -10,8 +10,8 @@
 
 namespace highwater::server {
 
-// Reads the parts that `negative` says of alone, so that the others are read as if those were not there; once one has
-// failed nobody waits. One outcome for each part, in their order.
+// Reads the parts that `negative` marks separately, so that they do not affect the limits of the others. If one of them
+// fails, the fetch does not wait. Outcome i belongs to part i.
 io::Task<std::vector<engine::ReadOutcome>> read_with_negative_sizes(const std::vector<engine::ReadPart>& parts,
                                                                     const std::vector<bool>& negative,
                                                                     engine::ReadOptions options,

@@ -19,7 +19,7 @@ FetchMemory::FetchMemory(io::ReadyQueue& queue, std::size_t limit)
     : consumers_(queue, limit),
       followers_(queue, limit),
       all_unsent_(*consumers_.try_reserve(0)),
-      other_unsent_(*followers_.try_reserve(0)) {}
+      followers_unsent_(*followers_.try_reserve(0)) {}
 
 std::size_t FetchMemory::wanted_by(std::span<const ReadPart> parts, const ReadOptions& options) {
   std::size_t sum = options.session != 0 ? std::max(idle_partitions_allowance, options.min_bytes) : 0;
@@ -34,13 +34,13 @@ std::size_t FetchMemory::allowance(NodeId replica, std::size_t wanted, std::size
   return std::min(wanted, std::max(unused / 4 / cores, replica < 0 ? consumer_allowance_min : follower_allowance_min));
 }
 
-void FetchMemory::set_unsent(std::size_t all, std::size_t not_for_consumers) {
+void FetchMemory::set_unsent(std::size_t all, std::size_t for_followers) {
   if (all != all_unsent_.bytes()) all_unsent_.resize(all);
-  if (not_for_consumers != other_unsent_.bytes()) other_unsent_.resize(not_for_consumers);
+  if (for_followers != followers_unsent_.bytes()) followers_unsent_.resize(for_followers);
 }
 
 std::size_t FetchMemory::reserved() const {
-  return consumers_.use().bytes - all_unsent_.bytes() + followers_.use().bytes - other_unsent_.bytes();
+  return consumers_.use().bytes - all_unsent_.bytes() + followers_.use().bytes - followers_unsent_.bytes();
 }
 
 }  // namespace highwater::engine

@@ -30,8 +30,8 @@ class FetchMemory {
   // In the order of arrival. The caller must hold no other lease.
   io::Future<Lease> reserve(NodeId replica, std::size_t bytes) { return pool_of(replica).reserve(bytes); }
 
-  // The bytes of this core's responses that are not sent yet, and the part of them that is not for consumers.
-  void set_unsent(std::size_t all, std::size_t not_for_consumers);
+  // The bytes of this core's responses that are not sent yet, and the part of them that is for followers.
+  void set_unsent(std::size_t all, std::size_t for_followers);
   // Without the unsent bytes.
   std::size_t reserved() const;
 
@@ -40,8 +40,8 @@ class FetchMemory {
 
   io::MemoryPool consumers_;
   io::MemoryPool followers_;
-  Lease all_unsent_;    // of consumers_
-  Lease other_unsent_;  // of followers_
+  Lease all_unsent_;        // of consumers_
+  Lease followers_unsent_;  // of followers_
 };
 
 }  // namespace highwater::engine
