@@ -14,6 +14,7 @@
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
+#include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/machines/log/producer_snapshot.h"
 #include "broker/recovery/integrity/segment_checks.h"
 #include "broker/recovery/integrity/segment_scan.h"
@@ -133,14 +134,31 @@ class UploadPreparation {
       missing = store.first_segment_base();
       log::ProducerTable producers;
       const Slice snapshot = co_await read_snapshot(missing, producers);
-      if (!snapshot.empty()) co_return Result<void>{};
+      if (snapshot.empty()) continue;
+      if (producers.size() != 0) co_return Result<void>{};
+      const auto confirmed = co_await confirm_empty_snapshot(base);
+      co_return confirmed;
     }
   }
 
-  std::unexpected<Failure> lost_snapshot(LogStore& store) const {
+  io::Task<Result<void>> confirm_empty_snapshot(Offset base) {
+    if (RemoteCopies* const copies = partitions_.remote_copies()) {
+      const auto compared = co_await copies->compare_empty_snapshot(id_);
+      if (!compared.has_value())
+        co_return failure(fmt::format("the producer snapshot of {} cannot be compared with remote storage: {}",
+                                      directory_, compared.error().text));
+    }
+    const HostedPartition* hosted = find_unchanged(base);
+    if (hosted == nullptr) co_return changed();
+    LogStore& store = hosted->partition->store();
+    if (store.tiered().empty_snapshot() == TieredLog::Snapshot::sound) co_return Result<void>{};
+    co_return lost_snapshot(store, "lacks an open transaction");
+  }
+
+  std::unexpected<Failure> lost_snapshot(LogStore& store, std::string_view fault = "cannot be read") const {
     store.tiered().distrust_remote_aborts();
-    return failure(fmt::format("{} cannot be read, and uploads wait until it is restored from remote storage",
-                               path_of(store.first_segment_base(), suffix::snapshot)));
+    return failure(fmt::format("{} {}, and uploads wait until it is restored from remote storage",
+                               path_of(store.first_segment_base(), suffix::snapshot), fault));
   }
 
   io::Task<Result<std::unique_ptr<Segment>>> replay(Offset base) {

@@ -3,6 +3,7 @@
 import os
 import signal
 import socket
+import struct
 import subprocess
 import unittest
 from contextlib import closing, suppress
@@ -27,7 +28,7 @@ from tests.harness.storage.tiering import (
 )
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
-from tests.harness.wire.kafka_wire import delete_records, record_batch
+from tests.harness.wire.kafka_wire import crc32c, delete_records, record_batch
 from tests.harness.wire.txn_client import Producer
 
 TOPIC, OUT_OF_RANGE, FIRST_TIMESTAMP = "history", 1, 1_700_000_000_000
@@ -108,6 +109,39 @@ class Dev(NodeTest):
         self.start()
         self.assertEqual(self.log.values(), committed)
         self.node.wait_for("Restored the producer snapshot")
+
+    def test_aborted_records_stay_hidden_on_a_replica_that_apache_kafka_has_built_inside_the_transaction(self) -> None:
+        """KAFKA-14467: offsets 3 to 7 are aborted, the snapshot at the local start 6 is empty, and the index begins there."""
+        self.start()
+        self.log.create(SMALL_SEGMENTS)
+        self.log.offset(LATEST)
+
+        def write(values: list[bytes]) -> list[bytes]:
+            with self.node.connect() as client:
+                self.assertEqual({client.produce(TOPIC, 0, [one])[0] for one in values}, {0})
+            return values
+
+        committed = write([value(number) for number in range(3)])
+        with closing(Speaker(self.node.port)) as speaker:
+            aborter = Producer(speaker, "a", joins=True)
+            self.assertEqual({aborter.begin(), *(aborter.put(TOPIC, 0, [value(number)]) for number in range(3, 8)), aborter.end(False)}, {0})
+        folder = next(Path(self.data).rglob(f"{TOPIC}-0"))
+        until(PATIENCE, "the marker", lambda: self.log.offset(LATEST) == 9)
+        until(PATIENCE, "the removal of the first segment", lambda: not (folder / f"{0:020}.log").exists())
+        self.node.stop(signal.SIGTERM)
+        (folder / "local-start.deleted").unlink()
+        (folder / f"{6:020}.snapshot").write_bytes(struct.pack(">hIi", 1, crc32c(bytes(4)), 0))
+        index = folder / f"{6:020}.txnindex"
+        version, producer, first, marker, stable = struct.unpack(">hqqqq", index.read_bytes())
+        self.assertEqual((first, marker), (3, 8))
+        index.write_bytes(struct.pack(">hqqqq", version, producer, 6, marker, stable))
+        self.start()
+        self.log.offset(LATEST)
+        # These make the segment with the marker due for its upload.
+        committed += write([value(number) for number in range(9, 15)])
+        self.assertEqual(self.log.values(), committed)
+        self.log.wait_tiered(8)
+        self.assertEqual(self.log.values(max_bytes=1), committed)
 
     def test_local_retention_does_not_rely_on_segments_whose_deletion_may_be_under_way(self) -> None:
         self.start()

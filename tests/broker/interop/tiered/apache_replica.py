@@ -1,4 +1,4 @@
-"""The manual's advice for a replica that Apache Kafka has built from the store inside an aborted transaction:
+"""The takeover of a replica that Apache Kafka has built from the store inside an aborted transaction:
 `apache_replica.py --binary PATH --jars DIR --classes DIR --plug-in DIR`.
 
 Apache Kafka replaces the producer snapshot that it has downloaded by an empty one (KAFKA-14467). Its transaction index then lacks the
@@ -73,15 +73,17 @@ def run(binary, apache, folder, plug_in_jars):
         write_plain(uploaded, 6)
         uploaded.wait_tiered(8)
         replace(cluster, 2)
-        assert move(cluster, "local", 1).values() == [PLAIN] * 3
-        until(PATIENCE, "the removal of the old replica", lambda: not Path(cluster.nodes[2].data, "local-0").exists())
-        assert move(cluster, "local", 2).values() == [PLAIN] * 3
+        assert local.values() == [PLAIN] * 3
+        write_plain(local, 6)
+        local.wait_tiered(8)
+        assert local.values() == [PLAIN] * 9
         # Apache Kafka's unencrypted indexes have no checksum, so Highwater reads the markers instead.
         assert uploaded.values() == [PLAIN] * 9
         node = cluster.nodes[1]
+        rows_of(tiered(binary, "verify", node.config, node.port, "--content", "--topic", "local"), 0)
         (row,) = rows_of(tiered(binary, "verify", node.config, node.port, "--content", "--topic", "uploaded"), 1)
         assert "its transaction index contradicts the batch at offset 8" in " ".join(row["findings"]), row
-    return "a replica on which Apache Kafka shows aborted records is repaired by a reassignment"
+    return "Highwater hides the aborted records that Apache Kafka showed on the same replica"
 
 
 if __name__ == "__main__":

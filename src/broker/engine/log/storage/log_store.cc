@@ -27,6 +27,7 @@ io::Task<void> LogStore::distrust_files(OpenPlan plan) {
   for (const auto& segment : state_.segments)
     if (segment->written != 0) segment->log.note_disk_read();
   txn_index_check_.distrust_below(end());
+  tiered_.set_empty_snapshot(TieredLog::Snapshot::unconfirmed);
   co_await extents_.load(plan);
 }
 

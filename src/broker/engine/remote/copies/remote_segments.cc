@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -44,6 +45,12 @@ bool has_epochs_of(const tiering::RemoteSegment& segment, log::EpochCache epochs
     cache->truncate_from_end(segment.last_offset + 1);
   }
   return std::ranges::equal(own.entries(), epochs.entries());
+}
+
+bool names_open_transaction(ByteView snapshot, Offset end) {
+  log::ProducerTable producers;
+  return log::load_snapshot(snapshot, end, {}, 0, producers).has_value() &&
+         producers.first_undecided_offset().has_value();
 }
 
 // The batches below `end`, in one piece.
@@ -127,6 +134,49 @@ io::Task<Result<RemoteHistory>> RemoteSegments::read_history(HistoryQuery query)
   if (!producers.has_value()) co_return std::unexpected(std::move(producers.error()));
   history.producers = std::move(*producers);
   co_return history;
+}
+
+LogStore* RemoteSegments::find_unconfirmed(const TopicPartition& id) const {
+  HostedPartition* const hosted = partitions_.serving(id).value_or(nullptr);
+  if (hosted == nullptr || !hosted->is_online()) return nullptr;
+  LogStore& store = hosted->partition->store();
+  return store.tiered().empty_snapshot() == TieredLog::Snapshot::unconfirmed ? &store : nullptr;
+}
+
+// Only open transactions count. Replicas differ in the other producers, because those expire.
+io::Task<Result<void>> RemoteSegments::compare_empty_snapshot(TopicPartition id) {
+  LogStore* store = find_unconfirmed(id);
+  if (store == nullptr) co_return Result<void>{};
+  const Offset end = store->first_segment_base();
+  const HistoryQuery query{id, store->start(), end, store->admission().epochs().epoch_at(end - 1).value_or(no_epoch)};
+  const auto is_wrong = co_await has_open_transaction(query);
+  if (!is_wrong.has_value()) co_return std::unexpected(is_wrong.error());
+  store = find_unconfirmed(id);
+  if (store != nullptr)
+    store->tiered().set_empty_snapshot(*is_wrong ? TieredLog::Snapshot::lost : TieredLog::Snapshot::sound);
+  co_return Result<void>{};
+}
+
+// Apache Kafka builds a replica from the end of a remote segment on. A transaction that the replica has missed is thus
+// open at the last such end, and if none is, no records need to be read. False if that snapshot is gone or archived:
+// waiting would stop the uploads of a healthy replica for ever.
+io::Task<Result<bool>> RemoteSegments::has_open_transaction(HistoryQuery query) {
+  const tiering::SegmentIndex* const index = find_index(query.id);
+  if (index == nullptr) co_return not_loaded();
+  const auto after = index->finished().lower_bound(query.end);
+  if (after == index->finished().begin()) co_return false;
+  const tiering::RemoteSegment& segment = **std::prev(after);
+  const Offset end = segment.last_offset + 1;
+  if (end <= query.log_start) co_return false;
+  const RemoteSegmentKey key = key_of(query.id, segment);
+  const auto snapshot = co_await storage_.read_index(key, RemoteIndex::producer_snapshot);
+  if (!snapshot.has_value() && (is_lost(snapshot.error()) || is_inaccessible(snapshot.error()))) co_return false;
+  if (!snapshot.has_value()) co_return failure(snapshot.error().text);
+  if (!names_open_transaction(snapshot->view(), end)) co_return false;
+  if (end == query.end) co_return true;
+  const auto history = co_await read_history(query);
+  if (!history.has_value()) co_return std::unexpected(history.error());
+  co_return names_open_transaction(history->producers.view(), history->end);
 }
 
 // From the newest sound snapshot of a segment that is wholly in the history, and the batches behind it.

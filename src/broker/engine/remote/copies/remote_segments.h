@@ -27,6 +27,7 @@ class RemoteSegments final : public RemoteCopies {
   RemoteSegments& operator=(const RemoteSegments&) = delete;
 
   io::Task<Result<RemoteHistory>> read_history(HistoryQuery query) override;
+  io::Task<Result<void>> compare_empty_snapshot(TopicPartition id) override;
   io::Task<Result<Batches>> read_batches(TopicPartition id, Offset from, log::EpochCache epochs) override;
   io::Task<Result<void>> check_objects(Reliance reliance, log::EpochCache epochs) override;
   RemoteGuard* guard() const override { return guard_; }
@@ -49,6 +50,8 @@ class RemoteSegments final : public RemoteCopies {
   io::Task<bool> has_local_records(TopicPartition id, Offset from, Offset end, const log::EpochCache& epochs);
   RemoteSegmentKey key_of(const TopicPartition& id, const tiering::RemoteSegment& segment) const;
   std::unexpected<Failure> damaged(const RemoteSegmentKey& key, SegmentObject object, std::string_view cause);
+  LogStore* find_unconfirmed(const TopicPartition& id) const;
+  io::Task<Result<bool>> has_open_transaction(HistoryQuery query);
   io::Task<Result<Slice>> read_producers(TopicPartition id, const RemoteHistory& history);
   io::Task<Result<void>> replay(TopicPartition id, const RemoteHistory& history, log::ProducerTable& producers);
   io::Task<Result<Slice>> read_segment(RemoteSegmentKey key, tiering::RemoteSegment segment, Offset from, Offset end);

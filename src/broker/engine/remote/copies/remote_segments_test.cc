@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
@@ -218,6 +219,83 @@ io::Task<void> restore_snapshot(TestNode& node) {
 
 TEST_CASE("uploads wait until the lost snapshot at the local start has come back from remote storage") {
   Rig(1, tiered()).run(restore_snapshot);
+}
+
+void set_fault(Tiered& tier, io::sim::ObjectFault fault) {
+  tier.remote.bucket.set_script([fault](io::sim::ObjectOperation, std::string_view) { return fault; });
+}
+
+// As a start finds a replica that Apache Kafka has built from `first` on (KAFKA-14467).
+io::Task<void> empty_first_snapshot(TestNode& node, Tiered& tier, Offset first) {
+  co_await tier.uploader.upload_all();
+  TieredLog& log = log_of(node).tiered();
+  const bool is_dropped = co_await log.drop_local(first);
+  REQUIRE(is_dropped);
+  co_await log_of(node).remove_below_start();
+  const std::vector<std::uint8_t> empty = log::encode_snapshot(log::ProducerTable());
+  disk_of(node).put(file_at(first, suffix::snapshot), std::string(as_text(empty)));
+  log.set_empty_snapshot(TieredLog::Snapshot::unconfirmed);
+  log.distrust_remote_aborts();
+}
+
+io::Task<void> restore_empty_snapshot(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  const std::string path = file_at(8, suffix::snapshot);
+  const auto sound = disk_of(node).content(path);
+  const auto aborted = disk_of(node).content(file_at(8, suffix::txn_index));
+  co_await empty_first_snapshot(node, tier, 8);
+  set_fault(tier, io::sim::ObjectFault::fail);
+  auto source = co_await tier.uploader.sources.prepare(test_partition(), 8);
+  CHECK(source.error().text.contains("cannot be compared"));
+  set_fault(tier, io::sim::ObjectFault::none);
+  source = co_await tier.uploader.sources.prepare(test_partition(), 8);
+  CHECK(source.error().text.starts_with(path + " lacks an open transaction"));
+  co_await pause(node, Duration::from_seconds(5));
+  CHECK(disk_of(node).content(path) == sound);
+  source = co_await tier.uploader.sources.prepare(test_partition(), 8);
+  CHECK(as_text(source.value().transaction_index.value().view()) == aborted);
+}
+
+TEST_CASE("uploads wait until an empty snapshot inside a transaction has been replaced by the store's") {
+  Rig(1, tiered()).run(restore_empty_snapshot);
+}
+
+enum class Stored : std::uint8_t { same_boundary, earlier_boundary, missing };
+
+// No transaction is open at 13, but one is at 8.
+template <Stored Case>
+io::Task<void> confirm_empty_snapshot(TestNode& node) {
+  co_await write_log(node);
+  Tiered tier(node);
+  co_await empty_first_snapshot(node, tier, 13);
+  const auto empty = disk_of(node).content(file_at(13, suffix::snapshot));
+  if (Case == Stored::missing) tier.remote.bucket.objects().clear();
+  if (Case == Stored::earlier_boundary) {
+    // The leader's segment goes on beyond the local start of this replica.
+    tiering::RemoteSegment longer = *tier.remote.index.find(Uuid::from_halves(1, 3));
+    longer.last_offset = 14;
+    tiering::SegmentIndex index;
+    for (tiering::RemoteSegment segment :
+         {*tier.remote.index.find(Uuid::from_halves(1, 1)), *tier.remote.index.find(Uuid::from_halves(1, 2)), longer}) {
+      segment.state = tiering::SegmentState::copy_started;
+      REQUIRE(index.add(segment));
+      REQUIRE(index.update({.id = segment.id, .custom_metadata = {}}));
+    }
+    tier.remote.index = std::move(index);
+  }
+  auto source = co_await tier.uploader.sources.prepare(test_partition(), 13);
+  CHECK(source.has_value());
+  set_fault(tier, io::sim::ObjectFault::fail);
+  const bool is_dropped = co_await log_of(node).tiered().drop_local(17);
+  CHECK(is_dropped);
+  CHECK(disk_of(node).content(file_at(13, suffix::snapshot)) == empty);
+}
+
+TEST_CASE("an empty snapshot outside a transaction is confirmed by the first upload, which does not wait") {
+  Rig(1, tiered()).run(confirm_empty_snapshot<Stored::same_boundary>);
+  Rig(1, tiered()).run(confirm_empty_snapshot<Stored::earlier_boundary>);
+  Rig(1, tiered()).run(confirm_empty_snapshot<Stored::missing>);
 }
 
 // As Apache Kafka leaves a log whose epoch file was lost.

@@ -6,7 +6,6 @@
 #include <string>
 #include <utility>
 
-#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/replication/partition/log_use.h"
 #include "broker/machines/log/producers.h"
 
@@ -79,15 +78,23 @@ io::Task<void> SnapshotRestorer::run() {
   }
 }
 
+io::Task<TieredLog::Snapshot> SnapshotRestorer::load(TopicPartition id) {
+  HostedPartition* const hosted = find_unchecked(id);
+  if (hosted == nullptr) co_return TieredLog::Snapshot::unknown;
+  const LogUse use(*hosted);
+  log::ProducerTable producers;
+  const TieredLog::Snapshot snapshot = co_await hosted->partition->store().tiered().load_first_snapshot(producers);
+  co_return snapshot;
+}
+
 io::Task<Result<bool>> SnapshotRestorer::restore(TopicPartition id) {
-  HostedPartition* hosted = find_unchecked(id);
-  {
-    const LogUse use(*hosted);
-    TieredLog& tiered = hosted->partition->store().tiered();
-    log::ProducerTable producers;
-    const TieredLog::Snapshot snapshot = co_await tiered.load_first_snapshot(producers);
-    if (snapshot != TieredLog::Snapshot::lost) co_return snapshot == TieredLog::Snapshot::sound;
+  TieredLog::Snapshot snapshot = co_await load(id);
+  if (snapshot == TieredLog::Snapshot::unconfirmed) {
+    // Most empty snapshots are right, so a failure is left for an upload to report.
+    const auto compared = co_await segments_.compare_empty_snapshot(id);
+    if (compared.has_value()) snapshot = co_await load(id);
   }
+  if (snapshot != TieredLog::Snapshot::lost) co_return snapshot == TieredLog::Snapshot::sound;
   const auto find_query = [this, id]() -> std::optional<RemoteCopies::HistoryQuery> {
     const HostedPartition* const unchecked = find_unchecked(id);
     if (unchecked == nullptr || unchecked->partition->store().tiered().lacks_remote_epochs()) return std::nullopt;
@@ -103,7 +110,7 @@ io::Task<Result<bool>> SnapshotRestorer::restore(TopicPartition id) {
   if (!now.has_value() || now->end != query->end || now->epoch != query->epoch) co_return false;
   if (!history.has_value()) co_return std::unexpected(std::move(history.error()));
 
-  hosted = find_unchecked(id);
+  HostedPartition* const hosted = find_unchecked(id);
   const LogUse use(*hosted);
   TieredLog& tiered = hosted->partition->store().tiered();
   std::function<bool()> is_wanted = [this, hosted] { return stays_open(*hosted) && !partitions_.is_stopping(); };

@@ -1,11 +1,12 @@
 // Restores the producer snapshot of the first local segment from remote storage, for the logs of one core that have
 // lost it (engine/log/storage/retention/tiered_log.h). Apache Kafka goes on without it, and forgets the transactions
-// that it names.
+// that it names. Also has their unconfirmed snapshots compared with the store's.
 #pragma once
 
 #include <map>
 #include <set>
 
+#include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/remote/copies/remote_segments.h"
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "common/foundation/base/ids.h"
@@ -25,6 +26,7 @@ class SnapshotRestorer {
   io::Task<void> run();
   // True if the snapshot is sound now. False: try again soon.
   io::Task<Result<bool>> restore(TopicPartition id);
+  io::Task<TieredLog::Snapshot> load(TopicPartition id);
   HostedPartition* find_unchecked(const TopicPartition& id) const;
 
   io::Reactor& reactor_;

@@ -8,6 +8,7 @@
 
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/remote/reads/remote_log.h"
+#include "broker/engine/replication/partition/remote_copies.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/producer_snapshot.h"
 
@@ -214,7 +215,11 @@ io::Task<void> RemoteLog::check_local_index(TopicPartition partition) {
   LogStore& store = hosted.partition->store();
   hosted.users.begin();
   co_await store.check_txn_index(store.tiered().txn_check_offset(), reactor_.now() + local_check_wait);
+  const bool is_checked = store.tiered().are_remote_aborts_checked();
   hosted.users.end();
+  // The SnapshotRestorer does this too, but for one log after the other.
+  RemoteCopies* const copies = partitions_.remote_copies();
+  if (!is_checked && copies != nullptr) (void)co_await copies->compare_empty_snapshot(partition);
 }
 
 // All transactions that began below the result have their markers in this segment or before. -1 if that is unknown.

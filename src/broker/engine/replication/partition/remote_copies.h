@@ -29,6 +29,8 @@ class RemoteCopies {
     Until until = Until::end;
   };
   virtual io::Task<Result<RemoteHistory>> read_history(HistoryQuery query) = 0;
+  // Decides TieredLog::empty_snapshot() if it is unconfirmed. Fails if the store cannot tell at present.
+  virtual io::Task<Result<void>> compare_empty_snapshot(TopicPartition id) = 0;
 
   struct Batches {
     Slice bytes;     // whole; empty if compaction has left none below `end`

@@ -4,6 +4,9 @@
 // Only the producer snapshot of the first segment shows the transactions that began in remote records. While it is
 // lost, the producers, the later snapshots and the transaction indexes may all lack them. It therefore stays missing,
 // also when another segment becomes the first, until restore_producers() has corrected those.
+//
+// Apache Kafka leaves an empty snapshot when it builds a replica from remote storage (KAFKA-14467). So an empty one
+// that was found on the disk is unconfirmed until it has been compared with the store's, and lost if that differs.
 #pragma once
 
 #include <cstdint>
@@ -74,14 +77,19 @@ class TieredLog {
   Offset txn_check_offset() const { return state_.txn_check_offset(); }
   bool are_remote_aborts_checked() const;
   void distrust_remote_aborts();
-  enum class Snapshot : std::uint8_t { sound, lost, unknown };  // unknown: ask again
-  // The one of the first segment, without expiry. If it is lost, the aborts of remote transactions are distrusted.
+  enum class Snapshot : std::uint8_t { sound, unconfirmed, lost, unknown };  // unknown: ask again
+  // The one of the first segment, without expiry. If it is lost or unconfirmed, the aborts of remote transactions are
+  // distrusted.
   io::Task<Snapshot> load_first_snapshot(log::ProducerTable& into);
+  // What the first snapshot counts as if it is empty: sound, unconfirmed or lost.
+  Snapshot empty_snapshot() const { return empty_snapshot_; }
+  void set_empty_snapshot(Snapshot verdict) { empty_snapshot_ = verdict; }
   // Replays the local log on `history`, which ends at the first segment, while appends go on. False if it has given up
   // because the log has changed, or `is_wanted` has returned false.
   io::Task<Result<bool>> restore_producers(RemoteHistory history, std::function<bool()> is_wanted);
 
  private:
+  io::Task<Snapshot> load_snapshot(Offset base, log::ProducerTable& into);
   io::Task<bool> pass_on_lost_snapshot(Offset first);
   io::Task<Result<void>> remove_closing_snapshots();
   io::Task<Result<void>> replay_some(log::ProducerTable& producers, Offset upper);
@@ -93,6 +101,8 @@ class TieredLog {
   TimeLookup& times_;
   SegmentExpiry& expiry_;
   TxnIndexCheck& txn_index_check_;
+  // Once it is sound, so are the later snapshots, and it stays so when their segments become the first.
+  Snapshot empty_snapshot_ = Snapshot::sound;
 };
 
 }  // namespace highwater::engine

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/commit/log_committer.h"
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/reading/log_read.h"
@@ -44,24 +45,40 @@ void TieredLog::distrust_remote_aborts() {
   if (are_remote_aborts_checked()) txn_index_check_.distrust_below(state_.end());
 }
 
+io::Task<TieredLog::Snapshot> TieredLog::load_snapshot(Offset base, log::ProducerTable& into) {
+  const std::string path = join_path(state_.directory, offset_file_name(base, suffix::snapshot));
+  const auto content = co_await state_.shared.files.read_file(path, snapshot_bytes_max);
+  if (!content.has_value() && content.error() == io::IoError::too_many_files) co_return Snapshot::unknown;
+  const bool is_sound = content.has_value() && log::load_snapshot(content->view(), base, {}, 0, into).has_value();
+  co_return is_sound ? Snapshot::sound : Snapshot::lost;
+}
+
 io::Task<TieredLog::Snapshot> TieredLog::load_first_snapshot(log::ProducerTable& into) {
   const Offset first = state_.first_segment_base();
-  const auto content =
-      co_await state_.shared.files.read_file(state_.segments.front()->path(suffix::snapshot), snapshot_bytes_max);
-  if (first != state_.first_segment_base()) co_return Snapshot::unknown;
-  if (!content.has_value() && content.error() == io::IoError::too_many_files) co_return Snapshot::unknown;
-  if (content.has_value() && log::load_snapshot(content->view(), first, {}, 0, into).has_value())
-    co_return Snapshot::sound;
-  distrust_remote_aborts();
-  co_return Snapshot::lost;
+  Snapshot snapshot = co_await load_snapshot(first, into);
+  if (first != state_.first_segment_base() || snapshot == Snapshot::unknown) co_return Snapshot::unknown;
+  if (snapshot == Snapshot::sound && into.size() != 0) empty_snapshot_ = Snapshot::sound;
+  if (snapshot == Snapshot::sound) snapshot = empty_snapshot_;
+  if (snapshot != Snapshot::sound) distrust_remote_aborts();
+  co_return snapshot;
 }
 
 // Before the segment at `first` becomes the first. A removal also works on a full disk, unlike a restoration.
 io::Task<bool> TieredLog::pass_on_lost_snapshot(Offset first) {
-  if (!starts_below_first_segment()) co_return true;
+  if (!starts_below_first_segment()) {
+    empty_snapshot_ = Snapshot::sound;
+    co_return true;
+  }
   log::ProducerTable producers;
   const Snapshot snapshot = co_await load_first_snapshot(producers);
-  if (snapshot != Snapshot::lost) co_return snapshot == Snapshot::sound;
+  if (snapshot == Snapshot::sound || snapshot == Snapshot::unknown) co_return snapshot == Snapshot::sound;
+  if (snapshot == Snapshot::unconfirmed) {
+    // An empty snapshot stays unconfirmed by itself. One with producers would pass for sound.
+    log::ProducerTable later;
+    const Snapshot next = co_await load_snapshot(first, later);
+    if (next == Snapshot::sound && later.size() == 0 && empty_snapshot_ != Snapshot::lost) co_return true;
+    if (!is_reclaiming(state_.disk)) co_return false;
+  }
   // The flag keeps restore_producers() from writing the file again.
   if (std::exchange(state_.is_removing, true)) co_return false;
   OpenFiles& files = state_.shared.files;
@@ -110,6 +127,7 @@ io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::
   if (!flushed.has_value() || !may_go_on()) co_return false;
   done = co_await save_snapshot(first, std::move(history.producers));
   if (!done.has_value()) co_return std::unexpected(done.error());
+  if (state_.first_segment_base() == first) empty_snapshot_ = Snapshot::sound;
   if (state_.cuts == cuts || state_.first_segment_base() != first) co_return true;
   // A truncation may have rebuilt the producers before the file was there.
   (void)co_await state_.shared.files.file_system().remove(state_.segments.front()->path(suffix::snapshot));

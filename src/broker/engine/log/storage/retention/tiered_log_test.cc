@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/engine/log/storage/test_store.h"
 #include "broker/engine/log/storage/transactions/txn_outcomes.h"
@@ -380,6 +381,46 @@ TEST_CASE("nothing vouches for remote transactions while the first snapshot is l
   SUBCASE("damaged") { box.machine.disk().flip_bit(file_at(100, suffix::snapshot), 12, 0); }
   run(box.machine, refuse_and_close, tiered());
   run(box.machine, refuse_and_drop, tiered());
+  run(box.machine, refuse_remote_aborts, tiered());
+}
+
+io::Task<void> drop_while_unconfirmed(StoreProgram& p) {
+  co_await refuse_remote_aborts(p);
+  co_await drop_below(p, 15);
+  bool is_checked = co_await check_remote_aborts(p);
+  CHECK_FALSE(is_checked);
+  p.store.tiered().set_empty_snapshot(TieredLog::Snapshot::sound);
+  co_await p.reactor.sleep_until(p.reactor.now() + Duration::from_seconds(1));  // a failed check is not repeated sooner
+  is_checked = co_await check_remote_aborts(p);
+  CHECK(is_checked);
+}
+
+TEST_CASE("an unconfirmed snapshot delays neither local reads nor the removal of segments without producers") {
+  Box box;
+  run(box.machine, drop_half, tiered());
+  run(box.machine, drop_while_unconfirmed, tiered());
+}
+
+io::Task<void> drop_only_for_space(StoreProgram& p) {
+  co_await open_at_110(p);
+  p.store.tiered().set_uploaded_end(105);
+  const bool is_dropped = co_await p.store.tiered().drop_local(105);
+  CHECK_FALSE(is_dropped);
+  DiskBudget budget;
+  budget.start_reclaiming();
+  p.store.disk().budget = &budget;
+  co_await drop_below(p, 105);
+  p.store.disk().budget = nullptr;
+}
+
+// KAFKA-14467
+TEST_CASE("a snapshot with producers does not become the first after an unconfirmed one") {
+  Box box;
+  run(box.machine, abort_in_second_segment, tiered());
+  const std::vector<std::uint8_t> empty = log::encode_snapshot(log::ProducerTable());
+  box.machine.disk().put(file_at(100, suffix::snapshot), std::string(as_text(empty)));
+  run(box.machine, drop_only_for_space, tiered());
+  CHECK_FALSE(box.machine.disk().content(file_at(105, suffix::snapshot)).has_value());
   run(box.machine, refuse_remote_aborts, tiered());
 }
 
