@@ -4,11 +4,10 @@
 // A fetch responds when
 //   A. its sources have min_bytes (Kafka's case G);
 //   B. a partition has an error, a diverging epoch or a preferred replica (A to E, and H). A new leader epoch or a
-//   removed
-//      log is a change that needs a read, and that read finds the error;
+//      removed log is a change that needs a read, and that read finds the error;
 //   C. its deadline has passed, or the driver has ended the wait;
-//   D. its follower must learn a new high watermark or log start: at once, or at `update_deadline` if that may be
-//   deferred.
+//   D. its follower must learn a new high watermark or log start: at once, or, if that may be deferred, at
+//      `update_deadline`.
 // Two cases delay A, C and D:
 //   E. while all its partitions are being loaded from remote storage, it waits until `remote_deadline`;
 //   F. while its first batch lacks memory, it reads again. The driver makes that read wait for the memory.
