@@ -44,6 +44,7 @@ server::ServerOptions server_options(const configs::BrokerSettings& settings, co
     const ConnectionFeed::Counter counter = connections.counter_of(endpoint.name);
     options.listeners.push_back(
         {{endpoint.name, kind_of(settings, endpoint)}, {endpoint.host, endpoint.port}, counter.owner, counter.number});
+    options.listeners.back().info.is_inter_broker = endpoint.name == settings.inter_broker_listener_name;
     security.configure(options.listeners.back());
   }
   const configs::NetworkSettings& network = settings.network;

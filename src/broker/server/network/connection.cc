@@ -68,13 +68,13 @@ ConnectionParts Connection::accepted(const ConnectionRoom& room, std::unique_ptr
 
 io::Task<void> Connection::run() {
   while (!closed_ && !may_leave()) {
-    if (should_reserve()) {
+    if (should_reserve() && !must_stay_muted()) {
       consider_moving();
       if (!destination_) reserving_.emplace(room_.reactor.ready()).spawn(reserve_frame());
       continue;
     }
     if (!may_read()) {
-      const bool is_limited = !memory_allows() || room_.memory.requests_full();
+      const bool is_limited = !muted_ && (!memory_allows() || room_.memory.requests_full());
       const Instant warn_at = is_limited ? room_.reactor.now() + activity::slow_request_time : Instant::never();
       const char* const limit = room_.memory.requests_full() ? "queued.max.requests" : "queued.max.request.bytes";
       auto [promise, room_made] = room_.reactor.make_future<io::Done>();
@@ -93,7 +93,7 @@ io::Task<void> Connection::run() {
       break;
     }
     consider_moving();
-    if (!may_read()) continue;
+    if (!may_read() || (frame_reservation_.bytes() == 0 && must_stay_muted())) continue;
     const Left left = read_what_is_there();
     start_what_may_start();
     keep_what_waits();

@@ -273,11 +273,13 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   std::size_t bytes_since_progress_ = 0;
   Instant write_blocked_ = Instant::never();
   Instant next_file_check_;
-  Instant sending_since_;  // while sending_rest_
+  // While sending_rest_: the responses up to timed_end_, as SendQueue::end(), have been timed since sending_since_.
+  Instant sending_since_;
+  std::uint64_t timed_end_ = 0;
   std::optional<engine::CoreIndex> destination_;
   io::Promise<io::Done> room_made_;
   bool starting_ = false;
-  bool muted_ = false;  // requests wait for the end of a quota pause
+  bool muted_ = false;  // nothing is read or reserved until the end of a quota pause
   bool sending_rest_ = false;
   bool input_ended_ = false;
   bool closing_when_sent_ = false;

@@ -144,8 +144,12 @@ void Connection::release_send_buffer() {
 
 io::Task<void> Connection::send_the_rest(Left room) {
   sending_rest_ = true;
-  sending_since_ = room_.reactor.now();
   while (!unsent_.empty() && !closed_) {
+    // The queue of a peer that pipelines its requests may never be empty.
+    if (unsent_.sent() >= timed_end_) {
+      sending_since_ = room_.reactor.now();
+      timed_end_ = unsent_.end();
+    }
     if (room == Left::perhaps_more) co_await room_.reactor.sleep_until(room_.reactor.now());
     if (closed_) break;
     io::IoStatus status = co_await socket_->writable();

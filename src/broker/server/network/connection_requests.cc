@@ -25,7 +25,8 @@ void Connection::start_what_may_start() {
     const Waiting& next = waiting_.front();
     const bool overlaps = next.handler != nullptr && next.handler == last_started_ && may_overlap(*next.handler);
     if (in_flight_ > 0 && !overlaps) break;
-    if (must_stay_muted()) break;
+    // Others may wait for memory that was reserved before the pause began. The quota still counts these requests.
+    if (must_stay_muted() && reserved_bytes_ == 0) break;
     if (unsent_.bytes() >= unsent_bytes_max || in_flight_bytes_ >= in_flight_bytes_max) break;
     if (lacks_response_memory(next)) {
       if (usage_ != nullptr)
@@ -53,10 +54,13 @@ void Connection::start_what_may_start() {
 }
 
 // Writes have small responses, and so have the requests that they wait for. A follower's fetch has memory of its own.
+// FetchMemory bounds the records of a consumer's fetch, so each connection adds at most one response without records.
 bool Connection::lacks_response_memory(const Waiting& request) const {
   if (!room_.memory.answers_full() || request.handler == nullptr) return false;
   if (classify(request.header, request.bytes(), peer_) != RequestClass::other) return false;
-  return is_fetch(request.handler) || room_.memory.other_answers_full();
+  // Probes and the new connections of followers send ApiVersions.
+  if (is_fetch(request.handler) || request.handler->key == api::ApiKey::api_versions) return !unsent_.empty();
+  return room_.memory.other_answers_full();
 }
 
 bool Connection::awaits_window() {

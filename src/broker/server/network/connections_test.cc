@@ -266,14 +266,13 @@ TEST_CASE("answers that nobody takes are bounded in all, and the largest are giv
   CHECK(stage.open() == 6);
   Client modest;
   stage.connect(modest, produce(1, "a") + fetch(2, "b"));
-  CHECK(modest.correlations() == Correlations{1});
+  CHECK(modest.correlations() == Correlations{1, 2});
   Client member;
   stage.connect(member, offset_commit(1, "a"));
   CHECK(is_served(member));
   stage.run(Duration::from_seconds(2));
   CHECK(stage.program->server->counters().shed == 0);
   stage.run(Duration::from_seconds(7));
-  CHECK(modest.correlations() == Correlations{1, 2});
   CHECK(stage.program->server->counters().shed > 0);
   CHECK(stage.program->server->counters().shed < 6);
 }

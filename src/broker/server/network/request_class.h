@@ -11,7 +11,7 @@ struct Peer;
 struct RequestHeader;
 
 enum class RequestClass : std::uint8_t {
-  replication,   // followers' fetches, probes and the quorum; they wait for no other request
+  replication,   // followers' fetches and the quorum; they wait for no other request
   login,         // a new connection of a follower needs one too
   coordination,  // transaction verification, markers and share state; they wait for replication
   small_write,   // writes and commits; they wait for replication and coordination

@@ -37,6 +37,7 @@ struct ListenerInfo {
   ListenerKind kind = ListenerKind::broker;
   std::shared_ptr<const auth::SaslListener> sasl = nullptr;  // null: connections need no login
   bool is_encrypted = false;
+  bool is_inter_broker = false;
 };
 
 // Who is at the other end of a connection.

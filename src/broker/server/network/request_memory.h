@@ -51,12 +51,14 @@ class RequestMemory {
   bool unreserved_full() const { return block_bytes_max() == frame_head_bytes; }
   io::Future<io::MemoryPool::Lease> reserve(RequestClass request_class, std::size_t bytes);
   bool has_waiters() const { return std::ranges::any_of(pools_, &io::MemoryPool::has_waiters); }
+  bool has_waiters(RequestClass of) const { return pools_[static_cast<std::size_t>(of)].has_waiters(); }
   io::MemoryUse request_use() const;
 
   bool requests_full() const { return used_.waiting_requests >= limits_.waiting_requests; }
   bool answers_full() const { return used_.answer_bytes >= limits_.answer_bytes; }
   // Slow consumers fill the limit in routine operation. Other requests then still get a quarter of it.
   bool other_answers_full() const { return answers_full() && used_.other_answer_bytes >= limits_.answer_bytes / 4; }
+  bool follower_answers_full() const { return used_.follower_answer_bytes >= limits_.answer_bytes; }
   // Below three quarters the pressure is over.
   bool answers_relaxed() const { return used_.answer_bytes < limits_.answer_bytes / 4 * 3; }
   bool send_buffers_full() const { return used_.send_buffer_bytes >= limits_.send_buffer_bytes; }

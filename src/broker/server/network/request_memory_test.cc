@@ -30,8 +30,9 @@ struct Crowd {
     }
     stage.run(Duration::from_seconds(2));
   }
-  bool is_served(const std::string& frame) {
-    stage.connect(clients.emplace_back(), frame);
+  bool is_served(const std::string& frame, std::uint16_t port = client_port) {
+    clients.emplace_back().port = port;
+    stage.connect(clients.back(), frame);
     return clients.back().correlations() == Correlations{1};
   }
   void release_all() {
@@ -49,6 +50,18 @@ std::string verification(std::int32_t correlation, std::string_view client) {
   return request(24, 0, correlation, client);
 }
 
+void send_without_reading(Stage& stage, Client& client, std::string frames) {
+  stage.clients->spawn(send_only(stage.client_process->reactor(0), client, std::move(frames)));
+  stage.client_process->reactor(0).kick();
+  stage.run();
+}
+
+ConnectionLimits response_budget(std::size_t bytes) {
+  ConnectionLimits limits = small_budget();
+  limits.memory.answer_bytes = bytes;
+  return limits;
+}
+
 }  // namespace
 
 TEST_CASE("whatever requests wait for is read on a new connection, however much memory they hold") {
@@ -60,7 +73,7 @@ TEST_CASE("whatever requests wait for is read on a new connection, however much 
   crowd.add(60, produce, 8000);
   CHECK(crowd.is_served(padded(verification(1, "a"), 20'000)));
   crowd.add(60, verification, 8000);
-  CHECK(crowd.is_served(padded(fetch(1, "broker-2-fetcher-0"), 100'000)));
+  CHECK(crowd.is_served(padded(fetch(1, "broker-2-fetcher-0"), 100'000), inside_port));
   CHECK(crowd.is_served(request(18, 0, 1, "highwater-probe")));
   CHECK(crowd.is_served(produce(1, "tiny")));
 
@@ -125,20 +138,95 @@ TEST_CASE("a request that stops or drips is closed only when another one waits f
   }
 }
 
-TEST_CASE("unread responses hold up neither a follower's first fetch nor a verification") {
-  ConnectionLimits limits;
-  limits.memory.answer_bytes = 1 << 20;
-  Stage stage(limits);
+TEST_CASE("unread responses hold up no fetch, probe or verification") {
+  Stage stage(response_budget(1 << 20));
   Client paused;
-  stage.clients->spawn(send_only(stage.client_process->reactor(0), paused, offset_commit(1, "large")));
-  stage.client_process->reactor(0).kick();
-  stage.run();
+  send_without_reading(stage, paused, offset_commit(1, "large"));
   Client follower;
+  follower.port = inside_port;
   stage.connect(follower, fetch(1, "broker-2-fetcher-0") + verification(2, "a"));
   CHECK(follower.correlations() == Correlations{1, 2});
   Client consumer;
-  stage.connect(consumer, fetch(1, "a"));
-  CHECK(consumer.received.empty());
+  stage.connect(consumer, request(18, 0, 1, "a") + fetch(2, "a") + fetch(3, "a") + list_groups(4, "a"));
+  CHECK(consumer.correlations() == Correlations{1, 2, 3});
+}
+
+TEST_CASE("throttled producers reserve nothing during their pause") {
+  Crowd crowd;
+  const std::string frames = padded(produce(1, "throttled"), 100'000) + padded(produce(2, "a"), 100'000);
+  std::array<Client, 12> producers;
+  for (Client& producer : producers) crowd.stage.connect(producer, frames);
+  CHECK(crowd.stage.program->server->request_bytes() <= limit / 4 + producers.size() * frame_head_bytes);
+  CHECK(crowd.is_served(padded(produce(1, "a"), 100'000)));
+  for (const Client& producer : producers) CHECK(producer.correlations() == Correlations{1});
+  crowd.stage.run(Duration::from_seconds(21));
+  for (const Client& producer : producers) CHECK(producer.correlations() == Correlations{1, 2});
+}
+
+TEST_CASE("memory that was reserved before a pause began is not held through it") {
+  Stage stage(small_budget());
+  Client producer;
+  stage.connect(producer, fetch(1, "hold") + produce(2, "throttled") + padded(produce(3, "a"), 200'000));
+  CHECK(stage.program->server->request_bytes() > 190'000);
+  stage.release("hold");
+  CHECK(stage.program->server->request_bytes() == 0);
+  stage.send(producer, produce(4, "a"));
+  CHECK(producer.correlations() == Correlations{1, 2, 3});
+}
+
+TEST_CASE("a peer that keeps reading pipelined responses is not stalled") {
+  Stage stage(response_budget(1 << 10));
+  const Server& server = *stage.program->server;
+  const std::string next = offset_commit(1, "medium");
+  Client reader;
+  send_without_reading(stage, reader, next);
+  std::vector<std::uint8_t> buffer(50'000);
+  for (int i = 0; i < 800; ++i) {  // for 40 seconds, in which the server always has more to send
+    static_cast<void>(reader.socket->try_read(buffer));
+    stage.send(reader, server.response_memory().bytes < 500'000 ? next : "");
+  }
+  CHECK(server.response_memory().bytes > 0);
+  CHECK(server.counters().shed == 0);
+}
+
+TEST_CASE("a stalled follower is closed for what followers hold, and never for clients") {
+  Stage stage(response_budget(12 << 20));
+  std::array<Client, 2> followers;
+  send_without_reading(stage, followers[0], fetch(1, "follower") + padded(fetch(2, "follower"), 5000));
+  std::array<Client, 3> producers;
+  for (Client& producer : producers) stage.connect(producer, padded(produce(1, "hold"), limit));
+  Client consumer;
+  send_without_reading(stage, consumer, fetch(1, "large"));
+  stage.run(Duration::from_seconds(10));
+  const Server& server = *stage.program->server;
+  CHECK(server.counters().shed == 1);
+  CHECK(server.connection(0).peer().is_follower);
+  send_without_reading(stage, followers[1], fetch(1, "follower"));
+  stage.run(Duration::from_seconds(10));
+  CHECK(server.counters().shed == 2);
+}
+
+TEST_CASE("only replicas and the quorum use the memory for replication") {
+  const ListenerInfo clients{.name = "CLIENTS"};
+  const ListenerInfo brokers{.name = "BROKERS", .is_inter_broker = true};
+  const ListenerInfo controllers{.name = "CONTROLLER", .kind = ListenerKind::controller};
+  const auto is_replication = [](const ListenerInfo& listener, const std::string& frame) {
+    Peer peer;
+    peer.listener = &listener;
+    const auto header = read_request_header(as_bytes(frame).subspan(4));
+    REQUIRE(header.has_value());
+    return classify(*header, frame.size(), peer) == RequestClass::replication;
+  };
+  for (const char* id : {"broker-12-fetcher-3", "broker-2-repair"}) {
+    CHECK(is_replication(brokers, fetch(1, id)));
+    CHECK_FALSE(is_replication(clients, fetch(1, id)));
+  }
+  for (const char* id : {"broker-service", "broker-1", "broker--fetcher-0", "broker-1-fetcher-", "broker-1-fetcher-0x"})
+    CHECK_FALSE(is_replication(brokers, fetch(1, id)));
+  CHECK_FALSE(is_replication(brokers, request(18, 0, 1, "a")));
+  const std::string begin_quorum_epoch = request(53, 0, 1, "1");
+  CHECK(is_replication(controllers, begin_quorum_epoch));
+  CHECK_FALSE(is_replication(brokers, begin_quorum_epoch));
 }
 
 }  // namespace highwater::server

@@ -263,16 +263,17 @@ io::Task<void> Server::watch_deadlines() {
   }
 }
 
-// Requests that were begun and do not end may not keep the others out.
+// Requests that were begun and do not end may not keep the others out. A follower is never closed for clients.
 void Server::shed_stalled_requests() {
   for (const Seat& seat : seats_) {
     if (!room_.memory.has_waiters()) return;
+    if (seat.connection->peer().is_follower && !room_.memory.has_waiters(RequestClass::replication)) continue;
     if (seat.connection->has_stalled_request(reactor_.now()))
       seat.connection->shed("requests use too much memory on this node, and this connection's request has stalled");
   }
 }
 
-// Those that hold the most memory go first.
+// Those that hold the most memory go first, but followers only if they fill the limit by themselves.
 void Server::shed_stuck_answers() {
   std::vector<Connection*> stuck;
   for (const Seat& seat : seats_)
@@ -280,6 +281,7 @@ void Server::shed_stuck_answers() {
   std::ranges::sort(stuck, std::greater<>(), &Connection::response_memory);
   for (Connection* connection : stuck) {
     if (room_.memory.answers_relaxed()) return;
+    if (connection->peer().is_follower && !room_.memory.follower_answers_full()) continue;
     // Closing a reader of files would free next to nothing.
     if (connection->response_memory() < written_first_bytes) return;
     connection->shed("responses use too much memory on this node, and this client does not read its response");

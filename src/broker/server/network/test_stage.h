@@ -40,6 +40,8 @@ inline Task<Answer> scripted(RequestContext& context) {
   const std::string name(context.client_id());
   doors.events.push_back("start " + name);
   if (name.starts_with("at-")) context.peer.affinity.note(static_cast<engine::CoreIndex>(name[3] - '0'));
+  if (name == "throttled") context.peer.muted_until = doors.reactor->now() + Duration::from_seconds(20);
+  if (name == "follower") context.peer.is_follower = true;
   if (name == "hold-poll") context.requested_wait = Duration::from_seconds(2);
   if (context.header.api->key == api::ApiKey::list_groups) co_await context.reserve_listing();
   if (name.starts_with("hold")) {
@@ -52,7 +54,8 @@ inline Task<Answer> scripted(RequestContext& context) {
   if (name == "silent") co_return Answer{AnswerKind::silent, {}, {}};
   wire::Writer writer;
   pipeline::begin_answer(writer, context.header);
-  if (name == "large") writer.slice(Slice::allocate(8 << 20));
+  if (name == "large" || name == "follower") writer.slice(Slice::allocate(8 << 20));
+  if (name == "medium") writer.slice(Slice::allocate(200'000));
   if (name == "file") writer.file(std::exchange(doors.file, {}));
   co_return pipeline::take_answer(writer);
 }
@@ -198,6 +201,7 @@ class ServerProgram : public io::sim::Program {
     ServerOptions options;
     options.listeners.push_back({{"CLIENTS", ListenerKind::broker}, {"", client_port}, &connections, 0});
     options.listeners.push_back({{"INSIDE", ListenerKind::broker}, {"", inside_port}, &connections, 1});
+    options.listeners.back().info.is_inter_broker = true;
     options.limits = limits;
     server = std::make_unique<Server>(table, doors, std::move(options), Logger(log, "test"));
     stopping = std::make_unique<TaskGroup>(process.reactor(0).ready());
