@@ -10,6 +10,7 @@ from pathlib import Path
 
 from tests.broker.support.memory_loads import ask_for_all_metadata, create_topics, peak_mib, start_on_large_batches, write_large_batches
 from tests.harness.cases.node_case import NodeTest
+from tests.harness.cases.sasl_case import ACCOUNTS, SaslTest
 from tests.harness.clusters import CONTROLLER, Cluster
 from tests.harness.faults import damage
 from tests.harness.faults.memory_limit import in_full_cgroup
@@ -17,9 +18,11 @@ from tests.harness.faults.power_cut import is_available
 from tests.harness.monitoring import Scrape
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
+from tests.harness.security.certificates import Authority
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, record_batch, string
+from tests.harness.wire.sasl_client import SaslConnection
 from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
 MIB = 1 << 20
@@ -155,6 +158,39 @@ class MemoryPressure(NodeTest):
         follower.process.send(signal.SIGCONT)
         self.assertEqual({producer.produced(producer.correlation)[0] for producer in producers}, {0})
         self.assertEqual(damage.wait_in_sync(cluster, "busy")[0].leader, number)
+
+
+class SecuredBurst(SaslTest):
+    def check_burst(self, changes, wrap):
+        """60 producers log in and write four times the memory for requests, while the follower shares their listener."""
+        small = {"highwater.cores": 1, "socket.request.max.bytes": MIB, "queued.max.request.bytes": MIB}
+        leader, follower = reversed(self.start_pair({"PLAIN": ACCOUNTS}, {"PLAIN": ACCOUNTS}, small | changes))
+        producers = [self.enterContext(SaslConnection(self.port)) for _ in range(60)]
+        for producer in producers:
+            producer.socket = wrap(producer.socket)
+            producer.plain("ann")
+        admin = producers[0]
+        until(PATIENCE, "both brokers", lambda: len(admin.metadata([])[0]) == 2)
+        assignment = struct.pack(">ihiiiiii", -1, -1, 1, 0, 2, 2, 1, 0)  # partition 0 on brokers 2 and 1, no settings
+        admin.call(19, 2, struct.pack(">i", 1) + string("busy") + assignment + struct.pack(">ib", 60_000, 0))
+        until(PATIENCE, "a write", lambda: admin.produce_batch("busy", 0, BATCH)[0] == 0)
+        batch = record_batch([b"v" * 70_000])
+        follower.send(signal.SIGSTOP)
+        for producer in producers:
+            producer.socket.sendall(producer.produce_frame("busy", 0, batch))
+        follower.send(signal.SIGCONT)
+        self.assertEqual({producer.produced()[0] for producer in producers}, {0})
+        self.assertNotIn("too much memory", leader.output)
+
+    def test_with_sasl(self):
+        self.check_burst({}, lambda plain: plain)
+
+    def test_with_sasl_over_tls(self):
+        authority = Authority(f"{self.folder}/ca")
+        stores = authority.pem_settings(authority.issue("/CN=machine", "DNS:localhost"))
+        context = authority.context()
+        self.check_burst(stores | {"listener.security.protocol.map": "SECURE:SASL_SSL,CONTROLLER:SASL_SSL"},
+                         lambda plain: context.wrap_socket(plain, server_hostname="localhost"))
 
 
 if __name__ == "__main__":
