@@ -14,8 +14,6 @@ namespace {
 
 using Kind = RemoteFault::Kind;
 
-// A topic's limit may have been higher when a batch was written. This is above the default size of a request.
-constexpr std::size_t any_batch_bytes = std::size_t{128} << 20;
 constexpr std::size_t time_search_bytes = std::size_t{256} << 10;
 // Entries that are tried before a segment is read from its beginning.
 constexpr int index_entries_max = 4;
@@ -79,10 +77,11 @@ Result<RemoteLog::Source, RemoteFault> RemoteLog::find_source(const Replica& rep
   if (!located.has_value()) return no_segment(replica.partition, replica.index, offset);
   const tiering::RemoteSegment& segment = *located->segment;
   const Partition::Identity& identity = replica.partition.identity();
+  // Only the segment limits a batch: max.message.bytes may have been higher when it was written.
   return Source{{identity.topic, identity.id, segment.base_offset, segment.id, segment.custom_metadata.value_or("")},
                 segment,
                 located->end,
-                std::max(any_batch_bytes, static_cast<std::size_t>(store.settings().max_message_bytes))};
+                static_cast<std::size_t>(segment.size_bytes)};
 }
 
 RemoteLog::Status RemoteLog::check_covered(const Replica& replica, Offset from, Offset end) {
