@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/engine/replication/partition/fetch_memory.h"
+#include "broker/engine/replication/replica_manager/core_read.h"
 #include "broker/engine/replication/replica_manager/partition_owner.h"
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/engine/replication/replica_manager/replica_manager.h"
@@ -11,6 +12,20 @@
 #include "broker/engine/share/share_node.h"
 
 namespace highwater::engine {
+
+namespace {
+
+// Ends a reservation whose reads hang. Each share partition has at most one read.
+class LeaseExpiry final : public Deadline {
+ public:
+  explicit LeaseExpiry(io::MemoryPool::Lease& lease) : lease_(lease) {}
+  void on_deadline() override { lease_.resize(0); }
+
+ private:
+  io::MemoryPool::Lease& lease_;
+};
+
+}  // namespace
 
 struct SharePartitions::Fetch {
   ShareCaller caller;
@@ -163,6 +178,8 @@ io::Task<void> SharePartitions::acquire_reserved(Fetch& fetch, ShareBudget budge
     budget.memory_bytes = std::max(memory.allowance(no_node, max_bytes), needs_bytes);
     budget.max_bytes = std::min(max_bytes, budget.memory_bytes);
     reservation = co_await memory.reserve(no_node, budget.memory_bytes);
+    LeaseExpiry expiry(reservation);
+    deadlines_.set(reactor_.now() + reservation_life, expiry);
     co_await acquire(fetch, budget);
     std::size_t bytes = 0;
     needs_bytes = 0;

@@ -12,6 +12,10 @@ namespace highwater::engine {
 
 class Partition;
 
+// A disk that hangs must not keep the memory of all fetches. So a reservation stops counting after this time.
+// PartitionReader ends a slow read well before that, and bounds the disk reads that outlast it.
+inline constexpr Duration reservation_life = Duration::from_seconds(3);
+
 // A partition as a read found it, to tell cheaply what has changed since.
 struct SeenPartition {
   static SeenPartition of(Partition& partition, NodeId replica);
@@ -29,9 +33,10 @@ struct SeenPartition {
 struct CoreRead {
   std::vector<ReadPart> parts;  // a read adds the idle partitions of the session that have changed
   ReadOptions options;
-  bool is_on_arrival = true;       // of the request; later, a follower's offsets may be stale
-  bool completes_at_once = false;  // see ReadProcessor::read_and_reply()
-  bool is_open = false;            // it was read, and ReadProcessor::complete() has not followed yet
+  Instant reserved_at = Instant::never();  // never: it has no reservation
+  bool is_on_arrival = true;               // of the request; later, a follower's offsets may be stale
+  bool completes_at_once = false;          // see ReadProcessor::read_and_reply()
+  bool is_open = false;                    // it was read, and ReadProcessor::complete() has not followed yet
 
   // The results of the last read. Element i belongs to part i.
   std::vector<ReadOutcome> outcomes = {};

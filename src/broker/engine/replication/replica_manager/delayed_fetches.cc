@@ -132,6 +132,12 @@ void DelayedFetches::take_change(WatchId id, const FetchWait::Change& change) {
   wake(*fetch);
 }
 
+// During a read it is the end of the reservation. respond() counts the records again.
+void DelayedFetches::Fetch::on_deadline() {
+  if (wait.is_reading()) return lease.resize(0);
+  owner.wake(*this);
+}
+
 // Reads that are under way lead to the next step anyway.
 void DelayedFetches::wake(Fetch& fetch) {
   if (fetch.wait.is_reading()) return;
@@ -181,6 +187,7 @@ bool DelayedFetches::begin_reads(Fetch& fetch) {
     return false;
   }
   if (std::optional<io::Task<void>> rest = deps_.reads.read(only->read)) {
+    expire_lease_later(fetch);
     tasks_.spawn(run_after(fetch, std::move(*rest)));
     return false;
   }
@@ -197,16 +204,25 @@ std::size_t DelayedFetches::plan_memory(Fetch& fetch, std::size_t count) const {
     const std::size_t wanted = FetchMemory::wanted_by(source.read.parts, fetch.options);
     source.read.options.memory_bytes =
         deps_.memory.allowance(fetch.options.replica, wanted, count) + source.needs_bytes;
+    source.read.reserved_at = reactor_.now();
     sum += source.read.options.memory_bytes;
   }
   return sum;
+}
+
+void DelayedFetches::expire_lease_later(Fetch& fetch) {
+  if (fetch.lease.bytes() == 0) return;
+  fetch.until = {};
+  deps_.deadlines.set(reactor_.now() + reservation_life, fetch);
 }
 
 io::Task<void> DelayedFetches::read_on_cores(Fetch& fetch, std::size_t awaited_bytes) {
   if (awaited_bytes != 0) {
     fetch.lease = co_await deps_.memory.reserve(fetch.options.replica, awaited_bytes);
     if (!fetch.promise.wanted()) co_return;
+    for (Source& source : fetch.sources) source.read.reserved_at = reactor_.now();
   }
+  expire_lease_later(fetch);
   std::vector<CoreWork<CoreRead>> calls;
   for (std::size_t i = 0; i < fetch.sources.size(); ++i) {
     if (!fetch.wait.is_reading(i)) continue;

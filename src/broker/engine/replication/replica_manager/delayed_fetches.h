@@ -65,7 +65,7 @@ class DelayedFetches final : private WatchListener {
   struct Fetch final : Deadline {
     Fetch(DelayedFetches& in, std::uint64_t number, const replica::FetchWait::Terms& terms)
         : owner(in), id(number), wait(terms) {}
-    void on_deadline() override { owner.wake(*this); }
+    void on_deadline() override;
 
     DelayedFetches& owner;
     std::uint64_t id;
@@ -74,8 +74,8 @@ class DelayedFetches final : private WatchListener {
     ReadOptions options;
     std::span<ReplicaManager* const> managers;
     std::shared_ptr<SessionWatch> session;
-    FetchMemory::Lease lease;  // covers the records of all sources; empty during a wait
-    Instant until;             // of the Deadline that is set
+    FetchMemory::Lease lease;  // covers the records of all sources; empty during a wait, and once it has expired
+    Instant until;             // of the wait, while the Deadline is set for that
     bool has_begun = false;    // its first step was taken
     io::Promise<std::vector<ReadOutcome>> promise;
   };
@@ -91,6 +91,7 @@ class DelayedFetches final : private WatchListener {
 
   bool begin_reads(Fetch& fetch);
   std::size_t plan_memory(Fetch& fetch, std::size_t count) const;
+  void expire_lease_later(Fetch& fetch);
   io::Task<void> read_on_cores(Fetch& fetch, std::size_t awaited_bytes);
   io::Task<void> run_after(Fetch& fetch, io::Task<void> reads);
   void end_reads(Fetch& fetch);

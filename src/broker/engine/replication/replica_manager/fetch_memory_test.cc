@@ -198,6 +198,38 @@ TEST_CASE("a follower waits for what followers hold, but not for consumers") {
   run_after_restart(follow_while_consumers_wait);
 }
 
+io::Task<void> read_beside_a_hanging_disk(TestNode& node) {
+  co_await node.start(filled_partitions, 1);
+  (void)co_await node.append(one_record("recent"), Acks::all, filled_partitions - 1);
+  disk_of(node).conditions().cold_ppm = 1'000'000;
+  disk_of(node).conditions().read_max = Duration::from_seconds(10'000'000);
+  leave_free(node, 4 << 20);
+  std::vector<FetchMemory::Lease> leases(40);
+  std::vector<io::Future<std::vector<ReadOutcome>>> hanging;
+  for (FetchMemory::Lease& lease : leases)
+    hanging.push_back(node.router().read(parts_from(0, 0), reserving(node, lease)));
+  CHECK(reserved_bytes(node) >= 4 << 20);
+
+  FetchMemory::Lease lease;
+  const Instant began = node.reactor().now();
+  auto from_tail = node.router().read(parts_from(filled_partitions - 1, 1), reserving(node, lease));
+  const auto recent = co_await std::move(from_tail);
+  CHECK(values_in(recent.front()) == std::vector<std::string>{"recent"});
+  CHECK(node.reactor().now() - began < Duration::from_seconds(10));
+  lease = {};
+
+  // The expired reads are not counted, so no further ones may begin.
+  co_await pause(node, Duration::from_seconds(10));
+  CHECK(reserved_bytes(node) == 0);
+  auto from_disk = node.router().read(parts_from(0, 0), reserving(node, lease, Duration::from_ms(500)));
+  const auto nothing = co_await std::move(from_disk);
+  CHECK((bytes_in(nothing) == 0 && nothing.front().error == ErrorCode::none));
+}
+
+TEST_CASE("reads of a disk that hangs neither keep the memory of other fetches nor pile up") {
+  run_after_restart(read_beside_a_hanging_disk);
+}
+
 io::Task<void> abandon_fetches(TestNode& node) {
   co_await node.start(filled_partitions, 1);
   FetchMemory::Lease lease;

@@ -19,6 +19,24 @@ namespace {
 constexpr Duration joining_time_max = Duration::from_seconds(30);
 // For a batch whose size is not known yet.
 constexpr std::size_t first_batch_guess_max = 1 << 20;
+// Of a reservation under which a fetch that has records may begin a further disk read.
+constexpr Duration reservation_age_max = Duration::from_seconds(1);
+// With this many reads that have outlasted their reservations, a directory gets no further ones. Fewer may be bad
+// blocks.
+constexpr std::size_t expired_reads_max = 8;
+
+class DiskReadEntry {
+ public:
+  DiskReadEntry(PartitionReader::DiskReads& reads, const PartitionReader::DiskReads::value_type& read)
+      : reads_(reads), entry_(reads.insert(read)) {}
+  ~DiskReadEntry() { reads_.erase(entry_); }
+  DiskReadEntry(const DiskReadEntry&) = delete;
+  DiskReadEntry& operator=(const DiskReadEntry&) = delete;
+
+ private:
+  PartitionReader::DiskReads& reads_;
+  PartitionReader::DiskReads::iterator entry_;
+};
 
 // If the batches are nothing but a mirror's empty ones, and the log goes on: the offset behind them. On such a
 // response, kafka-go returns to the start of the partition.
@@ -130,7 +148,11 @@ PartitionReader::Step PartitionReader::read_partition() {
     read_.update = std::max({read_.update, pending_update(partition, options.replica), replica::Update::deferrable});
   if (is_throttled(partition)) return Step::done;
 
-  if (options.memory_bytes == 0 && part.offset < bounds.upper) {
+  if (part.offset >= bounds.upper) {
+    outcome().next_offset = part.offset;
+    return Step::done;
+  }
+  if (options.memory_bytes == 0) {
     outcome().readable = outcome().needs_bytes = std::clamp<std::size_t>(part.max_bytes, 1, first_batch_guess_max);
     return Step::done;
   }
@@ -159,6 +181,12 @@ PartitionReader::Step PartitionReader::read_records(HostedPartition& hosted, Rea
   const replica::ReadSource source = replica::choose_source(facts);
   if (source == replica::ReadSource::tail) return take_local(partition, std::move(*in_tail), limits.upper);
   if (source != replica::ReadSource::remote) {
+    if (read_.reserved_at != Instant::never()) {
+      // The fetch then waits as if the partition were empty.
+      if (is_disk_stalled(partition)) return Step::done;
+      if (has_first_batch_ && deps_.reactor.now() - read_.reserved_at > reservation_age_max)
+        return take(partition, {.next_offset = limits.from}, limits.upper);
+    }
     disk_ = {DiskRead::Purpose::records, &hosted, limits, source};
     return Step::needs_disk;
   }
@@ -198,6 +226,7 @@ io::Task<PartitionReader::Step> PartitionReader::read_from_disk() {
     co_return Step::retry;
   }
   const std::uint64_t version = partition.store().segments().version();
+  const DiskReadEntry entry(deps_.disk_reads, disk_read_of(partition));
   CheckedRead checked(deps_.reactor, deps_.partitions, hosted);
   auto found = co_await checked.read(disk_.source, disk_.limits, options.isolation);
   co_return take_from_disk(std::move(found), version);
@@ -249,6 +278,23 @@ PartitionReader::Step PartitionReader::fail(ErrorCode error) {
   outcome() = {};
   outcome().error = error;
   return Step::done;
+}
+
+PartitionReader::DiskReads::value_type PartitionReader::disk_read_of(const Partition& partition) const {
+  return {partition.identity().directory, read_.options.replica >= 0, read_.reserved_at};
+}
+
+bool PartitionReader::is_disk_stalled(const Partition& partition) const {
+  const auto [directory, is_follower, reserved_at] = disk_read_of(partition);
+  auto oldest = deps_.disk_reads.lower_bound({directory, is_follower, Instant{}});
+  for (std::size_t count = 0; count < expired_reads_max; ++count, ++oldest) {
+    if (oldest == deps_.disk_reads.end()) return false;
+    const auto& [its_directory, for_follower, since] = *oldest;
+    if (its_directory != directory || for_follower != is_follower || since == Instant::never() ||
+        deps_.reactor.now() - since < reservation_life)
+      return false;
+  }
+  return true;
 }
 
 // A throttled follower gets no records for the partition and fetches again.

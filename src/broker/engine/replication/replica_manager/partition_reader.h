@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
+#include <tuple>
 
 #include "broker/engine/replication/partition/hosted_partitions.h"
 #include "broker/engine/replication/replica_manager/core_read.h"
@@ -20,11 +22,15 @@ replica::Update pending_update(const Partition& partition, NodeId follower);
 
 class PartitionReader {
  public:
+  // The reads of records that one core has under way: their log directory, whether they are for a follower, and
+  // CoreRead::reserved_at.
+  using DiskReads = std::multiset<std::tuple<std::size_t, bool, Instant>>;
   struct Deps {
     io::Reactor& reactor;
     Logger logger;
     HostedPartitions& partitions;
     quota::ReplicationThrottle& throttle;
+    DiskReads& disk_reads;
   };
   // Both outlive the reader. It replaces the results in `read`.
   PartitionReader(const Deps& deps, CoreRead& read);
@@ -62,6 +68,8 @@ class PartitionReader {
   ReadPart current_part() const;
   ReadOutcome& outcome() { return read_.outcomes[next_]; }
   std::size_t allowed_bytes() const;
+  DiskReads::value_type disk_read_of(const Partition& partition) const;
+  bool is_disk_stalled(const Partition& partition) const;
   bool is_throttled(const Partition& partition) const;
 
   const Deps& deps_;

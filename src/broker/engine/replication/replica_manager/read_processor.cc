@@ -14,7 +14,7 @@ ReadProcessor::ReadProcessor(const Deps& deps)
       partitions_(deps.partitions),
       followers_(deps.followers),
       lease_(deps.lease),
-      reader_deps_{deps.reactor, deps.logger, deps.partitions, leader_throttle_},
+      reader_deps_{deps.reactor, deps.logger, deps.partitions, leader_throttle_, disk_reads_},
       tasks_(deps.reactor.ready()) {}
 
 std::optional<io::Task<void>> ReadProcessor::read(CoreRead& read) {

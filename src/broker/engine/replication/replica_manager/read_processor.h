@@ -102,6 +102,7 @@ class ReadProcessor final : private io::TurnEndHook {
   FollowerMonitor& followers_;
   LeaderLease& lease_;
   quota::ReplicationThrottle leader_throttle_;
+  PartitionReader::DiskReads disk_reads_;
   PartitionReader::Deps reader_deps_;
   std::uint64_t reads_ = 0;
   std::uint64_t partitions_read_ = 0;
