@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.broker.hosts.memory_limit.batches import Records
+from tests.broker.hosts.memory_limit.client import Client
 from tests.broker.hosts.memory_limit.crowd import FILLING_PRODUCERS, Crowd, run
 from tests.broker.hosts.memory_limit.ledger import Partition
 from tests.broker.hosts.memory_limit.library_host import COMMANDS, LibraryHost
@@ -33,6 +34,7 @@ PRODUCERS, TRANSACTORS, GROUPS, MEMBERS, LATE_CONSUMERS, STALLED_CONSUMERS = 30,
 RESTARTS = ((1, signal.SIGTERM), (2, signal.SIGTERM), (3, signal.SIGTERM), (1, signal.SIGKILL))
 PHASE_SECONDS = 25  # before and after each restart
 STALL_SECONDS = 15
+DONE_SECONDS = PATIENCE - 10  # before the crowd's own deadline, whose message names no application
 RECORDS_PER_SECOND = 3  # of a writer
 
 
@@ -138,6 +140,7 @@ class Applications:
             while True:
                 since = time.monotonic()
                 while host.progressed_at < since:
+                    host.check()
                     await asyncio.sleep(0.05)
                 host.process.send_signal(signal.SIGSTOP)
                 await asyncio.sleep(STALL_SECONDS)
@@ -146,13 +149,14 @@ class Applications:
         finally:
             host.process.send_signal(signal.SIGCONT)
 
-    @staticmethod
-    async def await_all(what: str, items: list, is_done: Callable[..., object]) -> None:
+    async def await_all(self, what: str, items: list, is_done: Callable[..., object]) -> None:
         """Fails if none of the remaining items gets done in time."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + DONE_SECONDS
         while items:
+            for host in self.hosts:
+                host.check()
             left = await asyncio.to_thread(list, itertools.filterfalse(is_done, items))
-            deadline, items = deadline if len(left) == len(items) else time.monotonic() + PATIENCE, left
+            deadline, items = deadline if len(left) == len(items) else time.monotonic() + DONE_SECONDS, left
             assert time.monotonic() < deadline, f"{', '.join(each.name for each in items[:5])} ({len(items)} in all) did not {what}"
             await asyncio.sleep(1 if items else 0)
 
@@ -160,9 +164,9 @@ class Applications:
         first = self.next_key
         await self.await_all("write", self.writers, lambda writer: max(writer.host.reported("written", writer.name), default=-1) >= first)
 
-    def read_topic(self, cluster: LimitedCluster, topic: str) -> tuple[set[int], dict[int, int]]:
+    def read_topic(self, reader: Client, topic: str) -> tuple[set[int], dict[int, int]]:
         """With kcat and read_committed: the keys, and the last offset of each partition."""
-        command = ["kcat", "-C", "-e", "-q", "-b", cluster.nodes[1].bootstrap, "-t", topic, "-f", f"%p %o %k %s{corpus.RECORD_END.decode()}"]
+        command = ["kcat", "-C", "-e", "-q", "-b", reader.watch.cluster.nodes[1].bootstrap, "-t", topic, "-f", f"%p %o %k %s{corpus.RECORD_END.decode()}"]
         keys, last_offsets = set(), {}
         for record in subprocess.run(command, check=True, capture_output=True, timeout=PATIENCE).stdout.split(corpus.RECORD_END)[:-1]:
             partition, offset, key, value = record.split(b" ", 3)
@@ -170,13 +174,15 @@ class Applications:
             if key:
                 assert value == self.entries[int(key) % len(self.entries)], f"the record {key} has another value"
                 keys.add(int(key))
+        reader.progressed_at = time.monotonic()
         return keys, last_offsets
 
     def reported(self, event: str) -> set[int]:
         return set().union(*(host.reported(event) for host in self.hosts))
 
-    async def verify(self, cluster: LimitedCluster) -> None:
-        topics = {topic: await asyncio.to_thread(self.read_topic, cluster, topic) for topic in TOPICS}
+    async def verify(self, crowd: Crowd) -> None:
+        cluster, reader = crowd.cluster, crowd.add(Client, uses_tls=False)
+        topics = {topic: await asyncio.to_thread(self.read_topic, reader, topic) for topic in TOPICS}
         stored = set().union(*(keys for keys, _ in topics.values()))
         lost = {host.name: len(missing) for host in self.hosts if (missing := host.reported("written") - stored)}
         assert not lost, f"acknowledged records are missing: {lost}"
@@ -215,7 +221,7 @@ class Applications:
             task.cancel()
         await self.await_all("report every outcome", self.writers, lambda writer: not writer.unanswered())
         self.announce("the writers have ended")
-        await self.verify(crowd.cluster)
+        await self.verify(crowd)
 
 
 def applications(options: Options) -> str:

@@ -58,8 +58,11 @@ class LibraryHost(Client):
                         self.keys[event, name].update(map(int, words))
                         self.progressed_at = time.monotonic()
 
-    def tell(self, *words: object) -> None:
+    def check(self) -> None:
         assert self.process.poll() is None, f"the process {self.name} ended with status {self.process.returncode}"
+
+    def tell(self, *words: object) -> None:
+        self.check()
         print(*words, file=self.process.stdin)
 
     def reported(self, event: str, *applications: str) -> set[int]:
