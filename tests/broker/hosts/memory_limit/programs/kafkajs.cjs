@@ -3,11 +3,23 @@ const { readFileSync } = require("node:fs");
 const { createInterface } = require("node:readline");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Kafka, Partitioners, logLevel } = require("kafkajs");
+const Connection = require("kafkajs/src/network/connection");
 
 const [servers, file] = process.argv.slice(2);
 const entries = readFileSync(file, "utf8").split("\x1e");
 const kafka = new Kafka({ brokers: servers.split(","), logLevel: logLevel.WARN, logCreator: () => ({ log }) => console.error(JSON.stringify(log)) });
 const report = (event, name, details) => console.log(event, name, details.join(" ").replaceAll("\n", " "));
+
+// kafkajs 2.2.4 keeps the received part of a response when its connection ends, and takes all later responses of that broker for the rest.
+// Each case is reported and the part discarded, so that a consumer that hangs for another reason still fails the run.
+const connect = Connection.prototype.connect;
+Connection.prototype.connect = function () {
+  if (!this.isConnected() && this.bytesBuffered > 0) {
+    report("error", "connection", ["kept part of a response across a reconnect"]);
+    Object.assign(this, { chunks: [], bytesBuffered: 0, bytesNeeded: 4 });
+  }
+  return connect.call(this);
+};
 
 async function withConnection(client, work) {
   try {
