@@ -3,7 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/protocol/records/batch_builder.h"
@@ -183,6 +185,51 @@ TEST_CASE("a record with a negative timestamp is kept as it came and never compr
     CHECK(rewrite.reject() ==
           (timestamp == no_timestamp ? std::nullopt : std::optional(RejectReason::negative_timestamp)));
   }
+}
+
+TEST_CASE("a large record is recompressed in slices, and only until it exceeds the limit") {
+  constexpr std::size_t size = 8 << 20;
+  const Bytes batch = one_large_record(Codec::zstd, size);
+  for (const Codec target : {Codec::none, Codec::lz4}) {
+    const TopicRules rules{.compression = target};
+    BatchRewrite rewrite(BatchView(batch), rules, validate_whole(batch, rules, {}));
+    int steps = 1;
+    while (rewrite.step() == Progress::more) ++steps;
+    if (target == Codec::none) {
+      CHECK(rewrite.reject() == RejectReason::too_large);
+      CHECK(steps < 20);
+      continue;
+    }
+    REQUIRE_FALSE(rewrite.reject().has_value());
+    CHECK(steps > 100);
+    const Bytes packed = rewrite.take();
+    RecordReader reader{BatchView(packed)};
+    CHECK(std::ranges::equal(reader.next().value().value().value.bytes, Bytes(size)));
+  }
+}
+
+TEST_CASE("records of very different sizes keep their contents and timestamps when they are recompressed") {
+  std::vector<Bytes> values;
+  BatchBuilder builder({.codec = Codec::lz4});
+  for (const std::size_t size : {3'000'000U, 0U, 16'380U, 1'100'000U, 7U, 5'000'000U, 2'500'000U}) {
+    Bytes& value = values.emplace_back(size);
+    for (std::size_t i = 0; i < size; ++i) value[i] = static_cast<std::uint8_t>((i + size) % 251);
+    builder.append({.timestamp = static_cast<std::int64_t>(size / 2), .value = Nullable::of(value)});
+  }
+  const Bytes batch = builder.finish();
+  const TopicRules rules{.compression = Codec::zstd};
+  BatchRewrite rewrite(BatchView(batch), rules, validate_whole(batch, rules, {}));
+  while (rewrite.step() == Progress::more) {
+  }
+  REQUIRE_FALSE(rewrite.reject().has_value());
+  const Bytes packed = rewrite.take();
+  RecordReader reader{BatchView(packed)};
+  for (const Bytes& value : values) {
+    const Record record = reader.next().value().value();
+    CHECK(std::cmp_equal(record.timestamp, value.size() / 2));
+    CHECK(std::ranges::equal(record.value.bytes, value));
+  }
+  CHECK_FALSE(reader.next().value().has_value());
 }
 
 TEST_CASE("a rewrite goes in slices") {

@@ -11,6 +11,7 @@ namespace highwater::records {
 namespace {
 
 constexpr std::size_t first_buffer = std::size_t{16} << 10;
+constexpr std::size_t large_buffer = std::size_t{1} << 20;
 
 RecordError from_codec(compress::CompressError error) {
   switch (error) {
@@ -97,7 +98,16 @@ Result<std::size_t, RecordError> RecordReader::fill(std::size_t wanted) {
       if (begin_ != end_) std::memmove(buffer_.data(), buffer_.data() + begin_, end_ - begin_);
       end_ -= begin_;
       begin_ = 0;
-      if (end_ > buffer_.size() / 2 || buffer_.empty()) buffer_.resize(std::max(first_buffer, buffer_.size() * 2));
+      if (end_ >= large_buffer) {
+        // Doubling would hold a large record up to three times. Reserved pages take no memory until they are written.
+        if (buffer_.capacity() < wanted + large_buffer) {
+          buffer_.resize(end_);
+          buffer_.reserve(std::max(wanted + large_buffer, 2 * buffer_.capacity()));
+        }
+        buffer_.resize(std::max(buffer_.size(), end_ + large_buffer));
+      } else if (end_ > buffer_.size() / 2 || buffer_.empty()) {
+        buffer_.resize(std::max(first_buffer, buffer_.size() * 2));
+      }
     }
     const auto got = inflate_->read({buffer_.data() + end_, buffer_.size() - end_});
     if (!got) return std::unexpected(from_codec(got.error()));
