@@ -1,6 +1,9 @@
 #include "broker/server/network/connection.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "broker/engine/replication/partition/fetch_memory.h"
@@ -31,6 +34,14 @@ bool follow_directory(Peer& peer, Instant now) {
 io::SendBuffer* send_buffer_of(io::Socket& socket) {
   auto* const encrypted = dynamic_cast<io::tls::TlsSocket*>(&socket);
   return dynamic_cast<io::SendBuffer*>(encrypted != nullptr ? &encrypted->transport() : &socket);
+}
+
+std::string text_of_wait(const RequestMemory& memory, bool is_count) {
+  if (is_count) return "its requests had to wait, because the node had reached queued.max.requests";
+  return fmt::format(
+      "its requests had to wait for memory; each core has {} KiB for requests, from the node's memory budget or from "
+      "queued.max.request.bytes if that is set",
+      memory.request_use().limit >> 10);
 }
 
 }  // namespace
@@ -76,12 +87,11 @@ io::Task<void> Connection::run() {
     if (!may_read()) {
       const bool is_limited = !muted_ && (!memory_allows() || room_.memory.requests_full());
       const Instant warn_at = is_limited ? room_.reactor.now() + activity::slow_request_time : Instant::never();
-      const char* const limit = room_.memory.requests_full() ? "queued.max.requests" : "queued.max.request.bytes";
+      const bool is_count = room_.memory.requests_full();
       auto [promise, room_made] = room_.reactor.make_future<io::Done>();
       room_made_ = std::move(promise);
       co_await std::move(room_made);
-      if (usage_ != nullptr && room_.reactor.now() >= warn_at)
-        warn_of_limit(std::string("its requests had to wait, because the node had reached ") + limit);
+      if (usage_ != nullptr && room_.reactor.now() >= warn_at) warn_of_limit(text_of_wait(room_.memory, is_count));
       // The time in which the connection was not read is not the peer's.
       if (frames_.frame_begun()) frame_begun_ = room_.reactor.now();
       continue;
