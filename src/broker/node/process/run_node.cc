@@ -38,6 +38,7 @@
 #include "common/io/linux/resource_limits.h"
 #include "common/io/linux/volume_calls.h"
 #include "common/io/linux/volume_table.h"
+#include "common/machines/configs/values.h"
 #include "common/program/daemon/descriptor_limit.h"
 #include "common/program/daemon/signals.h"
 #include "common/program/daemon/supervisor.h"
@@ -47,6 +48,19 @@ namespace {
 
 Instant precise_now() {
   return {std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
+}
+
+// The rule is in docs/cluster/memory.md, under Limits.
+void warn_of_large_batches(const configs::BrokerSettings& settings, std::int64_t memory_bytes, std::size_t cores,
+                           const Logger& logger) {
+  const std::int64_t allowed =
+      configs::ConfigReader(configs::Scope::broker, settings.text).integer("message.max.bytes");
+  const std::int64_t safe = memory_bytes / (16 * static_cast<std::int64_t>(cores));
+  if (!settings.text.contains("message.max.bytes") || allowed <= safe) return;
+  logger.warn(
+      "message.max.bytes is {}, but with {} MiB of memory and {} core(s), concurrent batches above {} bytes can "
+      "exhaust the node's memory. Lower it, or give the node more memory.",
+      allowed, memory_bytes >> 20, cores, safe);
 }
 
 // Which nodes make directories that are empty ready by themselves; others fail and say how it is done.
@@ -345,6 +359,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   fit_memory_budgets(config.settings, {.cpus = limits.cpus, .memory_bytes = memory_bytes}, (*cores)->size());
   if (limits.memory_bytes)
     logger.info("The default memory budgets are derived from the cgroup's limit of {} MiB", *limits.memory_bytes >> 20);
+  warn_of_large_batches(config.settings, memory_bytes, (*cores)->size(), logger);
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr,

@@ -1,5 +1,6 @@
 """Slow consumers, waiting writes, large batches and long responses fill a node's memory budgets without disturbing any client."""
 
+import gzip
 import select
 import signal
 import socket
@@ -21,12 +22,18 @@ from tests.harness.paths import BINARY
 from tests.harness.security.certificates import Authority
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import Connection, record_batch, string
+from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch, string
 from tests.harness.wire.sasl_client import SaslConnection
 from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
 MIB = 1 << 20
 BATCH = record_batch([b"v" * 50_000])
+MESSAGE_TOO_LARGE = 10
+
+
+def gzipped(batch):
+    tail = struct.pack(">h", 1) + batch[23:61] + gzip.compress(batch[61:])
+    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
 
 
 class MemoryPressure(NodeTest):
@@ -68,6 +75,32 @@ class MemoryPressure(NodeTest):
         sizes = self.read_slowly(partitions=100)  # reads below 64 KiB are copied
         self.assertGreater(min(sizes), len(BATCH))
         self.assertLess(sizes[-1], sizes[0] / 2)
+
+    def write_one(self, node, batch):
+        """The error code."""
+        with Connection(node.port) as client:
+            self.assertEqual(client.create_topic("large", 1), 0)
+            until(PATIENCE, "the partition", lambda: end_offsets(client, "large", 1))
+            return client.produce_batch("large", 0, batch)[0]
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_recompression_stops_at_the_largest_batch(self):
+        node = self.limited_node({"compression.type": "uncompressed"})
+        self.assertEqual(self.write_one(node, gzipped(record_batch([bytes(130 * MIB)]))), MESSAGE_TOO_LARGE)
+        self.assert_within_limit(node)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_recompression_accepts_a_record_that_is_larger_than_the_memory(self):
+        node = self.limited_node({"compression.type": "lz4"})
+        self.assertEqual(self.write_one(node, gzipped(record_batch([bytes(130 * MIB)]))), 0)
+        self.assert_within_limit(node)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_a_batch_above_the_share_leaves_the_tail_once_it_is_written(self):
+        node = self.limited_node({"message.max.bytes": 20 * MIB})
+        self.assertEqual(self.write_one(node, record_batch([bytes(16 * MIB)])), 0)
+        self.assertLess(Scrape(self.http).sum("highwater_memory_used_bytes", part="tails"), 8 * MIB)
+        self.assertIn(f"batches above {8 * MIB} bytes", node.process.output)
 
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_a_start_does_not_hold_a_batch_of_each_log_at_once(self):

@@ -72,6 +72,8 @@ Tail::~Tail() { clear(); }
 void Tail::written_up_to(Offset end) {
   written_ = end;
   if (!listed_ && !chunks_.empty()) memory_.make_newest(*this);
+  // Unwritten batches may have exceeded the limit, and no further append may come.
+  if (memory_.used_ > memory_.limit_) memory_.appended(*this);
 }
 
 Tail::Place Tail::append(ByteView batch, Offset base, Offset last) {
