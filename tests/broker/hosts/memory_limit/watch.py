@@ -50,7 +50,8 @@ def leaderships(connection: Connection) -> dict[Partition, Leadership]:
 class Watch:
     """A context manager. `check` and the exit raise AssertionError if a node has ended or a leader was deposed.
 
-    Outside `restart`, every partition is led by its first replica. So only the partitions of the restarting node may get a new epoch."""
+    Outside `restart`, every partition is led by its first replica. So only the partitions of the restarting node may get a new leader.
+    The others may get one new epoch, when the controller removes the restarted replica from their ISR."""
 
     def __init__(self, cluster: LimitedCluster) -> None:
         self.cluster, self.ledger = cluster, Ledger()
@@ -100,7 +101,9 @@ class Watch:
                 before = self.partitions.setdefault(partition, now)
                 if now.epoch > before.epoch:
                     self.partitions[partition] = now
-                    if now.replicas[0] != self.restarting:
+                    # Losing a leadership and getting it back takes two epochs.
+                    is_renewal = self.restarting is not None and (now.leader, now.epoch) == (before.leader, before.epoch + 1)
+                    if now.replicas[0] != self.restarting and not is_renewal:
                         self.problems.append(f"node {before.leader} was deposed as the leader of {partition[0]}-{partition[1]}")
         return found
 
