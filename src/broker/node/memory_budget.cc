@@ -1,8 +1,16 @@
 #include "broker/node/memory_budget.h"
 
+#include <algorithm>
+
 #include "broker/server/network/request_memory.h"
 
 namespace highwater::node {
+
+std::size_t cleaner_record_budget(const configs::BrokerSettings& settings, std::size_t passes) {
+  // Ordinary records are compacted under any limit.
+  constexpr std::size_t least = std::size_t{16} << 20;
+  return std::max(static_cast<std::size_t>(settings.network.queued_max_response_bytes) / passes, least);
+}
 
 MemoryBudget core_memory_budget(const configs::BrokerSettings& settings, std::size_t cores) {
   const configs::NetworkSettings& network = settings.network;

@@ -18,6 +18,9 @@ struct MemoryBudget {
   std::size_t indexes = 0;  // of inactive segments
 };
 
+// For the decompressed record that each of `passes` compactions holds.
+std::size_t cleaner_record_budget(const configs::BrokerSettings& settings, std::size_t passes);
+
 MemoryBudget core_memory_budget(const configs::BrokerSettings& settings, std::size_t cores);
 
 }  // namespace highwater::node

@@ -10,6 +10,7 @@
 #include "broker/node/access_control.h"
 #include "broker/node/compaction_settings.h"
 #include "broker/node/cordon_reporter.h"
+#include "broker/node/memory_budget.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/stored_topic.h"
 #include "common/machines/configs/values.h"
@@ -169,7 +170,9 @@ void PartitionFeed::take_defaults(const metadata::MetadataImage& image) {
   deps_.host.leader_throttle().set_rate(rate_of("leader.replication.throttled.rate"));
   deps_.host.follower_throttle().set_rate(rate_of("follower.replication.throttled.rate"));
   deps_.host.move_throttle().set_rate(rate_of("replica.alter.log.dirs.io.max.bytes.per.second"));
-  deps_.host.set_compaction(compaction_settings(values, deps_.cores.count()));
+  engine::CompactionSettings compaction = compaction_settings(values, deps_.cores.count());
+  compaction.record_bytes_max = cleaner_record_budget(deps_.settings, compaction.passes);
+  deps_.host.set_compaction(compaction);
   auto defaults = configs::topic_defaults(values);
   if (defaults) {
     defaults_ = *defaults;

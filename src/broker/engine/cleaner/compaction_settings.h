@@ -16,6 +16,7 @@ struct CompactionSettings {
   std::uint64_t table_bytes = std::uint64_t{128} << 20;  // for the keys of one pass
   double load_factor = 0.9;                              // log.cleaner.io.buffer.load.factor
   std::optional<double> bytes_per_second;                // of one pass; nothing: no limit
+  std::size_t record_bytes_max = SIZE_MAX;               // of the one decompressed record that a pass holds
 };
 
 }  // namespace highwater::engine

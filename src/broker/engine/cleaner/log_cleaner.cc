@@ -229,7 +229,7 @@ io::Task<void> LogCleaner::compact(Choice choice) {
       budget == nullptr ? 0 : std::clamp<std::int64_t>(budget->free_bytes(), 0, INT64_MAX / 2);
   {
     const log::NewestOffsets::Limits table{settings_.table_bytes, settings_.load_factor};
-    CompactionPass pass = partition.store().compaction_pass(*this, {choice.dirty, table});
+    CompactionPass pass = partition.store().compaction_pass(*this, {choice.dirty, table, settings_.record_bytes_max});
     CompactionPass::Report report = co_await pass.run();
     if (std::exchange(lacks_space_, false)) {
       report.end = CompactionPass::End::no_room;
@@ -265,7 +265,13 @@ io::Task<void> LogCleaner::record_result(Partition& partition, Offset begin, Com
       co_return;
     case CompactionPass::End::over_limit:
       over_limit_[partition.identity().id] = {report.record_bytes_max, reactor_.now() + over_limit_pause};
-      logger_.warn("The log {} is not compacted until the record size limit is raised: {}", name, report.trouble);
+      if (std::cmp_less(settings_.record_bytes_max, report.record_bytes_max)) {
+        logger_.warn(
+            "The log {} is not compacted until this node has more memory: a record decompresses to more than {} bytes",
+            name, settings_.record_bytes_max);
+      } else {
+        logger_.warn("The log {} is not compacted until the record size limit is raised: {}", name, report.trouble);
+      }
       co_return;
     case CompactionPass::End::no_room:
       logger_.warn("Cleaning of log {} ran out of disk space and will be retried", name);

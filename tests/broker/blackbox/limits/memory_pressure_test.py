@@ -23,6 +23,7 @@ from tests.harness.security.certificates import Authority
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch, string
+from tests.harness.wire.keyed_records import Record, batch_of
 from tests.harness.wire.sasl_client import SaslConnection
 from tests.harness.wire.wide_topics import end_offsets, write_to_all
 
@@ -94,6 +95,16 @@ class MemoryPressure(NodeTest):
         node = self.limited_node({"compression.type": "lz4"})
         self.assertEqual(self.write_one(node, gzipped(record_batch([bytes(130 * MIB)]))), 0)
         self.assert_within_limit(node)
+
+    @unittest.skipUnless(is_available(), "needs root and loop devices")
+    def test_compaction_does_not_decompress_a_record_that_is_larger_than_the_memory(self):
+        node = self.limited_node({"log.cleanup.policy": "compact", "log.cleaner.backoff.ms": 20, "log.roll.ms": 1000})
+        self.assertEqual(self.write_one(node, gzipped(batch_of([Record(b"key", bytes(130 * MIB), 1_700_000_000_000)]))), 0)
+        with Connection(node.port) as client:
+            self.assertEqual(client.produce_batch("large", 0, batch_of([Record(b"key", b"closes the segment", 1_700_000_002_000)]))[0], 0)
+        until(PATIENCE, "a pass", lambda: "cleaned log" in node.process.output or "is not compacted" in node.process.output)
+        self.assert_within_limit(node)
+        self.assertIn("large-0 is not compacted until this node has more memory", node.process.output)
 
     @unittest.skipUnless(is_available(), "needs root and loop devices")
     def test_a_batch_above_the_share_leaves_the_tail_once_it_is_written(self):

@@ -233,7 +233,7 @@ io::Task<CompactionPass::Report> CompactionPass::run() {
   work_->terms = {terms_.dirty.begin, terms_.dirty.end, state_.settings.delete_retention_ms, reactor_.wall_now(),
                   reactor_.expiry_now()};
   report_.record_bytes_max = state_.settings.max_decompressed_message_bytes;
-  work_->terms.record_bytes_max = static_cast<std::size_t>(report_.record_bytes_max);
+  work_->terms.record_bytes_max = std::min(static_cast<std::size_t>(report_.record_bytes_max), terms_.record_bytes_max);
   work_->log_start = state_.start();
   work_->limits = terms_.table;
   work_->keys_max = static_cast<std::uint64_t>(terms_.dirty.end - terms_.dirty.begin);

@@ -43,7 +43,7 @@ class CompactionPass {
     no_room,     // on the disk, or for another open file
     damaged,     // the log holds what no pass can get by
     unreadable,  // a read failed, which the next one need not
-    over_limit,  // a record exceeds max.decompressed.message.bytes
+    over_limit,  // a record exceeds max.decompressed.message.bytes or Terms::record_bytes_max
     fenced,
   };
   struct Report {
@@ -60,6 +60,7 @@ class CompactionPass {
   struct Terms {
     log::DirtyPart dirty;
     log::NewestOffsets::Limits table;
+    std::size_t record_bytes_max = SIZE_MAX;  // what the memory allows
   };
 
   struct Deps {
