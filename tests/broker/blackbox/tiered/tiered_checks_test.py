@@ -264,7 +264,7 @@ class WithOlderState(OneNodeTest):
     def test_without_the_metadata_topic_nothing_is_healthy_or_equal(self) -> None:
         self.start(REMOTE_ONLY, {"rlmm.config.remote.log.metadata.topic.replication.factor": 3})
         self.write(8)
-        self.assertEqual(run("status", "-b", self.node.bootstrap).returncode, 2)
+        until(PATIENCE, "the report of the closed segment", lambda: run("status", "-b", self.node.bootstrap).returncode == 2)
         done = tiered(self.node, "verify")
         self.assertEqual(done.returncode, 1)
         self.assertIn(f"nothing can be uploaded, because {METADATA} does not exist", done.stdout)
