@@ -24,7 +24,7 @@ function(highwater_schemas)
     VERBATIM)
   add_custom_target(generated DEPENDS ${stamp})
 
-  foreach(part common/protocol/messages:MESSAGE common/protocol/api:API cli/formats:SHAPE golden:GOLDEN)
+  foreach(part common/protocol/messages:MESSAGE common/protocol/api:API toolkit/formats:SHAPE golden:GOLDEN)
     string(REPLACE ":" ";" part ${part})
     list(GET part 0 folder)
     list(GET part 1 name)

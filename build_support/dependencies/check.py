@@ -69,7 +69,16 @@ def cycle(title: str, graph: Lists) -> Iterator[str]:
         yield f"{title} depend on each other: {' -> '.join(reversed(error.args[1]))}"
 
 
+def layer_errors(declared: Declarations) -> Iterator[str]:
+    """Only `cli` uses the broker, and nothing uses `cli`, so no service is built from either."""
+    for name, lists in declared.components.items():
+        for used in lists["USES"]:
+            if used == "cli" or used == "broker" and name != "cli":
+                yield f"{declared_in(name)}: {name} may not use {used}; move what they share to toolkit or common"
+
+
 def declaration_errors(declared: Declarations) -> Iterator[str]:
+    yield from layer_errors(declared)
     yield from cycle("components", {name: lists["USES"] for name, lists in declared.components.items()})
     yield from cycle("modules", {name: lists["DEPS"] for name, lists in declared.modules.items()})
     for module, lists in declared.modules.items():

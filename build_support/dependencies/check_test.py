@@ -72,6 +72,12 @@ class Declarations(unittest.TestCase):
                                  ("client USES=common", "client USES=common,sql", "client -> sql -> client")):
             self.assertIn(reason, check(declarations=DECLARATIONS.replace(old, new)))
 
+    def test_a_service_uses_neither_cli_nor_broker(self):
+        for used in ("cli", "broker"):
+            declared = DECLARATIONS.replace("sql USES=", f"sql USES={used},")
+            self.assertIn(f"src/sql/CMakeLists.txt: sql may not use {used};", check(declarations=declared))
+        self.assertEqual(check(declarations=DECLARATIONS.replace("cli USES=", "cli USES=broker,")), "")
+
 
 if __name__ == "__main__":
     unittest.main()

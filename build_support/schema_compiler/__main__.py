@@ -48,7 +48,7 @@ def outputs(messages: list[Message]) -> dict[str, str]:
     files["common/protocol/api/api_table.cc"] = cpp_api.table_source(messages)
     for index, group in enumerate(cpp_files.groups(messages)):
         files[f"golden/fill_{index:02}.cc"] = cpp_fill.source(index, group)
-    files["cli/formats/shapes.cc"] = cpp_shapes.source(messages)
+    files["toolkit/formats/shapes.cc"] = cpp_shapes.source(messages)
     files["golden/registry.cc"] = cpp_fill.registry(len(cpp_files.groups(messages)))
     return files
 

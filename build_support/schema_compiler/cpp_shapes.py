@@ -16,7 +16,7 @@ def source(messages: list[Message]) -> str:
     out.add(NOTICE)
     out.add("#include <array>")
     out.add("")
-    out.add('#include "cli/formats/shapes.h"')
+    out.add('#include "toolkit/formats/shapes.h"')
     out.add("")
     out.add("namespace highwater::tools {")
     out.add("namespace {")

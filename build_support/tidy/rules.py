@@ -10,10 +10,10 @@ HEAVY_HEADERS = {
     "chrono", "iostream", "sstream", "regex", "filesystem", "thread", "random", "fmt/format.h",
 }
 # The contract headers of io carry move-only callbacks; nobody else's header pays for <functional>.
-SERVICES = tuple(f"src/{folder}/" for folder in ("apply", "cli/schema_records", "cli/service_client", "connect", "console", "mirror", "registry",
+SERVICES = tuple(f"src/{folder}/" for folder in ("apply", "cli/schema_records", "connect", "console", "mirror", "registry", "toolkit/service_client",
                                                  "rest", "serde/datetime", "service", "sql"))
 FUNCTIONAL_ALLOWED = ("src/broker/engine/", "src/broker/recovery/", "src/broker/machines/group/", "src/common/io/", "src/client/", "src/common/http/",
-                      "src/cli/usage/", "src/common/object_store/", "src/serde/", "src/streams/", *SERVICES)
+                      "src/toolkit/usage/", "src/common/object_store/", "src/serde/", "src/streams/", *SERVICES)
 
 
 @dataclass
@@ -47,8 +47,8 @@ def each_code_line(source, pattern):
 
 # -- what hides time, chance and threads -----------------------------------------------------------------------------
 
-OUTSIDE_WORLD = ("src/common/io/linux/", "src/broker/node/format", "src/broker/node/process", "src/broker/node/scripts", "src/cli/", "sim/runner/",
-                 "bench/", "tests/", "src/common/program/", "src/common/http/", "src/streams/runtime/", *SERVICES)
+OUTSIDE_WORLD = ("src/common/io/linux/", "src/broker/node/format", "src/broker/node/process", "src/broker/node/scripts", "src/cli/", "src/toolkit/",
+                 "sim/runner/", "bench/", "tests/", "src/common/program/", "src/common/http/", "src/streams/runtime/", *SERVICES)
 
 
 def outside_world(source):
@@ -86,7 +86,7 @@ def coroutine_shape(source):
     if not is_cpp(source) or source.path.startswith(("tests/common/toolchain/", "src/common/foundation/base/try.h")):
         return
     driver = ("src/common/io/", "src/common/link/", "src/common/auth/", "src/common/http/", "src/broker/auth/", "src/broker/engine/",
-              "src/broker/recovery/", "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "sim/", "bench/", "tests/", *SERVICES)
+              "src/broker/recovery/", "src/broker/server/", "src/broker/node/", "src/client/", "src/cli/", "src/toolkit/", "sim/", "bench/", "tests/", *SERVICES)
     for match in re.finditer(r"\bco_(?:await|return|yield)\b[^;]*;", source.code):
         line = source.code.count("\n", 0, match.start()) + 1
         statement = match.group(0)

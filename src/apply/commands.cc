@@ -11,13 +11,13 @@
 #include "apply/cluster/plan.h"
 #include "apply/file/state_reader.h"
 #include "apply/file/state_writer.h"
-#include "cli/commands/remedy.h"
-#include "cli/framework/question.h"
-#include "cli/service_client/confirmation.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/framework/question.h"
+#include "toolkit/service_client/confirmation.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::services {
 namespace {

@@ -1,103 +1,82 @@
-highwater_component(cli USES common client broker serde
-  EXPORTS cli/activity cli/commands cli/comparison cli/formats cli/framework cli/queries cli/service_client cli/usage cli/usage/admin cli/usage/map
-    cli/verify)
+highwater_component(cli USES common client broker serde toolkit)
 
-highwater_compile_together(cli_shared cli/commands cli/comparison cli/formats cli/kafka/console_consumer cli/kafka/console_producer
+highwater_compile_together(cli_shared cli/commands cli/kafka/console_consumer cli/kafka/console_producer
   cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/record_io cli/verify)
-highwater_compile_together(cli_framework cli/framework cli/queries)
-highwater_compile_together(cli_service_calls cli/activity cli/service_client cli/usage cli/usage/admin)
 highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/grow cli/kafka/* cli/status)
 highwater_compile_together(cli_diagnosis cli/debug cli/top)
 highwater_compile_together(cli_recovery cli/restore cli/tiered)
 
-highwater_module(cli/framework COLD NO_EXCEPTIONS PARSER
-  DEPS client/admin client/cluster common/auth/providers common/io common/io/linux common/link common/protocol/api)
-highwater_module(cli/formats NO_EXCEPTIONS
-  DEPS cli/framework common/foundation/crypto common/foundation/wire common/machines/configs common/protocol/api common/protocol/messages
-    common/protocol/records
-  GENERATED ${SCHEMA_SHAPE_SOURCES})
-highwater_module(cli/kafka/acls ADMIN NO_EXCEPTIONS DEPS cli/formats cli/framework client/admin client/rights)
-highwater_module(cli/queries COLD NO_EXCEPTIONS DEPS cli/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
-highwater_module(cli/kafka/broker_api_versions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin common/protocol/api)
-highwater_module(cli/kafka/client_metrics ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/cluster ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/broker_api_versions client/admin)
+highwater_module(cli/kafka/acls ADMIN NO_EXCEPTIONS DEPS toolkit/formats toolkit/framework client/admin client/rights)
+highwater_module(cli/kafka/broker_api_versions ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin common/protocol/api)
+highwater_module(cli/kafka/client_metrics ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries)
+highwater_module(cli/kafka/cluster ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/broker_api_versions client/admin)
 highwater_module(cli/kafka/configs ADMIN NO_EXCEPTIONS
-  DEPS cli/framework cli/queries client/admin common/foundation/crypto common/io/linux common/machines/configs common/protocol/api)
-highwater_module(cli/record_io NO_EXCEPTIONS DEPS cli/framework cli/queries client/consumer client/producer common/io common/io/linux
+  DEPS toolkit/framework toolkit/queries client/admin common/foundation/crypto common/io/linux common/machines/configs common/protocol/api)
+highwater_module(cli/record_io NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/consumer client/producer common/io common/io/linux
   common/protocol/records)
 highwater_module(cli/kafka/console_consumer NO_EXCEPTIONS
-  DEPS cli/formats cli/framework cli/record_io client/consumer common/machines/configs)
-highwater_module(cli/kafka/console_producer NO_EXCEPTIONS DEPS cli/framework cli/record_io client/producer)
-highwater_module(cli/kafka/console_share_consumer NO_EXCEPTIONS DEPS cli/framework cli/kafka/console_consumer cli/record_io client/share)
-highwater_module(cli/kafka/consumer_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries common/machines/configs)
-highwater_module(cli/kafka/consumer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
+  DEPS toolkit/formats toolkit/framework cli/record_io client/consumer common/machines/configs)
+highwater_module(cli/kafka/console_producer NO_EXCEPTIONS DEPS toolkit/framework cli/record_io client/producer)
+highwater_module(cli/kafka/console_share_consumer NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/console_consumer cli/record_io client/share)
+highwater_module(cli/kafka/consumer_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries common/machines/configs)
+highwater_module(cli/kafka/consumer_perf_test NO_EXCEPTIONS DEPS toolkit/framework cli/record_io)
 highwater_module(cli/kafka/delegation_tokens ADMIN NO_EXCEPTIONS
-  DEPS cli/framework client/admin common/foundation/crypto common/machines/configs)
-highwater_module(cli/kafka/delete_records ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/dump_log NO_EXCEPTIONS DEPS cli/formats cli/framework common/foundation/crypto common/protocol/records)
-highwater_module(cli/kafka/e2e_latency NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io)
-highwater_module(cli/kafka/features ADMIN NO_EXCEPTIONS DEPS cli/framework client/admin common/machines/metadata)
-highwater_module(cli/kafka/get_offsets ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries common/protocol/api)
-highwater_module(cli/kafka/groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries)
-highwater_module(cli/kafka/leader_election ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/log_dirs ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/metadata_quorum ADMIN NO_EXCEPTIONS DEPS cli/framework client/admin)
+  DEPS toolkit/framework client/admin common/foundation/crypto common/machines/configs)
+highwater_module(cli/kafka/delete_records ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries)
+highwater_module(cli/kafka/dump_log NO_EXCEPTIONS DEPS toolkit/formats toolkit/framework common/foundation/crypto common/protocol/records)
+highwater_module(cli/kafka/e2e_latency NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries cli/record_io)
+highwater_module(cli/kafka/features ADMIN NO_EXCEPTIONS DEPS toolkit/framework client/admin common/machines/metadata)
+highwater_module(cli/kafka/get_offsets ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries common/protocol/api)
+highwater_module(cli/kafka/groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries)
+highwater_module(cli/kafka/leader_election ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin)
+highwater_module(cli/kafka/log_dirs ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin)
+highwater_module(cli/kafka/metadata_quorum ADMIN NO_EXCEPTIONS DEPS toolkit/framework client/admin)
 highwater_module(cli/kafka/metadata_shell COLD NO_EXCEPTIONS
-  DEPS cli/formats cli/framework common/machines/configs common/machines/metadata common/protocol/records LIBRARIES PkgConfig::RE2)
-highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS cli/framework cli/record_io)
-highwater_module(cli/kafka/reassign_partitions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/share_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups client/admin)
-highwater_module(cli/kafka/streams_groups ADMIN NO_EXCEPTIONS DEPS cli/framework cli/kafka/consumer_groups cli/queries client/admin)
+  DEPS toolkit/formats toolkit/framework common/machines/configs common/machines/metadata common/protocol/records LIBRARIES PkgConfig::RE2)
+highwater_module(cli/kafka/producer_perf_test NO_EXCEPTIONS DEPS toolkit/framework cli/record_io)
+highwater_module(cli/kafka/reassign_partitions ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin)
+highwater_module(cli/kafka/share_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/consumer_groups client/admin)
+highwater_module(cli/kafka/streams_groups ADMIN NO_EXCEPTIONS DEPS toolkit/framework cli/kafka/consumer_groups toolkit/queries client/admin)
 highwater_module(cli/kafka/streams_application_reset ADMIN NO_EXCEPTIONS
-  DEPS cli/framework cli/kafka/consumer_groups cli/kafka/streams_groups cli/queries)
+  DEPS toolkit/framework cli/kafka/consumer_groups cli/kafka/streams_groups toolkit/queries)
 highwater_module(cli/kafka/topics ADMIN NO_EXCEPTIONS
-  DEPS cli/framework cli/queries client/admin common/machines/configs common/protocol/api)
-highwater_module(cli/kafka/transactions ADMIN NO_EXCEPTIONS DEPS cli/framework cli/queries client/admin)
-highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
-highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS cli/framework cli/record_io)
-highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS cli/framework cli/queries cli/record_io client/share)
-highwater_module(cli/service_client ADMIN
-  DEPS cli/framework client/admin client/health common/auth/bearer common/foundation/crypto common/foundation/json common/http
-    common/http/client common/machines/sasl)
-highwater_module(cli/usage/map COLD PARSER DEPS common/foundation/json common/protocol/api)
-highwater_module(cli/usage ADMIN
-  DEPS cli/framework cli/service_client cli/usage/map client/admin client/health common/foundation/json common/foundation/regex common/http
-    common/http/client common/protocol/api common/protocol/messages)
-highwater_module(cli/usage/admin ADMIN DEPS cli/usage client/internal)
+  DEPS toolkit/framework toolkit/queries client/admin common/machines/configs common/protocol/api)
+highwater_module(cli/kafka/transactions ADMIN NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries client/admin)
+highwater_module(cli/kafka/verifiable_consumer COLD NO_EXCEPTIONS DEPS toolkit/framework cli/record_io)
+highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS toolkit/framework cli/record_io)
+highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries cli/record_io client/share)
 highwater_module(cli/commands NO_EXCEPTIONS
-  DEPS cli/formats cli/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/queries cli/record_io cli/usage cli/usage/map
+  DEPS toolkit/command toolkit/formats toolkit/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics toolkit/queries cli/record_io toolkit/usage toolkit/usage/map
     client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/foundation/json
     common/http common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api common/protocol/records
-  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile remedy target tool_address topic topic_use user_overview)
-highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework client/admin client/balance common/machines/balance)
+  ADMIN_FILES acl acl_changes blocked_readers group group_reset profile tool_address topic topic_use user_overview)
+highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/balance common/machines/balance)
 highwater_module(cli/grow ADMIN NO_EXCEPTIONS
-  DEPS cli/balance cli/commands cli/framework cli/kafka/metadata_quorum client/admin client/balance common/machines/balance
+  DEPS cli/balance toolkit/command toolkit/framework cli/kafka/metadata_quorum client/admin client/balance common/machines/balance
     common/machines/metadata common/protocol/api)
-highwater_module(cli/comparison ADMIN NO_EXCEPTIONS DEPS cli/commands cli/framework)
 highwater_module(cli/dispatch)
 highwater_module(cli/status ADMIN NO_EXCEPTIONS
-  DEPS cli/activity cli/commands cli/framework cli/usage cli/usage/map client/admin client/health common/http common/io)
-highwater_module(cli/activity ADMIN DEPS client/admin common/foundation/json common/protocol/activity common/protocol/api)
-highwater_module(cli/top ADMIN NO_EXCEPTIONS DEPS cli/activity cli/commands cli/framework common/foundation/json common/protocol/activity)
+  DEPS toolkit/activity cli/commands toolkit/command toolkit/framework toolkit/usage toolkit/usage/map client/admin client/health common/http common/io)
+highwater_module(cli/top ADMIN NO_EXCEPTIONS DEPS toolkit/activity toolkit/command toolkit/framework common/foundation/json common/protocol/activity)
 highwater_module(cli/debug ADMIN NO_EXCEPTIONS
-  DEPS cli/activity cli/commands cli/framework client/admin client/health common/foundation/compress common/foundation/json
+  DEPS toolkit/activity toolkit/command toolkit/framework client/admin client/health common/foundation/compress common/foundation/json
     common/machines/configs common/program/daemon
   LIBRARIES PkgConfig::RE2)
 highwater_module(cli/tiered ADMIN NO_EXCEPTIONS
   DEPS common/io broker/engine/log/storage broker/recovery/bucket broker/engine/remote/storage broker/machines/controller broker/machines/log
     broker/machines/restore broker/machines/tiering broker/recovery/integrity
-    broker/node/config broker/node/process cli/commands cli/comparison cli/framework cli/queries client/admin common/foundation/crypto
+    broker/node/config broker/node/process toolkit/command toolkit/comparison toolkit/framework toolkit/queries client/admin common/foundation/crypto
     broker/machines/recovery common/link common/machines/configs common/protocol/api common/protocol/messages common/protocol/records
   COLD_FILES abort_checker apache_lookup found_segments recorded_segments verify)
 highwater_module(cli/restore COLD NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/quorum/metadata_log broker/machines/coordination broker/machines/log broker/machines/restore
     broker/engine/remote/storage broker/recovery/bucket broker/recovery/integrity
-    broker/recovery/backup broker/node/config broker/node/process cli/commands cli/framework cli/queries cli/tiered client/admin
+    broker/recovery/backup broker/node/config broker/node/process cli/commands toolkit/command toolkit/framework toolkit/queries cli/tiered client/admin
     common/io common/io/linux common/foundation/crypto common/machines/configs common/machines/metadata common/protocol/api common/protocol/messages
     common/protocol/records
   TEST_DEPS common/io/sim)
 highwater_module(cli/verify NO_EXCEPTIONS
-  DEPS broker/machines/log cli/commands cli/framework cli/kafka/topics cli/queries common/link common/protocol/messages
+  DEPS toolkit/comparison toolkit/command toolkit/framework cli/kafka/topics toolkit/queries common/link common/protocol/messages
     common/protocol/records)
 highwater_module(cli/dispatch/all ADMIN NO_EXCEPTIONS
   DEPS cli/balance cli/commands cli/dispatch cli/grow cli/kafka/acls cli/kafka/broker_api_versions cli/kafka/client_metrics cli/kafka/cluster
@@ -114,7 +93,7 @@ highwater_module(cli/main ADMIN
     broker/node/format broker/node/init broker/node/process broker/node/scripts cli/dispatch
     common/machines/configs common/program/daemon common/program/launcher)
 highwater_module(cli/schema_records
-  DEPS cli/commands cli/framework cli/kafka/console_consumer cli/kafka/console_producer cli/service_client common/foundation/json
+  DEPS cli/commands toolkit/framework cli/kafka/console_consumer cli/kafka/console_producer toolkit/service_client common/foundation/json
     common/http serde/avro serde/protobuf serde/registry)
 
 file(GLOB kafka_tools RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/kafka kafka/*)

@@ -1,6 +1,6 @@
 # Services use the public headers or client/internal. The command-line tools are single-threaded and drive the modules directly.
 highwater_component(client USES common PUBLIC_HEADERS admin client maintenance runtime share_consumer types
-  EXPORTS client/internal FRIENDS cli)
+  EXPORTS client/internal FRIENDS cli toolkit)
 
 highwater_compile_together(client_records client/cluster client/consumer client/producer client/share)
 highwater_compile_together(client_administration client/admin client/balance client/health client/rights)

@@ -1,4 +1,4 @@
-highwater_component(connect USES common client serde cli service
+highwater_component(connect USES common client serde toolkit service
   EXPORTS connect/api connect/connectors/web/client connect/runtime/cluster connect/runtime/config)
 
 highwater_compile_together(connect_runtime connect/runtime/cluster connect/runtime/config connect/runtime/converters
@@ -20,7 +20,7 @@ highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json c
 highwater_module(connect/runtime/transforms
   DEPS common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
-  DEPS cli/usage/map client/internal common/auth/bearer common/auth/providers common/foundation/regex common/http connect/api
+  DEPS toolkit/usage/map client/internal common/auth/bearer common/auth/providers common/foundation/regex common/http connect/api
     connect/runtime/converters connect/runtime/transforms service/host service/topic_log
   TEST_LIBRARIES all_connectors)
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
@@ -92,9 +92,9 @@ highwater_module(connect/verify COLD
   HOT_FILES .*database elasticsearch_target iceberg_target probe record_keys survey table_route)
 highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common/http connect/api)
 highwater_module(connect/migration/command ADMIN
-  DEPS cli/framework cli/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
+  DEPS toolkit/framework toolkit/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
-  DEPS cli/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
+  DEPS toolkit/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
     connect/connectors/capture connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config
     connect/runtime/storage connect/runtime/tasks connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
@@ -112,10 +112,10 @@ highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
     serde/cdc)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
-highwater_module(connect/cli ADMIN DEPS cli/commands cli/comparison cli/service_client common/http common/program connect/api
+highwater_module(connect/cli ADMIN DEPS toolkit/command toolkit/comparison toolkit/service_client common/http common/program connect/api
   connect/migration/command serde/datetime)
 highwater_module(connect/internal_topics ADMIN
-  DEPS cli/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
+  DEPS toolkit/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 
 # For the tests that validate the configurations of real connectors.
 add_library(all_connectors STATIC)

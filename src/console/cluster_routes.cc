@@ -2,11 +2,11 @@
 #include <fmt/core.h>
 #include <highwater/maintenance.h>
 
-#include "cli/activity/summary.h"
 #include "client/internal/console.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
+#include "toolkit/activity/summary.h"
 
 namespace highwater::console {
 namespace {

@@ -4,10 +4,10 @@
 #include <functional>
 #include <utility>
 
-#include "cli/service_client/endpoint.h"
 #include "common/http/url.h"
 #include "common/io/linux/wait.h"
 #include "console/api.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::console {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/service_client/connect_clusters.h"
 #include "common/foundation/base/mutex.h"
+#include "toolkit/service_client/connect_clusters.h"
 
 namespace highwater::console {
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "cli/usage/admin/survey.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::console {
 namespace {

@@ -1,4 +1,4 @@
-highwater_component(mirror USES common client serde cli service connect)
+highwater_component(mirror USES common client serde toolkit service connect)
 
 highwater_compile_together(mirror_copy mirror/clusters mirror/connector mirror/copier mirror/inventory mirror/machine
   mirror/mirror_maker/connectors)
@@ -8,7 +8,7 @@ highwater_module(mirror/clusters COLD DEPS client/internal common/auth/providers
   common/io/linux common/protocol/api connect/api)
 highwater_module(mirror/inventory COLD DEPS common/foundation/crypto common/foundation/json mirror/clusters)
 highwater_module(mirror/cli ADMIN
-  DEPS cli/commands cli/comparison cli/framework cli/queries cli/service_client cli/verify client/internal common/auth/bearer common/http common/io/linux
+  DEPS toolkit/command toolkit/comparison toolkit/framework toolkit/queries toolkit/service_client client/internal common/auth/bearer common/http common/io/linux
     common/io/tls common/link common/machines/sasl common/program common/protocol/api common/protocol/messages common/protocol/records connect/api
     mirror/clusters mirror/inventory mirror/machine serde/datetime
   COLD_FILES partition_comparison partition_reader)

@@ -1,4 +1,4 @@
-highwater_component(sql USES common client serde cli streams service EXPORTS sql/expression sql/functions sql/syntax sql/types)
+highwater_component(sql USES common client serde toolkit streams service EXPORTS sql/expression sql/functions sql/syntax sql/types)
 
 highwater_compile_together(sql_values sql/expression sql/functions sql/types)
 highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull)
@@ -33,7 +33,7 @@ highwater_module(sql/runtime
   COLD_FILES answer_watch capture_sample catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
     settings source_routes spill_file staged_rows)
 highwater_module(sql/server COLD
-  DEPS cli/usage/admin cli/usage/map
+  DEPS toolkit/usage/admin toolkit/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
     serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/operators
@@ -45,7 +45,7 @@ highwater_module(sql/testing ADMIN
   LIBRARIES PkgConfig::RE2
   TEST_DEPS sql/expression sql/functions sql/types)
 highwater_module(sql/shell ADMIN
-  DEPS cli/service_client common/foundation/json common/http common/io/linux serde/datetime sql/syntax sql/testing
+  DEPS toolkit/service_client common/foundation/json common/http common/io/linux serde/datetime sql/syntax sql/testing
   LIBRARIES PkgConfig::EDIT
   COLD_FILES result_printer table_text)
 

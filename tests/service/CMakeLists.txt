@@ -2,7 +2,7 @@ highwater_test_program(topic_log_api SOURCES blackbox/topic_log_api.cc DEPS serv
 
 # A small service that exercises the host.
 add_library(sample_service STATIC blackbox/sample_service.cc)
-target_link_libraries(sample_service PUBLIC service_host cli_service_client)
+target_link_libraries(sample_service PUBLIC service_host toolkit_service_client)
 highwater_optimize(sample_service TEST)
 block()
   set(highwater_component sample)

@@ -5,14 +5,14 @@
 
 #include "apply/cluster/export.h"
 #include "apply/cluster/plan.h"
-#include "cli/service_client/connector_status.h"
-#include "cli/usage/admin/survey.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/regex/regex.h"
 #include "common/http/message.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
+#include "toolkit/service_client/connector_status.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::declared {
 namespace {

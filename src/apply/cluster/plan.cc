@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "cli/usage/admin/survey.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::declared {
 namespace {

@@ -15,7 +15,7 @@
 #include "apply/file/findings.h"
 #include "apply/file/secrets.h"
 #include "apply/file/state.h"
-#include "cli/usage/map/use_map.h"
+#include "toolkit/usage/map/use_map.h"
 
 namespace highwater::declared {
 

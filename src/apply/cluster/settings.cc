@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <cctype>
 
-#include "cli/queries/setting_risks.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/lineage.h"
 #include "common/protocol/api/mirror.h"
+#include "toolkit/queries/setting_risks.h"
 
 namespace highwater::declared {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <type_traits>
 
-#include "cli/service_client/connect_endpoints.h"
-#include "cli/usage/survey.h"
+#include "toolkit/service_client/connect_endpoints.h"
+#include "toolkit/usage/survey.h"
 
 namespace highwater::declared {
 

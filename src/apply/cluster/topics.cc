@@ -7,11 +7,11 @@
 #include "apply/cluster/plan.h"
 #include "apply/cluster/settings.h"
 #include "apply/cluster/topic_use.h"
-#include "cli/usage/admin/survey.h"
 #include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/api/service_topics.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::declared {
 namespace {

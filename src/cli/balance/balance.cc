@@ -8,14 +8,14 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/balance/cancel.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "client/admin/configs.h"
 #include "client/admin/nodes.h"
 #include "client/balance/execution.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

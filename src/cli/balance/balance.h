@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
-#include "cli/framework/session.h"
 #include "common/machines/balance/planner.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/framework/console.h"
 #include "client/balance/running_moves.h"
 #include "client/balance/throttles.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 

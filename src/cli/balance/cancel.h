@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "cli/commands/target.h"
 #include "common/foundation/base/ids.h"
+#include "toolkit/command/target.h"
 
 namespace highwater::tools {
 

@@ -6,15 +6,15 @@
 
 #include "cli/commands/acl_changes.h"
 #include "cli/commands/cli.h"
-#include "cli/commands/target.h"
 #include "cli/commands/user_overview.h"
-#include "cli/formats/acl_names.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/usage/survey.h"
 #include "client/rights/questions.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/command/target.h"
+#include "toolkit/formats/acl_names.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/usage/survey.h"
 
 namespace highwater::tools {
 namespace {

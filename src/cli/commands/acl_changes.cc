@@ -6,14 +6,14 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/console.h"
-#include "cli/framework/question.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/acls/acls.h"
 #include "cli/kafka/acls/wanted_acls.h"
 #include "client/rights/questions.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/question.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "cli/commands/target.h"
+#include "toolkit/command/target.h"
 
 namespace highwater::tools {
 

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cli/framework/console.h"
 #include "client/health/open_transactions.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

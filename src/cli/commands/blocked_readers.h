@@ -3,7 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "cli/queries/catalog.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 

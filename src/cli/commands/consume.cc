@@ -10,13 +10,8 @@
 
 #include "cli/commands/cli.h"
 #include "cli/commands/key_separator.h"
-#include "cli/commands/progress.h"
 #include "cli/commands/record_codec.h"
 #include "cli/commands/start_offsets.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/queries/catalog.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/tool_consumer.h"
 #include "client/consumer/topic_event.h"
@@ -25,6 +20,11 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/program/launcher/service_verbs.h"
+#include "toolkit/command/progress.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,16 +7,16 @@
 #include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
 #include "cli/commands/group_reset.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/queries/groups.h"
-#include "cli/queries/offsets.h"
 #include "client/admin/dead_letters.h"
 #include "client/admin/share_groups.h"
 #include "client/admin/streams_groups.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/queries/groups.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

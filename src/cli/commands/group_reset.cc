@@ -6,14 +6,14 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/start_offsets.h"
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/consumer_groups/group_options.h"
 #include "cli/kafka/consumer_groups/reset_offsets.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
 #include "client/admin/share_groups.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <array>
 
-#include "cli/commands/target.h"
-#include "cli/framework/question.h"
-#include "cli/queries/groups.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/question.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 

@@ -6,14 +6,8 @@
 
 #include "cli/commands/cli.h"
 #include "cli/commands/key_separator.h"
-#include "cli/commands/progress.h"
 #include "cli/commands/record_codec.h"
 #include "cli/commands/segment_messages.h"
-#include "cli/commands/target.h"
-#include "cli/formats/mapped_file.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
@@ -21,6 +15,12 @@
 #include "common/foundation/base/try.h"
 #include "common/program/launcher/service_verbs.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/command/progress.h"
+#include "toolkit/command/target.h"
+#include "toolkit/formats/mapped_file.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

@@ -11,18 +11,18 @@
 #include <system_error>
 
 #include "cli/commands/cli.h"
-#include "cli/commands/target.h"
-#include "cli/framework/cluster_choice.h"
-#include "cli/framework/console.h"
-#include "cli/framework/profile_store.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/shown.h"
 #include "client/cluster/setting_keys.h"
 #include "client/cluster/settings.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/cluster_choice.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/profile_store.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/refusal.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -5,10 +5,10 @@
 #include <optional>
 #include <set>
 
-#include "cli/framework/refusal.h"
 #include "client/producer/delivery.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/record_reader.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

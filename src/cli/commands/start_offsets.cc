@@ -10,14 +10,14 @@
 #include <string>
 #include <utility>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/times.h"
 #include "cli/record_io/tool_consumer.h"
 #include "client/consumer/list_offsets.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/times.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/session.h"
-#include "cli/queries/offsets.h"
 #include "client/consumer/consumer.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 

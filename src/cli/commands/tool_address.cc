@@ -8,10 +8,10 @@
 #include <system_error>
 #include <vector>
 
-#include "cli/commands/target.h"
-#include "cli/framework/cluster_choice.h"
-#include "cli/framework/profile_store.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/cluster_choice.h"
+#include "toolkit/framework/profile_store.h"
 
 namespace highwater::tools {
 namespace {

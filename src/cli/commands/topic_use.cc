@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/usage/cluster_survey.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/usage/cluster_survey.h"
 
 namespace highwater::tools {
 

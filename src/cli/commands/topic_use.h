@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/commands/target.h"
-#include "cli/usage/survey.h"
+#include "toolkit/command/target.h"
+#include "toolkit/usage/survey.h"
 
 namespace highwater::tools {
 

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "cli/commands/topic_use.h"
-#include "cli/formats/acl_names.h"
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/usage/cluster_survey.h"
 #include "client/rights/questions.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/formats/acl_names.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/usage/cluster_survey.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,8 +1,8 @@
 // `highwater acl explain --user NAME`: all that a user may do and owns.
 #pragma once
 
-#include "cli/commands/target.h"
 #include "client/rights/explanation.h"
+#include "toolkit/command/target.h"
 
 namespace highwater::tools {
 

@@ -10,7 +10,6 @@
 #include <memory>
 #include <utility>
 
-#include "cli/activity/summary.h"
 #include "client/admin/configs.h"
 #include "client/admin/diagnostics.h"
 #include "client/admin/live_view.h"
@@ -20,6 +19,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/config_table.h"
 #include "common/program/daemon/version.h"
+#include "toolkit/activity/summary.h"
 
 namespace highwater::tools {
 namespace {

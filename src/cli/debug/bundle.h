@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "cli/debug/redactor.h"
-#include "cli/framework/session.h"
 #include "client/admin/topics.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

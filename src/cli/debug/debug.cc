@@ -9,12 +9,12 @@
 #include <cstring>
 #include <ctime>
 
-#include "cli/commands/target.h"
 #include "cli/debug/archive.h"
 #include "cli/debug/bundle.h"
-#include "cli/framework/console.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

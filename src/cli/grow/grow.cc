@@ -6,9 +6,6 @@
 #include <array>
 
 #include "cli/balance/balance.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/voters.h"
 #include "cli/grow/growth_plan.h"
 #include "client/admin/configs.h"
 #include "client/balance/execution.h"
@@ -16,6 +13,9 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/metadata/features.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/voters.h"
 
 namespace highwater::tools {
 namespace {

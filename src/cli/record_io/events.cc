@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/console.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "cli/framework/session.h"
 #include "cli/record_io/producer_settings.h"
 #include "client/producer/producer.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

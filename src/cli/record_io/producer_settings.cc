@@ -1,8 +1,8 @@
 #include "cli/record_io/producer_settings.h"
 
-#include "cli/framework/properties_file.h"
-#include "cli/framework/settings.h"
 #include "client/producer/producer_settings.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/settings.h"
 
 namespace highwater::tools {
 Outcome<ProducerSettings> read_producer_settings(const Properties& properties) {

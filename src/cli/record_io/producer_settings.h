@@ -1,9 +1,9 @@
 // What properties of a producer mean for ours. Kafka: ProducerConfig.
 #pragma once
 
-#include "cli/framework/refusal.h"
 #include "client/producer/producer.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -4,11 +4,11 @@
 
 #include <utility>
 
-#include "cli/framework/console.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/settings.h"
-#include "cli/queries/topic_filter.h"
 #include "client/consumer/consumer_settings.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/settings.h"
+#include "toolkit/queries/topic_filter.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/framework/session.h"
 #include "client/consumer/consumer.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

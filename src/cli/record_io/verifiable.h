@@ -7,11 +7,11 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
 #include "cli/record_io/interruption.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "broker/machines/log/batch_facts.h"
-#include "cli/framework/console.h"
 #include "cli/restore/batch_records.h"
 #include "cli/tiered/commands.h"
 #include "client/admin/copies.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/crc32c.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::topic_restore {
 namespace {

@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "cli/framework/session.h"
-#include "cli/queries/catalog.h"
 #include "cli/restore/partition_history.h"
 #include "client/admin/batch_rewriter.h"
 #include "client/admin/mirror_append.h"
 #include "common/foundation/base/result.h"
 #include "common/protocol/records/batch_scan.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools::topic_restore {
 

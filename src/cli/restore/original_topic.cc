@@ -16,13 +16,13 @@
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/bucket/stored_log.h"
-#include "cli/commands/target.h"
 #include "cli/tiered/found_segments.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/linux_host.h"
 #include "common/machines/configs/restore_keys.h"
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/mirror.h"
+#include "toolkit/command/target.h"
 
 namespace highwater::tools::topic_restore {
 namespace {

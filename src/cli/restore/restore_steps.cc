@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "broker/recovery/backup/stored_backup.h"
-#include "cli/framework/console.h"
 #include "cli/restore/group_offsets.h"
 #include "cli/restore/live_partition.h"
 #include "cli/restore/record_selection.h"
@@ -26,6 +25,7 @@
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::topic_restore {
 namespace {

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/framework/session.h"
 #include "client/admin/configs.h"
 #include "client/admin/topics.h"
 #include "common/foundation/base/result.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools::topic_restore {
 

@@ -8,10 +8,7 @@
 #include <utility>
 
 #include "broker/node/process/remote_store.h"
-#include "cli/commands/remedy.h"
 #include "cli/commands/start_offsets.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
 #include "cli/restore/restore_steps.h"
 #include "cli/tiered/commands.h"
 #include "common/foundation/base/try.h"
@@ -19,6 +16,9 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/tiering_settings.h"
 #include "common/protocol/api/mirror.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::topic_restore {
 namespace {

@@ -5,8 +5,8 @@
 #include <csignal>
 
 #include "cli/commands/record_codec.h"
-#include "cli/service_client/endpoint.h"
 #include "serde/registry/http_registry.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::services {
 namespace {

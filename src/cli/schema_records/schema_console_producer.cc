@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <csignal>
 
-#include "cli/framework/console.h"
-#include "cli/framework/text_file.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/console_producer/console_producer.h"
 #include "cli/schema_records/schema_properties.h"
 #include "common/foundation/base/saved_text.h"
@@ -15,6 +12,9 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/json/json.h"
 #include "serde/registry/framing.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::services {
 namespace {

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/properties_file.h"
-#include "cli/service_client/served_cluster.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/service_client/served_cluster.h"
 
 namespace highwater::services {
 

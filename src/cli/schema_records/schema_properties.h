@@ -10,8 +10,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/framework/refusal.h"
 #include "common/foundation/base/setting_reader.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::services {
 

@@ -10,18 +10,18 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "cli/activity/findings.h"
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
 #include "cli/commands/topic_use.h"
-#include "cli/framework/console.h"
 #include "cli/status/work_problems.h"
-#include "cli/usage/cluster_survey.h"
 #include "client/admin/diagnostics.h"
 #include "client/health/health.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
 #include "common/io/address_text.h"
+#include "toolkit/activity/findings.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/usage/cluster_survey.h"
 
 namespace highwater::tools {
 namespace {

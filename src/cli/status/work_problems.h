@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/usage/map/use_map.h"
 #include "client/health/health.h"
+#include "toolkit/usage/map/use_map.h"
 
 namespace highwater::tools {
 

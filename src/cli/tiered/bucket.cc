@@ -5,8 +5,8 @@
 #include <iterator>
 #include <utility>
 
-#include "cli/framework/console.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -17,8 +17,8 @@
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/machines/tiering/remote_segment.h"
 #include "broker/recovery/bucket/stored_segments.h"
-#include "cli/framework/session.h"
 #include "common/foundation/base/result.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools::tiered {
 

@@ -7,7 +7,6 @@
 
 #include "broker/machines/tiering/metadata_records.h"
 #include "broker/node/config/load.h"
-#include "cli/queries/offsets.h"
 #include "cli/tiered/service_groups.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
@@ -15,6 +14,7 @@
 #include "client/admin/validation.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -10,14 +10,14 @@
 #include <type_traits>
 #include <utility>
 
-#include "cli/commands/rows.h"
-#include "cli/framework/arguments.h"
-#include "cli/framework/session.h"
-#include "cli/queries/catalog.h"
 #include "cli/tiered/bucket.h"
 #include "client/admin/topics.h"
 #include "common/foundation/base/result.h"
 #include "common/machines/configs/restore_keys.h"
+#include "toolkit/command/rows.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools::tiered {
 

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "cli/queries/offsets.h"
 #include "client/admin/call.h"
 #include "common/protocol/messages/list_offsets_request.h"
 #include "common/protocol/messages/list_offsets_response.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <map>
 
-#include "cli/framework/session.h"
-#include "cli/queries/catalog.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools::tiered {
 

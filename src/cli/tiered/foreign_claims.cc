@@ -10,9 +10,9 @@
 #include "broker/engine/remote/storage/saved_state.h"
 #include "broker/machines/controller/random_id.h"
 #include "broker/machines/tiering/claims.h"
-#include "cli/framework/console.h"
 #include "cli/tiered/recorded_segments.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -8,13 +8,13 @@
 #include <variant>
 
 #include "broker/machines/tiering/metadata_records.h"
-#include "cli/queries/offsets.h"
 #include "cli/tiered/commands.h"
 #include "client/admin/copies.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/records/batch_builder.h"
 #include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/record_reader.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools::tiered {
 namespace {

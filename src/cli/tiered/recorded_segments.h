@@ -8,10 +8,10 @@
 
 #include "broker/machines/tiering/claims.h"
 #include "broker/machines/tiering/segment_index.h"
-#include "cli/framework/session.h"
 #include "cli/tiered/apache_lookup.h"
 #include "common/foundation/base/result.h"
 #include "common/foundation/base/slice.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools::tiered {
 

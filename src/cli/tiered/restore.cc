@@ -13,9 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/newer_settings.h"
 #include "cli/tiered/recorded_segments.h"
@@ -23,6 +20,9 @@
 #include "client/admin/nodes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "broker/node/process/remote_store.h"
-#include "cli/commands/target.h"
-#include "cli/comparison/report.h"
-#include "cli/framework/console.h"
 #include "cli/tiered/commands.h"
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/tiering_settings.h"
+#include "toolkit/command/target.h"
+#include "toolkit/comparison/report.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -17,10 +17,6 @@
 #include "broker/machines/recovery/readability.h"
 #include "broker/machines/tiering/metadata_records.h"
 #include "broker/recovery/integrity/damaged_ranges.h"
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/comparison/report.h"
-#include "cli/framework/console.h"
 #include "cli/tiered/abort_checker.h"
 #include "cli/tiered/commands.h"
 #include "cli/tiered/first_epochs.h"
@@ -34,6 +30,10 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/crc32c.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/comparison/report.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools::tiered {
 namespace {

@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cli/commands/rows.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/command/rows.h"
 
 namespace highwater::tools {
 namespace {

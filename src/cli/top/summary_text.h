@@ -1,4 +1,4 @@
-// Lays out the document of cli/activity/summary.h for a terminal. Pure.
+// Lays out the document of toolkit/activity/summary.h for a terminal. Pure.
 #pragma once
 
 #include <cstddef>

@@ -8,14 +8,14 @@
 #include <cstdlib>
 #include <utility>
 
-#include "cli/activity/summary.h"
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
 #include "cli/top/summary_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/protocol/activity/report.h"
+#include "toolkit/activity/summary.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/machines/log/batch_facts.h"
 #include "common/protocol/records/batch_check.h"
 #include "common/protocol/records/legacy.h"
 #include "common/protocol/records/record_reader.h"
@@ -44,15 +43,6 @@ bool add_records(Reader& reader, Epoch epoch, const LogEntry& of_batch, std::deq
 std::string lacks(NodeId broker, Offset offset) { return fmt::format("broker {} lacks offset {}", broker, offset); }
 
 }  // namespace
-
-Visibility AbortFilter::next(const records::RawBatch& batch) {
-  const log::BatchFacts facts = log::facts_of(batch);
-  for (; !ahead_.empty() && ahead_.begin()->first <= facts.last_offset; ahead_.erase(ahead_.begin()))
-    hidden_.insert(ahead_.begin()->second);
-  if (facts.marker.has_value() && facts.marker->outcome == log::TxnOutcome::abort) hidden_.erase(facts.producer_id);
-  const bool is_data = facts.kind == log::BatchKind::data && facts.scope == log::BatchScope::transactional;
-  return is_data && hidden_.contains(facts.producer_id) ? Visibility::aborted : Visibility::shown;
-}
 
 bool add_entries(const records::RawBatch& batch, Compaction compaction, AbortFilter* filter,
                  std::deque<LogEntry>& entries) {

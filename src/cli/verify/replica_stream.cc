@@ -6,10 +6,10 @@
 #include <map>
 #include <utility>
 
-#include "cli/framework/console.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/framework/session.h"
 #include "cli/verify/comparison.h"
 #include "common/foundation/base/result.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

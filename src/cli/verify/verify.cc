@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/topics/describe_topics.h"
-#include "cli/queries/offsets.h"
-#include "cli/queries/resource_configs.h"
 #include "cli/verify/replica_stream.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/queries/offsets.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,12 +7,6 @@
 #include <cstdio>
 #include <vector>
 
-#include "cli/commands/remedy.h"
-#include "cli/service_client/confirmation.h"
-#include "cli/service_client/connect_endpoints.h"
-#include "cli/service_client/connector_status.h"
-#include "cli/service_client/output_format.h"
-#include "cli/service_client/table.h"
 #include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
@@ -24,6 +18,12 @@
 #include "connect/api/results.h"
 #include "connect/cli/verify_command.h"
 #include "serde/datetime/calendar.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/service_client/confirmation.h"
+#include "toolkit/service_client/connect_endpoints.h"
+#include "toolkit/service_client/connector_status.h"
+#include "toolkit/service_client/output_format.h"
+#include "toolkit/service_client/table.h"
 
 namespace highwater::services {
 namespace {

@@ -8,9 +8,6 @@
 #include <cstdio>
 #include <ctime>
 
-#include "cli/commands/remedy.h"
-#include "cli/comparison/report.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/retry.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -18,6 +15,9 @@
 #include "connect/api/clocks.h"
 #include "connect/api/config.h"
 #include "connect/api/results.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/comparison/report.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::services {
 namespace {

@@ -5,13 +5,13 @@
 #include <array>
 #include <cstdio>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/properties_file.h"
 #include "common/auth/providers/references.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "connect/runtime/config/internal_topics.h"
 #include "service/host/client_settings.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/properties_file.h"
 
 namespace highwater::services {
 namespace {

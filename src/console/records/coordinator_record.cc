@@ -1,10 +1,10 @@
 #include "console/records/coordinator_record.h"
 
-#include "cli/formats/record_json.h"
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/json/json.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/formats/record_json.h"
 
 namespace highwater::console {
 namespace {

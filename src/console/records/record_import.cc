@@ -7,8 +7,6 @@
 #include <map>
 #include <span>
 
-#include "cli/framework/csv.h"
-#include "cli/framework/words.h"
 #include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -19,6 +17,8 @@
 #include "console/records/record_export.h"
 #include "console/records/record_text.h"
 #include "serde/plain/iso_time.h"
+#include "toolkit/framework/csv.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::console {
 namespace {

@@ -1,12 +1,12 @@
 // The command line of `highwater mirror`.
 #include <algorithm>
 
-#include "cli/commands/remedy.h"
-#include "cli/comparison/report.h"
-#include "cli/service_client/connect_endpoints.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
 #include "mirror/cli/commands.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/comparison/report.h"
+#include "toolkit/service_client/connect_endpoints.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::services {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/service_client/endpoint.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::mirror_cli {
 

@@ -5,11 +5,6 @@
 #include <algorithm>
 #include <map>
 
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/framework/words.h"
-#include "cli/service_client/confirmation.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "mirror/cli/dry_run.h"
@@ -18,6 +13,11 @@
 #include "mirror/cli/output.h"
 #include "mirror/cli/partition_comparison.h"
 #include "serde/datetime/calendar.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/service_client/confirmation.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -8,10 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "cli/commands/remedy.h"
-#include "cli/framework/profile_store.h"
-#include "cli/service_client/confirmation.h"
-#include "cli/service_client/served_cluster.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "connect/api/config.h"
@@ -21,6 +17,10 @@
 #include "mirror/cli/reverse_options.h"
 #include "mirror/cli/source_file.h"
 #include "mirror/clusters/filters.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/framework/profile_store.h"
+#include "toolkit/service_client/confirmation.h"
+#include "toolkit/service_client/served_cluster.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -8,10 +8,6 @@
 #include <set>
 #include <utility>
 
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/service_client/output_format.h"
 #include "client/internal/admin.h"
 #include "client/internal/transactions.h"
 #include "common/foundation/base/try.h"
@@ -22,6 +18,10 @@
 #include "mirror/cli/sites.h"
 #include "mirror/inventory/connector_plan.h"
 #include "mirror/inventory/group_plan.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::mirror_cli {
 namespace {

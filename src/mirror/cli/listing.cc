@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/commands/remedy.h"
-#include "cli/framework/console.h"
 #include "common/foundation/base/utf8.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::mirror_cli {
 namespace {

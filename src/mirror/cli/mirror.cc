@@ -7,13 +7,13 @@
 #include <memory>
 #include <utility>
 
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
 #include "common/io/linux/linux_reactor.h"
 #include "mirror/clusters/filters.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::mirror_cli {
 namespace {

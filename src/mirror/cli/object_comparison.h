@@ -9,10 +9,10 @@
 #include <optional>
 #include <string>
 
-#include "cli/comparison/report.h"
 #include "mirror/clusters/connect_offsets.h"
 #include "mirror/clusters/registry.h"
 #include "mirror/inventory/group_plan.h"
+#include "toolkit/comparison/report.h"
 
 namespace highwater::mirror_cli {
 

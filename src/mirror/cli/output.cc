@@ -5,12 +5,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/utf8.h"
 #include "connect/api/config.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::mirror_cli {
 

@@ -9,8 +9,8 @@
 #include <optional>
 #include <string>
 
-#include "cli/comparison/report.h"
 #include "mirror/cli/record_stream.h"
+#include "toolkit/comparison/report.h"
 
 namespace highwater::mirror_cli {
 

@@ -5,13 +5,13 @@
 #include <optional>
 #include <string_view>
 
-#include "cli/commands/progress.h"
-#include "cli/comparison/report.h"
-#include "cli/queries/catalog.h"
-#include "cli/verify/comparison.h"
 #include "common/protocol/records/legacy.h"
 #include "common/protocol/records/record_reader.h"
 #include "mirror/cli/record_stream.h"
+#include "toolkit/command/progress.h"
+#include "toolkit/comparison/abort_filter.h"
+#include "toolkit/comparison/report.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::mirror_cli {
 

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "cli/framework/properties_file.h"
-#include "cli/framework/words.h"
 #include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
 #include "connect/api/secrets.h"
 #include "mirror/cli/source_file.h"
 #include "mirror/clusters/clusters.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::mirror_cli {
 namespace {

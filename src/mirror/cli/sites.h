@@ -5,8 +5,8 @@
 
 #include <string_view>
 
-#include "cli/framework/session.h"
 #include "mirror/cli/mirror.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::mirror_cli {
 

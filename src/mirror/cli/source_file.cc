@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/framework/properties_file.h"
 #include "client/internal/settings.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
@@ -16,6 +15,7 @@
 #include "common/machines/sasl/jaas.h"
 #include "common/program/text_file.h"
 #include "connect/api/config.h"
+#include "toolkit/framework/properties_file.h"
 
 namespace highwater::mirror_cli {
 namespace {

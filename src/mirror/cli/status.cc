@@ -7,15 +7,15 @@
 #include <set>
 #include <utility>
 
-#include "cli/commands/remedy.h"
-#include "cli/commands/target.h"
-#include "cli/framework/words.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/try.h"
 #include "mirror/cli/listing.h"
 #include "mirror/cli/mirror.h"
 #include "mirror/cli/output.h"
 #include "mirror/cli/partition_comparison.h"
+#include "toolkit/command/remedy.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::mirror_cli {
 namespace {

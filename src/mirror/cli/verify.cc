@@ -5,10 +5,6 @@
 #include <map>
 #include <utility>
 
-#include "cli/commands/target.h"
-#include "cli/framework/console.h"
-#include "cli/queries/offsets.h"
-#include "cli/service_client/output_format.h"
 #include "client/internal/admin.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
@@ -20,6 +16,10 @@
 #include "mirror/cli/verify_objects.h"
 #include "mirror/clusters/filters.h"
 #include "mirror/machine/source_topic.h"
+#include "toolkit/command/target.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/queries/offsets.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::mirror_cli {
 namespace {

@@ -4,15 +4,15 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/question.h"
-#include "cli/service_client/confirmation.h"
-#include "cli/service_client/endpoint.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
 #include "registry/cli/line_diff.h"
 #include "registry/cli/schema_file.h"
+#include "toolkit/framework/question.h"
+#include "toolkit/service_client/confirmation.h"
+#include "toolkit/service_client/endpoint.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::services {
 namespace {

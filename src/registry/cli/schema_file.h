@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/framework/arguments.h"
 #include "common/foundation/json/json.h"
+#include "toolkit/framework/arguments.h"
 
 namespace highwater::registry {
 

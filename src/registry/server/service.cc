@@ -4,13 +4,13 @@
 #include <array>
 #include <utility>
 
-#include "cli/usage/map/dependent.h"
 #include "common/http/server/thread_pool.h"
 #include "common/http/server/usage.h"
 #include "common/io/linux/resource_limits.h"
 #include "registry/server/call.h"
 #include "registry/server/schema_scan.h"
 #include "registry/server/use_report.h"
+#include "toolkit/usage/map/dependent.h"
 
 namespace highwater::registry {
 namespace {

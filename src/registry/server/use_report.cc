@@ -3,9 +3,9 @@
 #include <map>
 #include <utility>
 
-#include "cli/usage/map/dependent.h"
 #include "common/foundation/base/try.h"
 #include "service/host/subject_topic.h"
+#include "toolkit/usage/map/dependent.h"
 
 namespace highwater::registry {
 namespace {

@@ -2,13 +2,13 @@
 
 #include <fmt/core.h>
 
-#include "cli/usage/admin/survey.h"
 #include "common/foundation/base/text.h"
 #include "service/host/own_rights.h"
 #include "sql/runtime/query_supervisor.h"
 #include "sql/server/conditions.h"
 #include "sql/server/errors.h"
 #include "sql/server/query_problems.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::sql {
 namespace {

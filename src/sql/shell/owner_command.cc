@@ -2,12 +2,12 @@
 
 #include <fmt/core.h>
 
-#include "cli/service_client/endpoint.h"
-#include "cli/service_client/output_format.h"
-#include "cli/service_client/table.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
+#include "toolkit/service_client/endpoint.h"
+#include "toolkit/service_client/output_format.h"
+#include "toolkit/service_client/table.h"
 
 namespace highwater::sql {
 namespace {

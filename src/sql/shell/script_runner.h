@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "cli/service_client/endpoint.h"
 #include "sql/shell/result_printer.h"
 #include "sql/syntax/parser.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::sql {
 

@@ -4,8 +4,8 @@
 #include <atomic>
 #include <stdexcept>
 
-#include "cli/service_client/endpoint.h"
 #include "service/host/owner_rights.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::services {
 namespace {

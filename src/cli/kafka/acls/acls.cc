@@ -6,12 +6,12 @@
 #include <array>
 #include <iostream>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/acls/wanted_acls.h"
 #include "client/rights/questions.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "cli/framework/options.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

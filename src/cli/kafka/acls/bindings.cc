@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "cli/framework/shown.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 

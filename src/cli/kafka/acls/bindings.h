@@ -4,9 +4,9 @@
 #include <set>
 #include <string>
 
-#include "cli/formats/acl_names.h"
-#include "cli/framework/session.h"
 #include "client/admin/acls.h"
+#include "toolkit/formats/acl_names.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

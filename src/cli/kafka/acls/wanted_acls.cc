@@ -7,7 +7,7 @@
 #include <array>
 #include <span>
 
-#include "cli/framework/words.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,8 +4,8 @@
 #include <set>
 #include <string_view>
 
-#include "cli/framework/options.h"
 #include "cli/kafka/acls/bindings.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

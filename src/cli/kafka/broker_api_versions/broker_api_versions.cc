@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/words.h"
-#include "cli/queries/catalog.h"
 #include "common/protocol/api/api_table.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
-#include "cli/framework/session.h"
 #include "client/admin/nodes.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -5,12 +5,12 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
-#include "cli/queries/resource_configs.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
 #include "cli/kafka/broker_api_versions/broker_api_versions.h"
 #include "client/admin/nodes.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,19 +5,19 @@
 
 #include <algorithm>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/configs/credentials.h"
 #include "cli/kafka/configs/entities.h"
 #include "cli/kafka/configs/quotas.h"
-#include "cli/queries/catalog.h"
-#include "cli/queries/groups.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/machines/configs/java_order.h"
 #include "common/protocol/api/request_log.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/catalog.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

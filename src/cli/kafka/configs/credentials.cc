@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "client/admin/users.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/scram.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/queries/resource_configs.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 

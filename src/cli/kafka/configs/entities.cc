@@ -7,9 +7,9 @@
 #include <array>
 #include <set>
 
-#include "cli/framework/words.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/addresses.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

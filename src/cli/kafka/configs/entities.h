@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/framework/options.h"
-#include "cli/queries/resource_configs.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 

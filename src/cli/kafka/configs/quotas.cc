@@ -5,12 +5,12 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "client/admin/users.h"
 #include "common/machines/configs/java_order.h"
 #include "common/machines/configs/values.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cli/kafka/configs/entities.h"
-#include "cli/queries/resource_configs.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 

@@ -5,13 +5,13 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/console_consumer/consumer_options.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/tool_consumer.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

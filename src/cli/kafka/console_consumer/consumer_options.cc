@@ -5,10 +5,10 @@
 
 #include <set>
 
-#include "cli/framework/console.h"
-#include "cli/framework/session.h"
 #include "cli/record_io/producer_settings.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 namespace {

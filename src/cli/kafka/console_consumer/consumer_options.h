@@ -2,8 +2,8 @@
 // deprecated name of --command-config, which differs between them.
 #pragma once
 
-#include "cli/framework/options.h"
 #include "cli/kafka/console_consumer/formatter.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

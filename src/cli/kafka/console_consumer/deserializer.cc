@@ -5,10 +5,10 @@
 #include <array>
 #include <bit>
 
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/values.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 

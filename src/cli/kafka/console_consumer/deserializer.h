@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "cli/framework/refusal.h"
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

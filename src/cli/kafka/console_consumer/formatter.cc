@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/words.h"
 #include "common/foundation/base/try.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

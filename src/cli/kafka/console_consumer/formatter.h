@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "cli/formats/record_json.h"
-#include "cli/framework/refusal.h"
 #include "cli/kafka/console_consumer/deserializer.h"
 #include "cli/kafka/console_consumer/schema_decoder.h"
 #include "client/consumer/fetched_records.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/formats/record_json.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -6,16 +6,16 @@
 #include <array>
 #include <optional>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/console_producer/line_reader.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

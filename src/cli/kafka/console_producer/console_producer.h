@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "cli/framework/refusal.h"
 #include "cli/kafka/console_producer/line_reader.h"
 #include "client/producer/partition_queue.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

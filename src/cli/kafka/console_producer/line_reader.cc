@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/words.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

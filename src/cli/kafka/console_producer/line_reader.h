@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "cli/framework/refusal.h"
 #include "client/producer/partition_queue.h"
 #include "common/foundation/base/properties.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

@@ -4,14 +4,14 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/settings.h"
 #include "cli/kafka/console_consumer/consumer_options.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/tool_consumer.h"
 #include "client/share/share_consumer.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/settings.h"
 
 namespace highwater::tools {
 namespace {

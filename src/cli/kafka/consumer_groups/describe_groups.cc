@@ -5,10 +5,10 @@
 
 #include <algorithm>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
-#include "cli/queries/offsets.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

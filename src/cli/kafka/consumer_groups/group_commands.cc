@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/consumer_groups/reset_offsets.h"
 #include "common/machines/configs/java_order.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/options.h"
-#include "cli/framework/table.h"
-#include "cli/queries/groups.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/framework/table.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 

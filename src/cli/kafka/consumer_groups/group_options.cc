@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

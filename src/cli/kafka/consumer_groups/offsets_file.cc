@@ -5,10 +5,10 @@
 #include <optional>
 #include <span>
 
-#include "cli/framework/csv.h"
-#include "cli/framework/words.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/csv.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 

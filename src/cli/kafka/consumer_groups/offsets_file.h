@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/queries/catalog.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 

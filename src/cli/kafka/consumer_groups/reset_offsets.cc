@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/options.h"
-#include "cli/queries/groups.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 

@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <chrono>
 
-#include "cli/framework/console.h"
-#include "cli/framework/csv.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/text_file.h"
-#include "cli/framework/times.h"
-#include "cli/queries/groups.h"
-#include "cli/queries/offsets.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/csv.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/framework/times.h"
+#include "toolkit/queries/groups.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

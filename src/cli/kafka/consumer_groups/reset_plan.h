@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/options.h"
 #include "cli/kafka/consumer_groups/offsets_file.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

@@ -6,11 +6,11 @@
 #include <array>
 #include <limits>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/producer_settings.h"
 #include "cli/record_io/tool_consumer.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
 
 namespace highwater::tools {
 namespace {

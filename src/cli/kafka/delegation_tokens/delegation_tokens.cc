@@ -6,12 +6,12 @@
 #include <array>
 #include <ctime>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
 #include "client/admin/delegation_tokens.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/machines/configs/values.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 namespace {

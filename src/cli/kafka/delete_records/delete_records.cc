@@ -5,11 +5,11 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/json_file.h"
-#include "cli/framework/text_file.h"
-#include "cli/queries/catalog.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/json_file.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

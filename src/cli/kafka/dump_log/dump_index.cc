@@ -6,10 +6,10 @@
 #include <filesystem>
 #include <optional>
 
-#include "cli/framework/console.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/record_reader.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

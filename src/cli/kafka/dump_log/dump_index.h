@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/refusal.h"
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/ids.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

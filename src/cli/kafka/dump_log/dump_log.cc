@@ -9,14 +9,14 @@
 #include <set>
 #include <system_error>
 
-#include "cli/formats/mapped_file.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/options.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/dump_log/dump_index.h"
 #include "cli/kafka/dump_log/dump_segment.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/formats/mapped_file.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/formats/record_json.h"
-#include "cli/formats/remote_text.h"
-#include "cli/framework/console.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/control_records.h"
 #include "common/protocol/records/legacy.h"
 #include "common/protocol/records/record_reader.h"
+#include "toolkit/formats/record_json.h"
+#include "toolkit/formats/remote_text.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,14 +5,14 @@
 
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
-#include "cli/framework/words.h"
 #include "client/admin/nodes.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/metadata/features.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

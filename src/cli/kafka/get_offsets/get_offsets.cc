@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/get_offsets/partition_patterns.h"
-#include "cli/queries/offsets.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

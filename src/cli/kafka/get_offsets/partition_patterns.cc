@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "cli/framework/words.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/framework/options.h"
-#include "cli/queries/catalog.h"
-#include "cli/queries/topic_filter.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/queries/catalog.h"
+#include "toolkit/queries/topic_filter.h"
 
 namespace highwater::tools {
 

@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/json_file.h"
-#include "cli/framework/text_file.h"
-#include "cli/framework/words.h"
-#include "cli/queries/catalog.h"
 #include "client/admin/replicas.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/json_file.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

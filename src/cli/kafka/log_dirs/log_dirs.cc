@@ -6,12 +6,12 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/words.h"
-#include "cli/queries/catalog.h"
 #include "client/admin/log_dirs.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 namespace {

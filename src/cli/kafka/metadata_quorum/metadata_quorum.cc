@@ -6,15 +6,15 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/properties_file.h"
-#include "cli/framework/session.h"
-#include "cli/framework/table.h"
-#include "cli/framework/voters.h"
 #include "cli/kafka/metadata_quorum/new_controller.h"
 #include "client/admin/nodes.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/framework/table.h"
+#include "toolkit/framework/voters.h"
 
 namespace highwater::tools {
 namespace {

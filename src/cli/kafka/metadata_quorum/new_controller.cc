@@ -5,10 +5,10 @@
 #include <map>
 #include <optional>
 
-#include "cli/framework/text_file.h"
-#include "cli/framework/words.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

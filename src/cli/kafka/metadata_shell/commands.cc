@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/metadata_shell/paths.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,8 +7,8 @@
 #include <array>
 #include <chrono>
 
-#include "cli/formats/acl_names.h"
 #include "common/machines/metadata/features.h"
+#include "toolkit/formats/acl_names.h"
 
 namespace highwater::tools {
 namespace {

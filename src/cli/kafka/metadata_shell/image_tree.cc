@@ -7,11 +7,11 @@
 #include <functional>
 #include <map>
 
-#include "cli/framework/kafka_version.h"
 #include "cli/kafka/metadata_shell/image_texts.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/machines/configs/values.h"
 #include "common/machines/metadata/features.h"
+#include "toolkit/framework/kafka_version.h"
 
 namespace highwater::tools {
 namespace {

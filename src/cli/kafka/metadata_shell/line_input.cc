@@ -8,7 +8,7 @@
 #include <array>
 #include <cerrno>
 
-#include "cli/framework/console.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,11 +7,11 @@
 #include <filesystem>
 #include <utility>
 
-#include "cli/formats/mapped_file.h"
-#include "cli/framework/console.h"
 #include "common/machines/metadata/loader.h"
 #include "common/protocol/records/batch_scan.h"
 #include "common/protocol/records/record_reader.h"
+#include "toolkit/formats/mapped_file.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "cli/framework/refusal.h"
 #include "common/machines/metadata/image.h"
+#include "toolkit/framework/refusal.h"
 
 namespace highwater::tools {
 

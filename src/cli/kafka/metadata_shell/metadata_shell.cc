@@ -2,12 +2,12 @@
 
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
 #include "cli/kafka/metadata_shell/commands.h"
 #include "cli/kafka/metadata_shell/line_input.h"
 #include "cli/kafka/metadata_shell/metadata_file.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
 
 namespace highwater::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 #include <re2/re2.h>
 
-#include "cli/framework/words.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

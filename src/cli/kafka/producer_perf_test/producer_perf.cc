@@ -5,15 +5,15 @@
 #include <array>
 #include <filesystem>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/text_file.h"
 #include "cli/kafka/producer_perf_test/latencies.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/pace.h"
 #include "common/foundation/base/uuid.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/text_file.h"
 
 namespace highwater::tools {
 namespace {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/session.h"
 #include "cli/kafka/reassign_partitions/replica_plan.h"
 #include "client/admin/replicas.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -5,13 +5,13 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/text_file.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/reassign_partitions/moves.h"
 #include "cli/kafka/reassign_partitions/throttles.h"
 #include "common/foundation/base/whole_number.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/text_file.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "cli/framework/json_file.h"
-#include "cli/framework/words.h"
+#include "toolkit/framework/json_file.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

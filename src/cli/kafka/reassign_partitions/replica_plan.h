@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "cli/framework/refusal.h"
-#include "cli/queries/catalog.h"
 #include "common/foundation/base/random.h"
+#include "toolkit/framework/refusal.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 

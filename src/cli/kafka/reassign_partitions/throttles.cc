@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
-#include "cli/queries/resource_configs.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {

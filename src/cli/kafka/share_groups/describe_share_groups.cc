@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/consumer_groups/describe_groups.h"
 #include "cli/kafka/consumer_groups/group_commands.h"
 #include "client/admin/share_groups.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

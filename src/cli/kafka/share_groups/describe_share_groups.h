@@ -1,7 +1,7 @@
 // The tables of kafka-share-groups --describe.
 #pragma once
 
-#include "cli/framework/session.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -5,15 +5,15 @@
 
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/consumer_groups/group_commands.h"
 #include "cli/kafka/consumer_groups/group_options.h"
 #include "cli/kafka/consumer_groups/reset_offsets.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
 #include "cli/kafka/share_groups/describe_share_groups.h"
 #include "client/admin/share_groups.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

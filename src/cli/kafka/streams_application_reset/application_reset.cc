@@ -6,14 +6,14 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/consumer_groups/group_options.h"
 #include "cli/kafka/streams_application_reset/input_offsets.h"
 #include "cli/kafka/streams_groups/internal_topics.h"
-#include "cli/queries/groups.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

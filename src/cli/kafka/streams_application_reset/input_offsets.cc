@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "cli/framework/console.h"
-#include "cli/framework/times.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
-#include "cli/queries/groups.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/times.h"
+#include "toolkit/queries/groups.h"
 
 namespace highwater::tools {
 namespace {

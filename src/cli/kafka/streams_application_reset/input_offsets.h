@@ -1,7 +1,7 @@
 // The new offsets of an application's input partitions, with the messages of kafka-streams-application-reset.
 #pragma once
 
-#include "cli/queries/offsets.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 

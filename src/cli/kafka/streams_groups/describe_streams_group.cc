@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
 #include "cli/kafka/consumer_groups/group_commands.h"
-#include "cli/queries/offsets.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {

@@ -1,8 +1,8 @@
 // The tables of kafka-streams-groups --describe.
 #pragma once
 
-#include "cli/framework/session.h"
 #include "client/admin/streams_groups.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

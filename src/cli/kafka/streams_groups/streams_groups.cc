@@ -5,10 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/shown.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/consumer_groups/group_commands.h"
 #include "cli/kafka/consumer_groups/reset_offsets.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
@@ -16,6 +12,10 @@
 #include "cli/kafka/streams_groups/internal_topics.h"
 #include "cli/kafka/streams_groups/streams_options.h"
 #include "cli/kafka/streams_groups/topology_text.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/shown.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

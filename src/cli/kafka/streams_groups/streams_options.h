@@ -1,7 +1,7 @@
 // The options of kafka-streams-groups.
 #pragma once
 
-#include "cli/framework/options.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
-#include "cli/framework/console.h"
-#include "cli/framework/shown.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
 namespace {

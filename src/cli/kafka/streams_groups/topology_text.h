@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/framework/session.h"
 #include "client/admin/streams_groups.h"
+#include "toolkit/framework/session.h"
 
 namespace highwater::tools {
 

@@ -5,12 +5,12 @@
 
 #include <algorithm>
 
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
 #include "client/admin/configs.h"
 #include "client/admin/replicas.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/config_source.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "cli/framework/options.h"
-#include "cli/framework/session.h"
-#include "cli/queries/catalog.h"
 #include "common/foundation/base/uuid.h"
+#include "toolkit/framework/options.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 

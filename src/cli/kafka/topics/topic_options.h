@@ -1,7 +1,7 @@
 // What kafka-topics can be told.
 #pragma once
 
-#include "cli/framework/options.h"
+#include "toolkit/framework/options.h"
 
 namespace highwater::tools {
 

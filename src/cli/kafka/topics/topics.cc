@@ -4,15 +4,15 @@
 
 #include <algorithm>
 
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/session.h"
-#include "cli/framework/words.h"
 #include "cli/kafka/topics/describe_topics.h"
 #include "cli/kafka/topics/topic_options.h"
-#include "cli/queries/topic_filter.h"
 #include "common/machines/configs/topic_settings.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/session.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/topic_filter.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

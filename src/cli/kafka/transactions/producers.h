@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/queries/catalog.h"
 #include "client/admin/transactions.h"
+#include "toolkit/queries/catalog.h"
 
 namespace highwater::tools {
 

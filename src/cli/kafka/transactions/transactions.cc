@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/endings.h"
-#include "cli/framework/kafka_version.h"
-#include "cli/framework/table.h"
 #include "cli/kafka/transactions/hanging.h"
 #include "cli/kafka/transactions/producers.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/endings.h"
+#include "toolkit/framework/kafka_version.h"
+#include "toolkit/framework/table.h"
 
 namespace highwater::tools {
 namespace {

@@ -5,12 +5,12 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
-#include "cli/framework/words.h"
 #include "cli/record_io/events.h"
 #include "cli/record_io/tool_consumer.h"
 #include "cli/record_io/verifiable.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
+#include "toolkit/framework/words.h"
 
 namespace highwater::tools {
 namespace {

@@ -6,12 +6,12 @@
 #include <deque>
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/arguments.h"
-#include "cli/framework/console.h"
 #include "cli/record_io/events.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/pace.h"
 #include "cli/record_io/verifiable.h"
+#include "toolkit/framework/arguments.h"
+#include "toolkit/framework/console.h"
 
 namespace highwater::tools {
 namespace {

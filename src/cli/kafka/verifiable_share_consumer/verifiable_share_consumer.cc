@@ -6,15 +6,15 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
-#include "cli/framework/properties_file.h"
-#include "cli/framework/settings.h"
-#include "cli/framework/words.h"
-#include "cli/queries/resource_configs.h"
 #include "cli/record_io/events.h"
 #include "cli/record_io/tool_consumer.h"
 #include "cli/record_io/verifiable.h"
 #include "client/share/share_consumer.h"
 #include "common/foundation/base/text.h"
+#include "toolkit/framework/properties_file.h"
+#include "toolkit/framework/settings.h"
+#include "toolkit/framework/words.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {

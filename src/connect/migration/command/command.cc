@@ -5,14 +5,14 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "cli/framework/cluster_choice.h"
-#include "cli/service_client/output_format.h"
 #include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/program/text_file.h"
 #include "connect/api/config.h"
 #include "connect/migration/command/driver.h"
+#include "toolkit/framework/cluster_choice.h"
+#include "toolkit/service_client/output_format.h"
 
 namespace highwater::connect::migration {
 namespace {

@@ -6,13 +6,13 @@
 #include <cstdio>
 #include <functional>
 
-#include "cli/service_client/connector_status.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
 #include "common/io/linux/wait.h"
 #include "connect/api/config.h"
+#include "toolkit/service_client/connector_status.h"
 
 namespace highwater::connect::migration {
 namespace {

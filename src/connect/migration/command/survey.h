@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/service_client/endpoint.h"
 #include "connect/migration/plan/plan.h"
+#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::connect::migration {
 

@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "cli/usage/map/dependent.h"
 #include "connect/runtime/config/connector_config.h"
+#include "toolkit/usage/map/dependent.h"
 
 namespace highwater::connect {
 
