@@ -2,6 +2,7 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -85,6 +86,8 @@ public final class JavaClients {
   private final List<KafkaConsumer<byte[], byte[]>> committers = new ArrayList<>();
   private final AtomicLong sent = new AtomicLong();
   private final BitSet arrived = new BitSet();
+  private final List<byte[][]> corpus = new ArrayList<>();
+  private final AtomicLong taken = new AtomicLong();
   private List<Thread> consumers = List.of();
   private volatile boolean isConsuming;
   private volatile Timeline timeline;
@@ -143,6 +146,15 @@ public final class JavaClients {
   /** A value begins with its number and the time at which it was due. */
   private static ByteBuffer stamp(byte[] value) {
     return ByteBuffer.wrap(value).order(ByteOrder.nativeOrder());
+  }
+
+  /** The format is that of tests/harness/corpus.py. */
+  private void readCorpus(String file) throws Exception {
+    for (String record : Files.readString(Path.of(file), StandardCharsets.ISO_8859_1).split("\u001e")) {
+      String[] fields = record.split("\u001f", 2);
+      String stamped = "\0".repeat(2 * Long.BYTES) + fields[1];
+      corpus.add(new byte[][] {fields[0].getBytes(StandardCharsets.ISO_8859_1), stamped.getBytes(StandardCharsets.ISO_8859_1)});
+    }
   }
 
   private void openProducers(String topic, int count, String file, int valueBytes, long keys, Map<String, Object> settings) throws Exception {
@@ -206,9 +218,16 @@ public final class JavaClients {
   /** `value` is the calling thread's buffer. */
   private void send(KafkaProducer<byte[], byte[]> producer, byte[] value, long due, Runnable acknowledged) {
     long number = sent.getAndIncrement();
-    System.arraycopy(values, (int) (number * valueBytes % values.length), value, 0, valueBytes);
+    byte[] key;
+    if (corpus.isEmpty()) {
+      key = ByteBuffer.allocate(Long.BYTES).putLong(number % 4 == 0 ? number : number % keys).array();
+      System.arraycopy(values, (int) (number * valueBytes % values.length), value, 0, valueBytes);
+    } else {
+      byte[][] record = corpus.get((int) (taken.getAndIncrement() % corpus.size()));
+      key = record[0];
+      value = record[1].clone();
+    }
     stamp(value).putLong(number).putLong(due);
-    byte[] key = ByteBuffer.allocate(Long.BYTES).putLong(number % 4 == 0 ? number : number % keys).array();
     producer.send(new ProducerRecord<>(topic, key, value), (metadata, problem) -> {
       if (problem != null) fail(problem);
       acknowledged.run();
@@ -304,6 +323,7 @@ public final class JavaClients {
   private String run(Scanner words) throws Exception {
     String members = "";
     switch (words.next()) {
+      case "corpus" -> readCorpus(words.next());
       case "producers" -> openProducers(words.next(), words.nextInt(), words.next(), words.nextInt(), words.nextLong(), settings(words));
       case "consumers" -> openConsumers(words.next(), words.nextInt(), settings(words));
       case "committers" -> openCommitters(words.nextInt(), settings(words));

@@ -12,12 +12,14 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
+from tests.harness import corpus
 from tests.harness.apache.interop_node import Conversation
 from tests.harness.servers import Apache
 
 JAVA, LIBRDKAFKA, RAW = "java", "librdkafka", "raw"
 CLIENT_NAMES = {JAVA: "Java", LIBRDKAFKA: "librdkafka"}
 VALUE_BYTES, VALUES = 1024, 1024
+PACKAGES_MIN = 20_000
 UNLIMITED = (1 << 31) - 1
 
 Figures = dict[str, Any]
@@ -45,6 +47,14 @@ class Clients:
 
     def call(self, *words: object, settings: Settings | None = None) -> Figures:
         return dict(json.loads(self.program(*words, *(f"{key}={value}" for key, value in (settings or {}).items()))))
+
+    def use_package_index(self) -> None:
+        """From now on, a record is an entry of the Debian package index after a stamp of 16 bytes, and its key is the package's name."""
+        assert self.name == JAVA
+        index = corpus.build(self.folder.name)
+        if index.records < PACKAGES_MIN:
+            raise RuntimeError(f"the package index has only {index.records} entries; run apt-get update")
+        self.call("corpus", index.path)
 
     def open_producers(self, topic: str, settings: Settings, count: int = 1, value_bytes: int = VALUE_BYTES, keys: int = UNLIMITED) -> None:
         """Records are numbered from 0. Every fourth has its number as key, and the others their number modulo `keys`."""

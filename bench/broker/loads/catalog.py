@@ -8,9 +8,10 @@ from bench.broker.clients import JAVA, LIBRDKAFKA, RAW, VALUE_BYTES, Figures
 from bench.broker.durable_loop import DurableLoop
 from bench.broker.loads.apache_tools import consumer_tool, latency_tool, producer_tool
 from bench.broker.loads.backlogs import compaction, drain, new_replica
-from bench.broker.loads.closed_loop import offset_commits, produce, transactions
+from bench.broker.loads.closed_loop import produce
 from bench.broker.loads.paced import light, paced
 from bench.broker.loads.trial import BOUNDED, MIB, Retention, Trial
+from bench.broker.loads.waiting_clients import offset_commits, transactions
 
 # The first is the load's usual client.
 JAVA_FIRST, LIBRDKAFKA_FIRST, RAW_FIRST = (JAVA, LIBRDKAFKA), (LIBRDKAFKA, JAVA), (RAW, JAVA, LIBRDKAFKA)
@@ -26,6 +27,7 @@ FIGURE_TITLES = {
 LATENCY = ("p50_ms", "p99_ms", "cores")
 TAIL = ("p50_ms", "p99_ms", "p999_ms", "max_ms", "second_worst_ms", "cores")
 REQUESTS = ("per_s", "p50_ms", "p99_ms", "cpu_us")
+CROWDED = ("per_s", "beside_p50_ms", "beside_p99_ms", "cores")
 RATE = ("mb_per_s", "cores")
 COMPRESSED = (*RATE, "beside_p50_ms", "beside_p99_ms")
 DRAINED = ("mb_per_s", "cpu_s_per_gb", "from_disk", "beside_p99_ms")
@@ -93,6 +95,8 @@ REPLICAS = (
 )
 
 NODE = (
+    Load("crowd", "4 consumers' offset commits beside the crowd", partial(offset_commits, consumers=4, crowd=500), LIBRDKAFKA_FIRST, CROWDED, 3),
+    Load("crowd-5000", "the load `crowd` on 5,000 partitions", partial(offset_commits, consumers=4, crowd=5000), LIBRDKAFKA_FIRST, CROWDED, 3),
     flat_out("flat-out", replicas=1),
     default_batches(6),
     default_batches(32),

@@ -5,7 +5,6 @@ from functools import partial
 
 from bench.broker.clients import JAVA, RAW, VALUE_BYTES, Figures, Settings
 from bench.broker.loads.trial import BOUNDED, Trial
-from tests.harness.waiting import PATIENCE, until
 
 RECORD_BYTES_MAX, BATCH_HEADER_BYTES = VALUE_BYTES + 20, 61
 NEIGHBOUR_RECORDS_PER_SECOND = 100
@@ -43,21 +42,3 @@ def produce(trial: Trial, records: int, in_flight: int, partitions: int = 1, con
     if round_trip := trial.testbed.layout.round_trip:
         found["round_trips"] = found["p50_ms"] / 1e3 / round_trip
     return found | beside
-
-
-def transactions(trial: Trial, producers: int) -> Figures:
-    topic = trial.topic(6)
-    trial.clients.open_producers(topic, {**trial.address, "transactional.id": topic, "linger.ms": 0}, producers)
-    lead_in = trial.clients.transact(trial.lead_in_seconds)
-    found = trial.measure(partial(trial.clients.transact, trial.seconds))
-    committed = lead_in["count"] + found["count"]
-    # The last markers may follow the response to the commit.
-    until(PATIENCE, f"reading exactly {committed} committed records", lambda: trial.clients.drain(topic, trial.address)["count"] == committed)
-    return found
-
-
-def offset_commits(trial: Trial, consumers: int) -> Figures:
-    topic = trial.topic(1)
-    trial.clients.open_committers({**trial.address, "group.id": topic}, consumers)
-    trial.clients.commit(topic, trial.lead_in_seconds)
-    return trial.measure(partial(trial.clients.commit, topic, trial.seconds))

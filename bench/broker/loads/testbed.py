@@ -37,6 +37,7 @@ class Testbed:
         self.run, self.layout, self.stack = run, layout, ExitStack()
         self.clusters: dict[str, LoadedCluster] = {}
         self.programs: dict[tuple[str, bool], Clients] = {}
+        self.kept_topics: dict[tuple[LoadedCluster, int], str] = {}  # by their partitions
         self.tls_ports: dict[Node, int] = {}
 
     @cached_property
@@ -80,6 +81,11 @@ class Testbed:
         if (name, is_neighbour) not in self.programs:
             self.programs[name, is_neighbour] = Clients(name, self.run.binaries, self.run.apache)
         return self.programs[name, is_neighbour]
+
+    def crowd_clients(self) -> Clients:
+        if (JAVA, True) not in self.programs:
+            self.clients(JAVA, is_neighbour=True).use_package_index()
+        return self.programs[JAVA, True]
 
     def reset_clients(self) -> None:
         for clients in self.programs.values():

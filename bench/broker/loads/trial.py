@@ -99,6 +99,13 @@ class Trial:
             self.alter(name, {"segment.bytes": retention.segment_bytes, "retention.bytes": retention.kept_bytes})
         return name
 
+    def kept_topic(self, partitions: int, fill: Callable[[str], object]) -> str:
+        """One that later trials use too, since many partitions take long to create and to delete."""
+        if (self.cluster, partitions) not in self.testbed.kept_topics:
+            fill(name := create_topic(self.cluster, partitions))
+            self.testbed.kept_topics[self.cluster, partitions] = name
+        return self.testbed.kept_topics[self.cluster, partitions]
+
     def alter(self, topic: str, settings: Settings) -> None:
         with Connection(self.leader.port) as connection:
             [(_, _, error, message)] = incremental_alter(connection, [(TOPIC, topic, [(key, SET, str(value)) for key, value in settings.items()])])
