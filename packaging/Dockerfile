@@ -16,13 +16,18 @@ COPY . /source
 
 FROM ${SOURCE} AS source
 
+# The archive without what is for reading or for other machines. The image has Debian's time zones.
+FROM ${BASE} AS product
+COPY --from=source /source/build/dist/highwater /opt/highwater
+RUN cd /opt/highwater && rm -r docs share SHA256SUMS ./*.md
+
 FROM ${BASE}
 # Commands and health checks that were written for the other images use these programs, and expect sh to be bash.
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates curl ncat procps tzdata wget \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
  && ln -sf bash /bin/sh
-COPY --from=source /source/build/dist/highwater /opt/highwater
+COPY --from=product /opt/highwater /opt/highwater
 COPY packaging/*.properties /etc/highwater/
 COPY packaging/container-entrypoint.sh /opt/highwater/libexec/
 COPY packaging/container /opt/highwater/libexec/container
@@ -38,7 +43,8 @@ RUN groupadd --gid 1000 highwater \
  && chown -R 1000:0 "$@" \
  && chmod -R g+w "$@"
 USER 1000:1000
+WORKDIR /home/appuser
 VOLUME /var/lib/highwater /var/lib/kafka/data
 EXPOSE 9092 9404
-HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["/opt/highwater/libexec/container-entrypoint.sh", "--health"]
+HEALTHCHECK --interval=2s --timeout=5s --retries=15 --start-period=5m CMD ["/opt/highwater/libexec/container-entrypoint.sh", "--health"]
 ENTRYPOINT ["/opt/highwater/libexec/container-entrypoint.sh"]

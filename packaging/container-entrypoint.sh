@@ -51,6 +51,28 @@ run_with_node_configuration() {
   exec highwater "$@" -c "$config"
 }
 
+# Paths that are relative to / also work in the working directory (container/layout.sh). This adds those of the user's mounts.
+link_mounts() {
+  local point name
+  [[ $PWD == "$root/home/appuser" && -w . ]] && ! is_on_named_volume "$PWD" || return 0
+  for point in "${!mounts[@]}"; do
+    name=${point#"$root"/}
+    name=${name%%/*}
+    [[ -e $name || -L $name ]] || ln -s "$root/$name" "$name" || true
+  done
+}
+
+# Unless it is told where its data is, `dev` keeps it on the image's volume, and serves the published ports.
+run_development_node() {
+  local options=()
+  if [[ $PWD == "$root/home/appuser" && ! -e highwater-data && " $* " != *" --data"[\ =]* ]]; then
+    [ $# -gt 1 ] || { step=start && role=node && start; }
+    options=(--data "$root/var/lib/highwater/data")
+    [[ " $* " == *" --listen"[\ =]* ]] || options+=(--listen 0.0.0.0)
+  fi
+  exec highwater "$@" "${options[@]}"
+}
+
 # NAME=VALUE arguments are variables, as for the run scripts of the other images.
 while [[ ${1:-} =~ ^[A-Z][A-Z0-9_]*= ]]; do
   export "${1?}"
@@ -58,6 +80,7 @@ while [[ ${1:-} =~ ^[A-Z][A-Z0-9_]*= ]]; do
 done
 read_variables
 read_mounts
+[ "${1:-}" = --health ] || link_mounts
 
 case ${1:-} in
   '' | --configure | --ensure | --launch)
@@ -67,6 +90,7 @@ case ${1:-} in
     ;;
   --health) check_health ;;
   console | registry | rest | connect | sql-server) run_service "$@" ;;
+  dev) run_development_node "$@" ;;
   backup | restore | accept-loss) run_with_node_configuration "$@" ;;
   groups | init | -*) exec highwater "$@" ;; # not the programs of these names
   *)

@@ -12,6 +12,10 @@ mkdir -p "$context/build/dist" "$context/packaging"
 cp -a "$1" "$context/build/dist/highwater"
 cp -a "$here"/{container,container-entrypoint.sh,*.properties} "$context/packaging"
 cp "$here/Dockerfile" "$context"
+# From version 25, Docker checks a starting container every 5 s unless it is told otherwise. Earlier builders refuse that option.
+if [[ $tool == *docker && $("$tool" version --format '{{.Server.Version}}') =~ ^([0-9]+)\. ]] && [ "${BASH_REMATCH[1]}" -ge 25 ]; then
+  sed -i 's/^HEALTHCHECK /&--start-interval=1s /' "$context/Dockerfile"
+fi
 
 options=(--tag "${IMAGE:-highwater}" --build-arg SOURCE=prebuilt)
 [ -z "${BASE:-}" ] || options+=(--build-arg "BASE=$BASE")

@@ -3,6 +3,7 @@
 
 bitnami_config=$root/opt/bitnami/kafka/config
 bitnami_mounted=${KAFKA_MOUNTED_CONF_DIR:-$root/bitnami/kafka/config}
+bitnami_variables='^(KAFKA_(CFG_|KRAFT_CLUSTER_ID|ENABLE_KRAFT)|ALLOW_PLAINTEXT_LISTENER)'
 # The variables without KAFKA_CFG_ that have a meaning. Each may also come from the file in NAME_FILE.
 bitnami_own='KAFKA_((KRAFT_)?CLUSTER_ID|INITIAL_CONTROLLERS|SKIP_KRAFT_STORAGE_INIT|CLIENT_(USERS|PASSWORDS|LISTENER_NAME|SASL_MECHANISM)'
 bitnami_own+='|(INTER_BROKER|CONTROLLER)_(USER|PASSWORD)|CERTIFICATE_PASSWORD|TLS_(TYPE|TRUSTSTORE_FILE|.*CLIENT_AUTH)|MOUNTED_CONF_DIR'
@@ -11,7 +12,7 @@ bitnami_own+='|(NODE_ID|BROKER_ID|CONTROLLER_QUORUM_VOTERS)_COMMAND|ENABLE_KRAFT
 is_bitnami() {
   local found
   [[ -n ${variables[KAFKA_CFG_PROCESS_ROLES]:-} || -e $bitnami_mounted/server.properties ]] && return
-  [ -z "${variables[KAFKA_PROCESS_ROLES]:-}" ] && find_variable '^(KAFKA_(CFG_|KRAFT_CLUSTER_ID|ENABLE_KRAFT)|ALLOW_PLAINTEXT_LISTENER)'
+  [ -z "${variables[KAFKA_PROCESS_ROLES]:-}" ] && find_variable "$bitnami_variables"
 }
 
 read_bitnami_files() {

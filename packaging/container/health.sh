@@ -25,11 +25,43 @@ connect() {
   exec 3<> "/dev/tcp/$host/${BASH_REMATCH[2]}" || exit 1
 }
 
+# Sets $commands to the command lines of the container's other processes, one per line. An init process repeats its first command.
+read_commands() {
+  local file words
+  commands=''
+  for file in "$root"/proc/+([0-9])/cmdline; do
+    { mapfile -d '' words < "$file"; } 2> /dev/null || continue
+    [[ ${#words[@]} -gt 0 && ${words[0]} != *@(-init|tini|catatonit) && ${words[-1]} != *--health ]] || continue
+    words[0]=${words[0]##*/}
+    commands+="${words[*]//$'\n'/ }"$'\n'
+  done
+}
+
+# A command may wait before it starts a server, which dependent containers must not take for health.
+is_for_a_server() {
+  local verbs='dev|server|console|registry|rest|connect|sql-server|mirror-maker'
+  local scripts='container-entrypoint\.sh|/docker/(run|launch)|(^| |/kafka|/schema-registry)/run\.sh|(kafka-server|kafka-rest|registry|ksql-server)-start'
+  grep -qE "$scripts|connect-(distributed|standalone|mirror-maker)|highwater(-services)? ($verbs)( |;|$)" <<< "$commands" && return
+  # What a script of the user does is known only from the variables.
+  grep -qE '^(ba)?sh ' <<< "$commands" && find_variable "^KAFKA_(CFG_)?PROCESS_ROLES$|^($(IFS='|' && echo "${prefixes[*]}"))(KAFKASTORE_)?BOOTSTRAP_SERVERS$"
+}
+
+# For a container whose server, if it has one, was not configured by the entry point, or not yet.
+check_without_configuration() {
+  read_commands
+  is_for_a_server || exit 0
+  # The services of the default node listen a moment after it.
+  if grep '^highwater-services dev .*=listen=0\.0\.0\.0 ' <<< "$commands" | grep -qvE 'free\.ports|:listeners='; then
+    for service in "${services[@]}"; do : <> "/dev/tcp/localhost/${ports[$service]}" || exit 1; done
+  fi
+  exec highwater topic list
+}
+
 check_health() {
   local key=highwater.http.listeners
   config_path server
   if [ -e "$service_listeners" ]; then config=$service_listeners key=listeners; fi
-  [ -e "$config" ] || exec highwater topic list
+  [ -e "$config" ] || check_without_configuration
   setting[listeners]=PLAINTEXT://:9092
   put_file "$config"
   [[ ${setting[$key]:-} != http*:0 ]] || exit 0 # the system chose the port

@@ -18,12 +18,19 @@ script() {
   chmod 755 "$root$1"
 }
 
-mkdir -p "$root"/{var/lib/{highwater,kafka/data},bitnami/kafka/{data,config},mnt/shared/config,etc/kafka/secrets,home/appuser,usr/bin}
+# A new volume gets the owner of the directory that it covers, so each that we suggest must exist.
+mkdir -p "$root"/{var/lib/highwater,var/lib/kafka,bitnami/kafka}/data{,-services}
+mkdir -p "$root"/{bitnami/kafka/config,mnt/shared/config,etc/kafka/secrets,home/appuser,usr/bin,opt/kafka/config}
 # Writable for any user that the container may run as.
-for directory in /opt/kafka/config /opt/bitnami/kafka/config /tmp/{kafka-logs,kraft-combined-logs}; do
+for directory in /opt/bitnami/kafka/config /tmp/{kafka-logs,kraft-combined-logs}{,-services}; do
   mkdir -p "$root$directory"
   chmod 1777 "$root$directory"
 done
+chmod 777 "$root/opt/kafka/config"
+install -m 666 -t "$root/opt/kafka/config" "$here"/samples/*.properties
+
+# The working directory is that of Confluent's images. Apache's and Bitnami's is /, so paths that are relative to it work too.
+for name in bin bitnami entrypoint.sh etc mnt opt run.sh tmp usr var; do link "$root/$name" /home/appuser/$name; done
 
 for program in "$root"/opt/highwater/bin/*; do
   if [ -e "$program" ]; then link "$program" "/usr/bin/${program##*/}"; fi

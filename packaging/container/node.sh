@@ -21,7 +21,8 @@ secret() {
 link_files() {
   local file
   for file in "$1"/!(server.properties); do
-    [ -e "$2/${file##*/}" ] || ln -sfn "$file" "$2" || warn "$file is not available in $2"
+    [ ! -e "$2/${file##*/}" ] || cmp -s "$2/${file##*/}" "$parts/samples/${file##*/}" || continue
+    ln -sfn "$file" "$2" || warn "$file is not available in $2"
   done
 }
 
@@ -135,17 +136,35 @@ configure_node() {
 # Its settings are arguments, which every user of the host can see, so none may be a secret.
 is_development_node() {
   local key pattern='listener|controller|^(node|broker)\.id$|log\.dir|sasl|ssl|security|authorizer|password|provider|secret|token|^confluent'
-  [[ -n $is_default_node && -z ${variables[CLUSTER_ID]:-} ]] && ! is_bitnami && ! has_rest_proxy || return 1
-  for key in "${given_keys[@]}"; do
-    [[ ! $key =~ $pattern && ${setting[$key]} != *\\* ]] || return 1
+  local name cause=''
+  [ -n "$is_default_node" ] && ! has_rest_proxy || return 1
+  if has_data "${setting[log.dirs]}" && ! grep -qsE '"data_version" *: *1' "${setting[log.dirs]}/__cluster_metadata-0/quorum-state"; then
+    cause="the static quorum in ${setting[log.dirs]}"
+  fi
+  if is_bitnami && find_variable "$bitnami_variables"; then cause=$found; fi
+  if [ -n "${variables[CLUSTER_ID]:-}" ]; then cause=CLUSTER_ID; fi
+  for name in "${names[@]}"; do
+    key_of "${name#KAFKA_}"
+    [[ $name == KAFKA_* && " ${given_keys[*]} " == *" $key "* ]] || continue
+    if [[ $key =~ $pattern || ${setting[$key]} == *\\* ]]; then cause=$name && break; fi
   done
-  ! has_data "${setting[log.dirs]}" || grep -qsE '"data_version" *: *1' "${setting[log.dirs]}/__cluster_metadata-0/quorum-state"
+  for key in "${given_keys[@]}"; do
+    if [[ $key =~ $pattern ]]; then cause=${cause:-$key}; fi
+  done
+  [ -n "$cause" ] || return 0
+  warn "because of $cause, the node runs without the console and the other services: start them in containers of their own"
+  return 1
 }
 
 launch_development_node() {
   local key overrides=()
   for key in "${given_keys[@]}"; do overrides+=(--override "$key=${setting[$key]}"); done
   rm "$config"
+  # They cannot be inside the log directory, where Apache Kafka allows only partitions.
+  local files=${setting[log.dirs]}-services
+  if is_on_named_volume "${setting[log.dirs]}" && [ "$mount" != tmpfs ] && ! is_on_named_volume "$files"; then
+    warn_of_loss "$files" "the files that connectors write"
+  fi
   log_level KAFKA_
   exec highwater dev --data "${setting[log.dirs]}" --listen 0.0.0.0 --log-level "$level" "${overrides[@]}"
 }

@@ -82,6 +82,7 @@ put_service_variables() {
     case $1:$key in
       *: | connect:rest.port) ;;
       *:?(c)ub.kafka.*) warn "$name has no effect: the service waits for the cluster by itself" ;;
+      console:kafka.*) warn "$name has no effect: log in with ${prefix}STREAMS_*, and add clusters with ${prefix}HIGHWATER_CONSOLE_CLUSTERS" ;;
       *) put "$key" "${variables[$name]}" ;;
     esac
   done
@@ -113,6 +114,17 @@ configure_service() {
   [ -n "$file" ] || put_service_defaults "$1"
   write_config
   note_listeners "$1" "$config"
+  if [ "$1" = connect ]; then check_connector_directories; fi
+}
+
+# A sink's offsets outlive the container, so it would not write its files again.
+check_connector_directories() {
+  local directory list
+  IFS=', ' read -ra list <<< "${setting[highwater.file.allowed.paths]:-}"
+  for directory in "${list[@]}"; do
+    [[ $directory == /* && (! -e $directory || -w $directory) ]] || continue
+    is_on_named_volume "$directory" || warn_of_loss "$directory" "the files that connectors write" CONNECT_HIGHWATER_FILE_ALLOWED_PATHS
+  done
 }
 
 launch_service() {

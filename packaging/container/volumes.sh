@@ -1,20 +1,22 @@
 # shellcheck shell=bash disable=SC2154
 # Chooses and checks the log directories, so that a node never starts empty beside its data.
 
-declare -A mounts # by mount point: "anonymous", "read-only" or "volume"
+declare -A mounts # by mount point: "anonymous", "read-only", "tmpfs" or "volume"
 # Where this image and the others keep a node's data.
 places=("$root"/{tmp/kafka-logs,var/lib/kafka/data,bitnami/kafka/data,var/lib/highwater/data,tmp/kraft-combined-logs})
 
 read_mounts() {
-  local source point options
+  local source point options rest
   [ -r "$root/proc/self/mountinfo" ] || return 0
-  while read -r _ _ _ source point options _; do
+  while read -r _ _ _ source point options rest; do
     printf -v point '%b' "${point//\\/\\0}"
     case $point in / | /proc | /proc/* | /sys | /sys/* | /dev | /dev/*) continue ;; esac
     if [[ $options =~ ^ro(,|$) ]]; then
       mounts[$root$point]=read-only
     elif [[ $source =~ /[0-9a-f]{64}/(_data|volumes/[0-9a-f]{64})$ ]]; then
       mounts[$root$point]=anonymous # made by Docker, Podman or containerd for a VOLUME of the image, not by the user
+    elif [[ " $rest" == *' - tmpfs '* ]]; then
+      mounts[$root$point]=tmpfs
     else
       mounts[$root$point]=volume
     fi
@@ -32,6 +34,11 @@ mount_of() {
     mount=${mounts[$path]:-}
     path=${path%/*}
   done
+}
+
+is_on_named_volume() {
+  mount_of "$1"
+  [[ -n $mount && $mount != anonymous ]]
 }
 
 has_logs() {
@@ -68,7 +75,9 @@ fail_for_access() {
   local owner fix
   owner=$(stat -c %u "$path")
   fix="run 'chown -R $(id -u)' on the volume"
-  if [[ $owner != 0 && $owner != "$(id -u)" ]]; then fix="run the container as its owner (user: \"$owner\"), or $fix"; fi
+  if [ "$mount" = tmpfs ]; then
+    fix="mount the tmpfs with the option uid=$(id -u)"
+  elif [[ $owner != 0 && $owner != "$(id -u)" ]]; then fix="run the container as its owner (user: \"$owner\"), or $fix"; fi
   fail "user $(id -u) cannot write to $path, which belongs to user $owner: $fix"
 }
 
@@ -124,8 +133,7 @@ choose_directory() {
     fail "${strays[0]} has this node's data: set $3 to it, or remove it to start empty"
   else
     for place in "$2" "$1" "${places[@]}"; do
-      mount_of "$place"
-      if [[ -n $mount && $mount != anonymous ]]; then chosen=$place && break; fi
+      if is_on_named_volume "$place"; then chosen=$place && break; fi
     done
   fi
   put log.dirs "$chosen"
@@ -154,9 +162,14 @@ settle_directories() {
   [ $usable = 1 ] || exit 78
   [ -z "$is_given" ] || refuse_empty_beside_data "$3"
   for directory in "${directories[@]}"; do
-    mount_of "$directory"
-    if [[ -z $mount || $mount == anonymous ]]; then
-      warn "$directory is not on a named volume, so its data can be lost with the container: mount one there, or change $3"
-    fi
+    is_on_named_volume "$directory" || warn_of_loss "$directory" "its data" "$3"
   done
+}
+
+# warn_of_loss DIRECTORY CONTENT [VARIABLE]. A new volume is writable only where the image has a directory.
+warn_of_loss() {
+  local remedy="mount one at $root/var/lib/highwater, and set ${3:-} to $root/var/lib/highwater/data"
+  if [[ " ${places[*]} " == *" ${1%-services} "* ]]; then remedy='mount one there'; fi
+  case $1 in "$root"/var/lib/highwater?(/*)) remedy="mount one at $root/var/lib/highwater" ;; esac
+  warn "$1 is not on a named volume, so $2 can be lost with the container: $remedy"
 }

@@ -230,6 +230,42 @@ class ContainerVariablesTest(NodeTest):
         done = self.enter(NODE, "CLUSTER_ID=given", script=self.folder + "/etc/confluent/docker/run")
         self.assertRegex(done.stdout, "^added\nformat .*--cluster-id=given .*\nserver ")
 
+    def test_the_variable_that_turns_the_services_off_is_named(self) -> None:
+        for name, value in [("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:9092"), ("CLUSTER_ID", "id"), ("KAFKA_CFG_NUM_PARTITIONS", "3")]:
+            self.settings({"KAFKA_A": "1", name: value})
+            self.assertIn(f"because of {name}, the node runs without the console", self.done.stderr)
+
+    def test_files_of_connectors_outside_a_volume_cause_a_warning(self) -> None:
+        self.mount("/var/lib/kafka/data")
+        self.assertRegex(self.enter({}).stderr, "kafka/data-services is not on a named volume.*mount one there")
+        self.mount("/var/lib/kafka/data-services")
+        self.assertEqual(self.enter({}).stderr, "")
+        connect = {"CONNECT_BOOTSTRAP_SERVERS": "a:1", "CONNECT_HIGHWATER_FILE_ALLOWED_PATHS": self.folder + "/files"}
+        self.assertIn("and set CONNECT_HIGHWATER_FILE_ALLOWED_PATHS to", self.enter(connect).stderr)
+        self.mount("/files")
+        self.assertEqual(self.enter(connect).stderr, "")
+
+    def test_only_a_container_that_starts_no_server_is_healthy_without_one(self) -> None:
+        self.program.write_text("#!/bin/sh\nexit 1\n")
+        self.write("/proc/1/cmdline", f"/sbin/docker-init\0--\0{ENTRYPOINT}\0")
+        self.write("/proc/9/cmdline", f"bash\0{ENTRYPOINT}\0--health\0")
+        for command, variables, status in [
+                ("sleep\0infinity", NODE, 0), ("/bin/sh\0-c\0kafka-topics --create\nkafka-topics --list", {}, 0), (f"bash\0{ENTRYPOINT}", {}, 1),
+                ("bash\0-c\0sleep 9\n/etc/confluent/docker/run", {}, 1), ("/bin/sh\0/mine.sh", NODE, 1), ("/usr/bin/highwater\0dev", {}, 1),
+                ("bash\0/mine.sh", {"SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": "a:1"}, 1), ("kafka-server-start.sh\0file", {}, 1)]:
+            self.write("/proc/7/cmdline", command + "\0")
+            self.assertEqual(self.enter(variables, "--health").returncode, status, command)
+
+    def test_a_mounted_file_replaces_a_sample(self) -> None:
+        self.write("/mnt/shared/config/producer.properties", "acks=1\n")
+        self.settings(NODE)
+        self.assertEqual(Path(self.folder, "opt/kafka/config/producer.properties").read_text(), "acks=1\n")
+
+    def test_the_keys_of_a_named_cluster_do_not_stop_the_console(self) -> None:
+        variables = {"CONTROL_CENTER_BOOTSTRAP_SERVERS": "a:1", "CONTROL_CENTER_KAFKA_MAIN_SECURITY_PROTOCOL": "SASL_SSL"}
+        self.assertEqual(set(self.settings(variables, verb="console")), {"bootstrap.servers", "listeners"})
+        self.assertIn("CONTROL_CENTER_KAFKA_MAIN_SECURITY_PROTOCOL has no effect", self.done.stderr)
+
     def test_any_program_on_the_path_runs(self) -> None:
         self.assertEqual(self.enter({}, "cat", str(self.write("/file", "text"))).stdout, "text")
         self.assertEqual(self.enter({}, "groups", "--list").stdout, "groups --list\n")
