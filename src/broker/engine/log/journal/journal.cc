@@ -20,11 +20,6 @@ constexpr std::uint64_t largest_block_bytes = std::uint64_t{2} << 20;
 constexpr std::uint64_t growth_bytes_max = std::uint64_t{256} << 10;
 // A file that is too small for the rate grows by one step for so many bytes of blocks, so zeros add a sixteenth.
 constexpr std::uint64_t growth_interval_bytes = 16 * growth_bytes_max;
-// While many logs write at once, blocks are begun at an interval, unless they are large already. That saves most device
-// writes. It grows with the number of busy logs, so that a few clients that wait for each response are not delayed.
-constexpr std::size_t concurrent_logs_min = 4;
-constexpr Duration interval_per_log = Duration::from_us(12);
-constexpr Duration interval_max = Duration::from_ms(6);
 constexpr std::uint64_t prompt_block_bytes = std::uint64_t{128} << 10;
 constexpr Duration age_min = Duration::from_ms(100);
 
@@ -201,7 +196,7 @@ void Journal::at_turn_end() {
 
 bool Journal::is_block_due() {
   if (pending_.empty()) return false;
-  const Instant due = std::max(next_block_at_, bursts_.due());
+  const Instant due = bursts_.due();
   if (reactor_.now() >= due || pending_bytes_ >= prompt_block_bytes) return true;
   if (!std::exchange(has_block_timer_, true)) tasks_.spawn(wake_for_block(due));
   return false;
@@ -259,10 +254,6 @@ io::Task<void> Journal::write_block() {
   for (const Request& request : in_flight_) {
     if (!request.entry.is_release()) note_entry(*request.log);
     pending_bytes_ -= request.entry.length;
-  }
-  if (in_flight_.size() >= concurrent_logs_min) {
-    const auto busy_logs = static_cast<std::int64_t>(std::max(file.unsynced.size(), to_sync_));
-    next_block_at_ = reactor_.now() + std::min(interval_max, interval_per_log * busy_logs);
   }
 
   std::vector<Slice> slices(1, assemble_block(bytes));

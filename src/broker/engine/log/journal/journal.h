@@ -173,7 +173,6 @@ class Journal final : private io::TurnEndHook {
   Slice buffer_;  // of the one block that is being written
   std::deque<Request> pending_;
   std::uint64_t pending_bytes_ = 0;  // of their batches
-  Instant next_block_at_;
   CoreBursts bursts_;
   bool has_block_timer_ = false;
   std::vector<Request> in_flight_;           // `log` is null if it was destroyed meanwhile

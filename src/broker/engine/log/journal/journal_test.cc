@@ -132,6 +132,31 @@ TEST_CASE("the appends of one turn share a block") {
   for (int i = 0; i < 100; ++i) CHECK(entries_of(scan, i) == "+");
 }
 
+TEST_CASE("however many logs are busy, a block begins as soon as the one before it has ended") {
+  constexpr int logs = 500;
+  constexpr Duration one_block = Duration::from_us(300);
+  Fixture fixture(64 << 20, logs);
+  io::sim::DiskConditions& conditions = fixture.disk.conditions();
+  conditions.sync_min = conditions.sync_max = Duration::from_us(200);
+  conditions.write_max = Duration::from_us(10);
+  const auto append_to = [&fixture](int first, int count, Duration time) {
+    const auto begin = [&] {
+      for (int i = first; i < first + count; ++i) fixture.begin_append(i);
+    };
+    fixture.run(begin, time);
+  };
+  append_to(0, logs, Duration::from_ms(50));
+  const JournalCounters before = fixture.writer().journal.counters();
+  append_to(0, 8, Duration::from_us(50));
+  append_to(8, 4, Duration::from_us(50));
+  append_to(12, 4, one_block * 2);
+  CHECK(fixture.last_outcome() == JournalOutcome::durable);
+  CHECK(fixture.writer().journal.counters().blocks - before.blocks == 2);
+
+  append_to(16, 1, one_block);
+  CHECK(fixture.last_outcome() == JournalOutcome::durable);
+}
+
 TEST_CASE("a release voids the earlier entries of its log only") {
   Fixture fixture;
   for (const int index : {0, 1, 0}) REQUIRE(fixture.append(index) == JournalOutcome::durable);
