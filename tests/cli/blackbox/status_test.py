@@ -106,7 +106,6 @@ class StatusTest(NodeTest):
 
             disk.hang(second)
             connection.socket.sendall(connection.produce_frame("t", index, BATCH))
-            # The controller may be reported too: it shares the file thread that the hung sync holds.
             until(PATIENCE, "the stalled disk", lambda: self.findings()[1].get(("unwritable_partitions", "disk_stalled")) == affected)
             disk.heal()
             self.wait_for(0, {})

@@ -318,7 +318,7 @@ std::shared_ptr<io::VolumeTable> volumes_of(const configs::BrokerSettings& setti
 
 std::string_view file_engine_name(const io::LinuxReactor& reactor, const io::VolumeTable& volumes) {
   if (volumes.access().size() > 1) return "separate I/O threads for each volume";
-  return reactor.file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "a file thread";
+  return reactor.file_engine() == io::FileEngineKind::io_uring ? "io_uring" : "threads";
 }
 
 ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, const Manner& manner,

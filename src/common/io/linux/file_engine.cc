@@ -106,10 +106,8 @@ void FileEngine::carry_out(std::unique_ptr<FileOperation> operation) {
     durable_pool_.submit(std::move(operation));
   } else if (ring_ != nullptr) {
     ring_->start(std::move(operation));
-  } else if (is_isolated_) {
-    pool_.submit(std::move(operation));
   } else {
-    thread_.submit(std::move(operation));
+    pool_.submit(std::move(operation));
   }
 }
 

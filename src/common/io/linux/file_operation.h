@@ -1,5 +1,5 @@
 // One read, write or sync of a file on its way: it owns its buffers and the file, so neither a destroyed File nor a
-// destroyed frame takes memory from under the kernel (rule L4). It can run as blocking calls on the file thread or be
+// destroyed frame takes memory from under the kernel (rule L4). It can run as blocking calls on a thread or be
 // handed to a ring, and may change from one to the other between two steps.
 #pragma once
 

@@ -56,7 +56,7 @@ int live_under_the_filter(const TemporaryFolder& folder) {
 
 }  // namespace
 
-TEST_CASE("where io_uring is forbidden the file thread does it all, and timers still fire") {
+TEST_CASE("where io_uring is forbidden threads do it all, and timers still fire") {
   const TemporaryFolder folder;
   const pid_t child = ::fork();
   if (child == 0) ::_exit(live_under_the_filter(folder));

@@ -19,7 +19,7 @@ namespace highwater::io {
 
 namespace {
 
-// Copying this much into the page cache takes about as long as waking the file thread (rule L1 allows twice that).
+// Copying this much into the page cache takes about as long as waking another thread (rule L1 allows twice that).
 constexpr std::size_t most_on_the_loop = 256 * 1024;
 
 }  // namespace

@@ -43,7 +43,7 @@ std::string content_of(const std::string& path) {
   return std::string(as_text(content->view()));
 }
 
-// Every test of files holds with io_uring and with the file thread; where the kernel forbids io_uring only the latter.
+// Every test of files holds with io_uring and with the thread pool; where the kernel forbids io_uring only the latter.
 using Body = Task<void> (*)(LinuxReactor&, const TemporaryFolder&);
 void with_each_engine(Body body) {
   for (const FileEngineKind kind : {FileEngineKind::automatic, FileEngineKind::thread}) {

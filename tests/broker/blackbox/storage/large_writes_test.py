@@ -1,4 +1,4 @@
-"""Large writes leave exactly the acknowledged batches in the segment file."""
+"""Large writes leave exactly the acknowledged batches in the segment file, and those of different partitions overlap."""
 
 import os
 import random
@@ -9,6 +9,10 @@ import tempfile
 import unittest
 
 from tests.harness.cases.node_case import NodeTest
+from tests.harness.faults.faulty_disk import FaultyDisk
+from tests.harness.node import Node
+from tests.harness.paths import BINARY
+from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import fetch_when_led, produce_when_led, record_batch
 
 # Around the block size, the default of highwater.large.write.bytes, and far above.
@@ -52,6 +56,28 @@ class LargeWrites(NodeTest):
         self.addCleanup(shutil.rmtree, memory, True)
         self.data = os.path.join(memory, "data")
         self.write_kill_and_compare()
+
+    def test_without_io_uring_a_write_does_not_wait_for_the_syncs_of_other_partitions(self) -> None:
+        disk = FaultyDisk(self.folder)  # it also refuses io_uring
+        node = Node(self.folder, BINARY, {"highwater.cores": "1"})
+        node.environment = disk.environment
+        node.format()
+        self.addCleanup(node.kill)
+        process, batch = node.start(), record_batch([bytes(300_000)])
+        clients = {topic: self.enterContext(process.connect()) for topic in ("hung1", "hung2", "hung3", "sound")}
+        for topic, client in clients.items():
+            client.create_topic(topic, 1)
+            produce_when_led(client, topic, 0, [b"first"])
+        sound = clients.pop("sound")
+
+        disk.hang(os.path.join(node.data, "hung"))
+        for topic, client in clients.items():
+            client.socket.sendall(client.produce_frame(topic, 0, batch))
+        segments = [os.path.join(node.data, f"{topic}-0", f"{0:020}.log") for topic in clients]
+        until(PATIENCE, "the writes before the hung syncs", lambda: min(map(os.path.getsize, segments)) > len(batch))
+        self.assertEqual(tuple(sound.produce_batch("sound", 0, batch)), (0, 1))
+        disk.heal()
+        self.assertEqual([tuple(client.produced()) for client in clients.values()], [(0, 1)] * len(clients))
 
 
 if __name__ == "__main__":
