@@ -18,9 +18,9 @@ constexpr std::uint64_t largest_block_bytes = std::uint64_t{2} << 20;
 // A file grows by zeros ahead of small blocks, so that most syncs have no metadata to write. For large blocks, the
 // zeros would cost more than that saves. The acknowledgements of one block wait for each step.
 constexpr std::uint64_t growth_bytes_max = std::uint64_t{256} << 10;
+constexpr std::uint64_t large_block_bytes = std::uint64_t{128} << 10;
 // A file that is too small for the rate grows by one step for so many bytes of blocks, so zeros add a sixteenth.
 constexpr std::uint64_t growth_interval_bytes = 16 * growth_bytes_max;
-constexpr std::uint64_t prompt_block_bytes = std::uint64_t{128} << 10;
 constexpr Duration age_min = Duration::from_ms(100);
 
 io::Future<JournalOutcome> at_once(JournalOutcome outcome) { return io::Future<JournalOutcome>::ready(outcome); }
@@ -47,7 +47,7 @@ JournalCounters& JournalCounters::operator+=(const JournalCounters& other) {
 }
 
 JournaledLog::JournaledLog(Journal& journal, const TopicPartition& partition, std::function<void()> request_sync)
-    : journal_(journal), partition_(partition), request_sync_(std::move(request_sync)), core_(journal.options_.core) {}
+    : journal_(journal), partition_(partition), request_sync_(std::move(request_sync)) {}
 
 JournaledLog::~JournaledLog() { is_forwarded() ? journal_.link_->forget(*this) : journal_.forget(*this); }
 
@@ -89,7 +89,6 @@ Journal::Journal(io::Reactor& reactor, Logger logger, std::string log_directory,
       log_directory_(std::move(log_directory)),
       options_(std::move(options)),
       number_(options_.group != nullptr ? options_.group->number_of(options_.core) : 0),
-      bursts_(options_.group != nullptr ? options_.group->cores() : 1),
       tasks_(reactor.ready()) {
   options_.age_max = std::max(options_.age_max, age_min);
   if (options_.group != nullptr) link_ = std::make_unique<JournalLink>(*this, options_.group, options_.core);
@@ -132,8 +131,6 @@ io::Future<JournalOutcome> Journal::submit(JournaledLog& log, const EncodedJourn
   if (is_full_ || lacks_space || !fits) {
     refuse(std::move(request));
   } else {
-    bursts_.note_append(reactor_.now(), log.core_, pending_.size());
-    pending_bytes_ += entry.length;
     pending_.push_back(std::move(request));
   }
   wake();
@@ -154,7 +151,6 @@ void Journal::refuse(Request request) {
 }
 
 void Journal::refuse_pending() {
-  pending_bytes_ = 0;
   for (Request& request : std::exchange(pending_, {})) refuse(std::move(request));
   request_syncs();
 }
@@ -191,21 +187,7 @@ void Journal::at_turn_end() {
   if (is_working_ || state_ != State::ready) return;
   is_deferred_ = !is_deferred_;
   if (is_deferred_) return reactor_.request_turn_end(*this);
-  if (may_recycle() || wants_switch() || is_block_due()) tasks_.spawn(work());
-}
-
-bool Journal::is_block_due() {
-  if (pending_.empty()) return false;
-  const Instant due = bursts_.due();
-  if (reactor_.now() >= due || pending_bytes_ >= prompt_block_bytes) return true;
-  if (!std::exchange(has_block_timer_, true)) tasks_.spawn(wake_for_block(due));
-  return false;
-}
-
-io::Task<void> Journal::wake_for_block(Instant due) {
-  co_await reactor_.sleep_until(due);
-  has_block_timer_ = false;
-  wake();
+  if (may_recycle() || wants_switch() || !pending_.empty()) tasks_.spawn(work());
 }
 
 io::Task<void> Journal::work() {
@@ -251,23 +233,19 @@ io::Task<void> Journal::write_block() {
   in_flight_.assign(std::make_move_iterator(pending_.begin()), std::make_move_iterator(pending_.begin() + count));
   pending_.erase(pending_.begin(), pending_.begin() + count);
   // Before the write: a replay may find even a block whose write has failed.
-  for (const Request& request : in_flight_) {
+  for (const Request& request : in_flight_)
     if (!request.entry.is_release()) note_entry(*request.log);
-    pending_bytes_ -= request.entry.length;
-  }
 
   std::vector<Slice> slices(1, assemble_block(bytes));
   std::uint64_t allocated = file.allocated;
   if (file.end + bytes > allocated) {
-    const std::uint64_t growth = bytes < prompt_block_bytes ? std::min(file.end + bytes, growth_bytes_max) : 0;
+    const std::uint64_t growth = bytes < large_block_bytes ? std::min(file.end + bytes, growth_bytes_max) : 0;
     // Zeros beyond the wanted size would keep the files from changing roles there.
     const std::uint64_t limit = file.end + bytes <= wanted_bytes() ? wanted_bytes() : capacity_;
     allocated = std::min(limit, file.end + bytes + growth);
     append_zeros(slices, allocated - file.end - bytes);
   }
-  const Instant started = reactor_.now();
   const io::IoStatus done = co_await file.handle->write_durably(file.end, std::move(slices));
-  bursts_.note_block(reactor_.now() - started);
 
   if (done.has_value()) {
     file.end += bytes;

@@ -2,6 +2,7 @@
 // only writes; engine/log/dirs/journal_replay.h reads it at the next start. See docs/formats/journal.md. Where cores
 // share the files (journal_group.h), the others only forward their logs' calls (journal_link.h).
 //
+// A block takes what arrived while the one before it was written, and never waits for more.
 // Blocks go to the current one of two files. When that is full or old, the files change roles. The logs with entries in
 // the older file then sync their segments, and the file is recycled under a new generation.
 #pragma once
@@ -16,7 +17,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/engine/log/journal/core_bursts.h"
 #include "broker/engine/log/journal/journal_format.h"
 #include "common/foundation/base/log.h"
 #include "common/foundation/base/slice.h"
@@ -120,8 +120,6 @@ class Journal final : private io::TurnEndHook {
   // Writing: journal.cc.
   void at_turn_end() override;
   void wake();
-  bool is_block_due();
-  io::Task<void> wake_for_block(Instant due);
   io::Task<void> work();
   std::size_t count_next_block(std::uint64_t& bytes) const;
   io::Task<void> write_block();
@@ -172,9 +170,6 @@ class Journal final : private io::TurnEndHook {
   std::vector<JournalEntryBytes> previous_entries_;
   Slice buffer_;  // of the one block that is being written
   std::deque<Request> pending_;
-  std::uint64_t pending_bytes_ = 0;  // of their batches
-  CoreBursts bursts_;
-  bool has_block_timer_ = false;
   std::vector<Request> in_flight_;           // `log` is null if it was destroyed meanwhile
   std::vector<Request> awaiting_recycling_;  // releases that found no room
   bool is_full_ = false;                     // until the older file is recycled
@@ -228,7 +223,6 @@ class JournaledLog {
   Journal& journal_;
   TopicPartition partition_;
   std::function<void()> request_sync_;
-  std::size_t core_;                 // that owns the log
   std::uint64_t forwarded_id_ = 0;   // if set, the members below are those of its proxy on the writing core
   std::uint64_t generation_ = 0;     // of its last entry, unless that was released
   std::array<bool, 2> is_listed_{};  // in File::unsynced

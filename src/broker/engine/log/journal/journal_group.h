@@ -1,5 +1,5 @@
 // The cores that use one log directory, and which of them write its journals. On a slow disk, one core writes for all,
-// so that a request costs one sync however many cores own its partitions.
+// so that the cores of a request share their syncs.
 #pragma once
 
 #include <atomic>

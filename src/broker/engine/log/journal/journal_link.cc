@@ -187,7 +187,6 @@ void JournalLink::submit_for(std::size_t core, Call call) {
       other.replies.sync_requests.push_back({id, proxy.syncs});
       wake();
     });
-    proxy.log->core_ = core;
   }
   const Outcome outcome{.log = call.log, .is_release = call.entry.is_release()};
   auto future =

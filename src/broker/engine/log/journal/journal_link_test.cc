@@ -143,13 +143,12 @@ class Sharing {
 constexpr Duration slow_sync = Duration::from_ms(1);
 constexpr Duration fast_sync = Duration::from_us(20);
 
-TEST_CASE("on a slow disk, a request to 16 cores costs one block of one journal") {
+TEST_CASE("on a slow disk, a request to 16 cores costs two blocks of one journal") {
   Sharing sharing(16, slow_sync);
-  for (int i = 0; i < 4; ++i) sharing.append_on_all();
   const std::uint64_t before = sharing.blocks();
   for (int i = 0; i < 10; ++i) sharing.append_on_all();
   CHECK(sharing.are_all(JournalOutcome::durable));
-  CHECK(sharing.blocks() - before == 10);
+  CHECK(sharing.blocks() - before == 20);  // the first core's, and one for all that follow meanwhile
   CHECK(sharing.scan(0).value().logs.size() == 16);
   CHECK_FALSE(sharing.scan(1).has_value());
 }
@@ -177,25 +176,6 @@ TEST_CASE("on a fast disk, each core has its own journal, up to a limit") {
     for (std::size_t i = 0; i < journals; ++i) CHECK(sharing.scan(i).value().logs.size() == cores / journals);
     CHECK_FALSE(sharing.scan(journals).has_value());
   }
-}
-
-TEST_CASE("a block waits for other cores only while requests keep reaching several, and at most half a sync") {
-  CoreBursts bursts(4);
-  bursts.note_block(slow_sync);
-  Instant now;
-  const auto wait_of_first = [&bursts, &now](std::size_t cores, std::size_t earlier = 0) {
-    now = now + Duration::from_ms(2);
-    bursts.note_append(now, 0, earlier);
-    const Duration wait = std::max(bursts.due(), now) - now;
-    for (std::size_t core = 1; core < cores; ++core) bursts.note_append(now, core, earlier + core);
-    return wait.us();
-  };
-  for (const std::size_t cores : {1U, 1U, 2U, 1U, 3U, 1U, 4U, 4U}) CHECK(wait_of_first(cores) == 0);
-  CHECK(wait_of_first(4) == 500);
-  CHECK(bursts.due() <= now);
-  CHECK(wait_of_first(4, 1) == 0);
-  CHECK(wait_of_first(1) == 500);
-  CHECK(wait_of_first(1) == 0);
 }
 
 TEST_CASE("a shared journal goes on until the last core has stopped") {

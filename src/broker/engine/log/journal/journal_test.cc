@@ -134,7 +134,7 @@ TEST_CASE("the appends of one turn share a block") {
 
 TEST_CASE("however many logs are busy, a block begins as soon as the one before it has ended") {
   constexpr int logs = 500;
-  constexpr Duration one_block = Duration::from_us(300);
+  constexpr Duration one_block = Duration::from_us(500);  // a direct write and its sync
   Fixture fixture(64 << 20, logs);
   io::sim::DiskConditions& conditions = fixture.disk.conditions();
   conditions.sync_min = conditions.sync_max = Duration::from_us(200);
