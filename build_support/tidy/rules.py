@@ -152,6 +152,10 @@ def errors_are_values(source):
         yield Finding("errors-are-values", source.path, number, "throws: return a Result; only node/config may throw")
     for number in each_code_line(source, r"\bcatch\s*\(\s*\.\.\.\s*\)"):
         yield Finding("errors-are-values", source.path, number, "catches everything: name what is expected")
+    # highwater-services catches the exception of a command.
+    if source.path.startswith(("src/common/", "src/broker/", "src/toolkit/", "src/cli/")):
+        for number in each_code_line(source, r"\bfmt::print\("):
+            yield Finding("throwing-print", source.path, number, "fmt::print throws if the output is closed: use print_to")
 
 
 def version_numbers(source):

@@ -20,6 +20,7 @@ FIXTURES = {
     "heavy-header": ("src/broker/machines/log/a.h", "// A.\n#pragma once\n#include <chrono>\n", "// A.\n#pragma once\n#include <string>\n"),
     "boolean-parameter": ("src/broker/machines/log/a.h", "// A.\n#pragma once\nvoid f(int a, bool sync);\n", "// A.\n#pragma once\nvoid f(int a, Sync sync);\n"),
     "errors-are-values": ("src/broker/machines/log/a.cc", "void f() { throw 1; }\n", "Result<int> f();\n"),
+    "throwing-print": ("src/cli/main/a.cc", "fmt::print(stderr, text);\n", "print_to(stderr, text);\n"),
     "version-number": ("src/broker/machines/log/a.cc", "if (version >= 9) {}\n", "if (api::produce_is_flexible(version)) {}\n"),
     "sql-rules": ("src/sql/plan/a.cc", "if (rules.version >= PlanVersion::typed) {}\n", "if (rules.joins_null_keys) {}\n"),
     "silent-default": ("src/broker/machines/log/a.cc", "switch (x) { default: break; }\n", "switch (x) { case A: break; }\n"),

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <string>
 
+#include "common/foundation/base/print.h"
 #include "common/machines/configs/config_table.h"
 #include "common/machines/configs/dynamic_broker.h"
 
@@ -88,20 +89,21 @@ std::string default_text(const ConfigKey& key) {
 }
 
 void print_table(configs::Scope scope, std::string_view title, std::string_view what) {
-  fmt::print(
-      "\n## {}\n\n{}\n\n| key | type | default | allowed | update mode | has effect | description "
-      "|\n|---|---|---|---|---|---|---|\n",
-      title, what);
+  print_to(stdout,
+           "\n## {}\n\n{}\n\n| key | type | default | allowed | update mode | has effect | description "
+           "|\n|---|---|---|---|---|---|---|\n",
+           title, what);
   for (const ConfigKey& key : configs::config_keys(scope))
     if (key.visibility != configs::Visibility::internal)
-      fmt::print("| `{}` | {} | {} | {} | {} | {} | {} |\n", key.name, type_name(key.type), default_text(key),
-                 allowed_text(key.allowed), change_text(scope, key), support_name(key.support), cell(key.doc));
+      print_to(stdout, "| `{}` | {} | {} | {} | {} | {} | {} |\n", key.name, type_name(key.type), default_text(key),
+               allowed_text(key.allowed), change_text(scope, key), support_name(key.support), cell(key.doc));
 }
 
 }  // namespace
 
 ExitStatus run_keys() {
-  fmt::print(
+  print_to(
+      stdout,
       "# Configuration keys\n\nEvery key of Apache Kafka 4.4, and Highwater's own keys. This page is what `highwater "
       "keys` prints; do not edit it.\n\n`update mode` says how a key can be changed: with a restart, dynamically for "
       "one broker, or dynamically for the whole cluster.\n*not applied* means that a dynamic change is accepted and "

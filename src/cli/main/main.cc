@@ -1,6 +1,7 @@
 // The program: arguments to verbs, verbs to an exit status.
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -23,6 +24,7 @@
 #include "cli/dispatch/tools.h"
 #include "cli/main/keys_verb.h"
 #include "cli/main/words.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/program/daemon/crash_report.h"
@@ -144,15 +146,15 @@ CLI::App* add_format_arguments(CLI::App& app, FormatArguments& arguments) {
 }
 
 ExitStatus print_random_uuid() {
-  fmt::print("{}\n", random_uuid());
+  print_to(stdout, "{}\n", random_uuid());
   return ExitStatus::clean;
 }
 
 ExitStatus format_or_complain(const FormatArguments& arguments) {
   if (!arguments.cluster_id.empty() && !arguments.config.empty()) return run_format(arguments);
-  fmt::print(stderr,
-             "highwater format needs a cluster ID and a configuration: highwater format -t ID -c FILE --standalone "
-             "(highwater format --random-uuid prints an ID)\n");
+  print_to(stderr,
+           "highwater format needs a cluster ID and a configuration: highwater format -t ID -c FILE --standalone "
+           "(highwater format --random-uuid prints an ID)\n");
   return ExitStatus::error;
 }
 
@@ -297,6 +299,13 @@ std::vector<std::string> without_short_equals(const std::vector<std::string>& ar
   return result;
 }
 
+// A pipe or a socket fails because its reader has seen enough.
+bool is_output_lost() {
+  struct stat output{};
+  return (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) && fstat(STDOUT_FILENO, &output) == 0 &&
+         !S_ISFIFO(output.st_mode) && !S_ISSOCK(output.st_mode);
+}
+
 int run(std::vector<std::string> arguments) {
   CLI::App app("Highwater: a streaming platform compatible with Apache Kafka 4.4", "highwater");
   app.set_version_flag(
@@ -333,14 +342,17 @@ int run(std::vector<std::string> arguments) {
     const bool is_lost = error.get_exit_code() == static_cast<int>(CLI::ExitCodes::RequiredError) ||
                          error.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError);
     if (const std::string sentence = is_lost ? unknown_word(app, arguments) : ""; !sentence.empty()) {
-      fmt::print(stderr, "{}\n", printable(sentence));
+      print_to(stderr, "{}\n", printable(sentence));
       return static_cast<int>(ExitStatus::error);
     }
     if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) return app.exit(error);  // help, version
-    fmt::print(stderr, "{}\n", printable(refusal(app, error.what())));
+    print_to(stderr, "{}\n", printable(refusal(app, error.what())));
     return static_cast<int>(ExitStatus::error);
   }
-  return static_cast<int>(verb());
+  const ExitStatus status = verb();
+  if (status != ExitStatus::clean || !is_output_lost()) return static_cast<int>(status);
+  print_to(stderr, "highwater: the output could not be written\n");
+  return static_cast<int>(ExitStatus::error);
 }
 
 // Where a caller closed stdin, stdout or stderr, the next file to be opened would get its number, and our log lines.
@@ -364,7 +376,7 @@ int main(int argc, char** argv) {
   std::vector<std::string> arguments(argv + std::min(argc, 1), argv + argc);
   if (argc > 1 && std::string_view(argv[0]).ends_with("highwater")) {
     if (const std::string sentence = foreign_command(arguments); !sentence.empty()) {
-      fmt::print(stderr, "{}\n", sentence);
+      highwater::print_to(stderr, "{}\n", sentence);
       return static_cast<int>(ExitStatus::error);
     }
     if (arguments.front() == "help") {

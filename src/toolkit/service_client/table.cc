@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::services {
@@ -17,7 +18,7 @@ void print_table(const std::vector<Row>& rows) {
     std::string line;
     for (std::size_t column = 0; column < row.size(); ++column)
       line += fmt::format("{:{}}  ", printable(row[column]), widths[column]);
-    fmt::print("{}\n", line.substr(0, line.find_last_not_of(' ') + 1));
+    print_to(stdout, "{}\n", line.substr(0, line.find_last_not_of(' ') + 1));
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdio>
 
+#include "common/foundation/base/print.h"
 #include "common/machines/configs/values.h"
 #include "common/machines/metadata/features.h"
 
@@ -11,7 +12,7 @@ namespace highwater::node {
 namespace {
 
 ExitStatus refuse(std::string_view sentence) {
-  fmt::print(stderr, "{}\n", sentence);
+  print_to(stderr, "{}\n", sentence);
   return ExitStatus::error;
 }
 
@@ -52,9 +53,9 @@ ExitStatus run_version_mapping(const std::string& release_version) {
     for (const auto& one : metadata::metadata_versions()) known += (known.empty() ? "" : ", ") + one.text();
     return refuse(fmt::format("Unknown metadata.version '{}'. Supported metadata.version are: {}", asked, known));
   }
-  fmt::print("metadata.version={} ({})\n", version->level, asked);
+  print_to(stdout, "metadata.version={} ({})\n", version->level, asked);
   for (const metadata::Feature& feature : metadata::supported_features())
-    fmt::print("{}={}\n", feature.name, metadata::default_level(feature, version->level));
+    print_to(stdout, "{}={}\n", feature.name, metadata::default_level(feature, version->level));
   return ExitStatus::clean;
 }
 
@@ -62,7 +63,7 @@ ExitStatus run_feature_dependencies(const std::vector<std::string>& features) {
   for (const std::string& feature : features) {
     const auto lines = dependency_lines(feature);
     if (!lines) return refuse(lines.error().text);
-    fmt::print("{}", *lines);
+    print_to(stdout, "{}", *lines);
   }
   return ExitStatus::clean;
 }

@@ -17,6 +17,7 @@
 #include "broker/node/format/scram_arguments.h"
 #include "broker/node/format/voter_arguments.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/uuid.h"
 #include "common/io/linux/linux_reactor.h"
@@ -26,7 +27,7 @@ namespace highwater::node {
 namespace {
 
 ExitStatus refuse(ExitStatus status, std::string_view sentence) {
-  fmt::print(stderr, "{}\n", sentence);
+  print_to(stderr, "{}\n", sentence);
   return status;
 }
 
@@ -144,9 +145,9 @@ Findings look_at(const std::vector<engine::LogDirectory>& directories) {
 
 void print_list(std::string_view one, std::string_view several, const std::vector<std::string>& items) {
   if (items.empty()) return;
-  fmt::print("{}\n", items.size() == 1 ? one : several);
-  for (const std::string& item : items) fmt::print("  {}\n", item);
-  fmt::print("\n");
+  print_to(stdout, "{}\n", items.size() == 1 ? one : several);
+  for (const std::string& item : items) print_to(stdout, "  {}\n", item);
+  print_to(stdout, "\n");
 }
 
 }  // namespace
@@ -205,7 +206,7 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
   const std::vector<RunningController> controllers = find_running_controllers(reactor, settings, options.cluster_id);
   for (const RunningController& other : controllers) {
     if (other.leader == no_node || other.leader == settings.node_id) continue;
-    fmt::print(
+    print_to(
         stderr,
         "Warning: this cluster is running, and node {} leads it. Formatting as with --no-initial-controllers, so node "
         "{} joins it without a vote. After the node has started, `highwater status` shows how to make it a voter.\n",
@@ -222,8 +223,8 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
                       "elect a leader, format with --no-initial-controllers. If this was the only voter, see "
                       "storage/recovery.md in the manual.",
                       other.address));
-    fmt::print(stderr, "Warning: this node creates a new cluster, but the controller at {} {}\n", other.address,
-               printable(other.problem));
+    print_to(stderr, "Warning: this node creates a new cluster, but the controller at {} {}\n", other.address,
+             printable(other.problem));
   }
   return {};
 }
@@ -233,7 +234,7 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
 ExitStatus run_format(const FormatArguments& arguments) {
   const auto loaded = load_config({{}, arguments.config, {}});
   if (!loaded) return refuse(arguments.bad_configuration, loaded.error().text);
-  for (const std::string& sentence : loaded->reading) fmt::print(stderr, "{}\n", sentence);
+  for (const std::string& sentence : loaded->reading) print_to(stderr, "{}\n", sentence);
   const configs::BrokerSettings& settings = loaded->settings;
   auto options = format_options(arguments, settings);
   if (!options) return refuse(ExitStatus::error, options.error().text);
@@ -248,7 +249,7 @@ ExitStatus run_format(const FormatArguments& arguments) {
   (*reactor)->run_until([&outcome] { return outcome.has_value(); }, verb_time_max);
   if (!outcome) return refuse(ExitStatus::error, "formatting timed out after ten minutes");
   if (!*outcome) return refuse(ExitStatus::error, outcome->error().text);
-  for (const std::string& line : **outcome) fmt::print("{}\n", line);
+  for (const std::string& line : **outcome) print_to(stdout, "{}\n", line);
   return ExitStatus::clean;
 }
 
@@ -264,7 +265,7 @@ ExitStatus run_info(const std::string& config) {
   if (!outcome) return refuse(ExitStatus::error, "reading the directories took longer than ten minutes");
   const Findings findings = look_at(*outcome);
   print_list("Found log directory:", "Found log directories:", findings.found);
-  if (findings.metadata != nullptr) fmt::print("Found metadata: {}\n\n", listed(*findings.metadata));
+  if (findings.metadata != nullptr) print_to(stdout, "Found metadata: {}\n\n", listed(*findings.metadata));
   print_list("Found problem:", "Found problems:", findings.problems);
   return findings.problems.empty() ? ExitStatus::clean : ExitStatus::error;
 }

@@ -13,6 +13,7 @@
 #include "broker/node/init/init_directories.h"
 #include "broker/node/init/init_keys.h"
 #include "broker/node/init/init_warnings.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/tiering_settings.h"
@@ -24,15 +25,15 @@ namespace {
 constexpr Duration looking_max = Duration::from_seconds(600);
 
 ExitStatus refuse(ExitStatus status, std::string_view sentence) {
-  fmt::print(stderr, "highwater: {}\n", sentence);
+  print_to(stderr, "highwater: {}\n", sentence);
   return status;
 }
 
 void print_keys(const InitArguments& arguments, const std::vector<KeyVerdict>& verdicts) {
-  fmt::print("Keys of {}\n", arguments.from);
+  print_to(stdout, "Keys of {}\n", arguments.from);
   for (const KeyVerdict& verdict : verdicts)
-    fmt::print(
-        "  {:<8} {}\n", fate_name(verdict.fate),
+    print_to(
+        stdout, "  {:<8} {}\n", fate_name(verdict.fate),
         printable(fmt::format("{}={}{}{}", verdict.key, verdict.value, verdict.why.empty() ? "" : ": ", verdict.why)));
 }
 
@@ -44,16 +45,17 @@ void print_store_permissions(const configs::ConfigMap& values) {
   std::string_view needed = "s3:ListBucket and s3:ListBucketMultipartUploads";
   if (settings->store.backend == Backend::gcs) needed = "storage.objects.list";
   if (settings->store.backend == Backend::azure) needed = "the permission to list blobs (l in a SAS)";
-  fmt::print(
+  print_to(
+      stdout,
       "Remote storage\n  warning  Highwater lists the objects in the store, which Aiven's plug-in never does. Grant {} "
       "before the switch to Highwater, or nothing is uploaded and the disks fill. The permissions were not tested\n",
       needed);
 }
 
 void print_directories(const std::vector<DirectoryVerdict>& verdicts) {
-  fmt::print("Directories\n");
+  print_to(stdout, "Directories\n");
   for (const DirectoryVerdict& verdict : verdicts)
-    fmt::print("  {:<8} {}: {}\n", fate_name(verdict.fate), verdict.path, verdict.why);
+    print_to(stdout, "  {:<8} {}: {}\n", fate_name(verdict.fate), verdict.path, verdict.why);
 }
 
 // log.dirs may be readable where other keys are not: directories are told all the same.
@@ -114,26 +116,26 @@ void print_commands(const InitArguments& arguments, const LoadedConfig& loaded,
   if (!dirs.empty()) start += " --override " + quoted("log.dirs=" + dirs);
   std::string replayed = arguments.data.empty() ? " -c " + quoted(arguments.from) : "";
   for (const std::string& directory : arguments.data) replayed += " " + quoted(directory);
-  fmt::print("To switch to Highwater\n");
+  print_to(stdout, "To switch to Highwater\n");
   if (any(DirectoryFate::in_use))
-    fmt::print("  kafka-server-stop.sh --node-id={}    # Apache's script; wait until the process exits\n",
-               loaded.settings.node_id);
+    print_to(stdout, "  kafka-server-stop.sh --node-id={}    # Apache's script; wait until the process exits\n",
+             loaded.settings.node_id);
   if (any(DirectoryFate::to_format)) {
     const bool some = any(DirectoryFate::taken_over) || any(DirectoryFate::in_use);
     const bool joins = !loaded.settings.is_controller;
-    fmt::print("  highwater format -t {} -c {}{}{}\n",
-               some || joins ? "CLUSTER_ID" : "$(highwater format --random-uuid)", quoted(arguments.from),
-               loaded.settings.quorum.voters.empty() && loaded.settings.is_controller ? " --standalone" : "",
-               some    ? " --ignore-formatted    # CLUSTER_ID as shown above"
-               : joins ? "    # CLUSTER_ID is in meta.properties of the controller"
-                       : "");
-    if (!dirs.empty()) fmt::print("    # set log.dirs={} in the file first: format accepts no overrides\n", dirs);
+    print_to(stdout, "  highwater format -t {} -c {}{}{}\n",
+             some || joins ? "CLUSTER_ID" : "$(highwater format --random-uuid)", quoted(arguments.from),
+             loaded.settings.quorum.voters.empty() && loaded.settings.is_controller ? " --standalone" : "",
+             some    ? " --ignore-formatted    # CLUSTER_ID as shown above"
+             : joins ? "    # CLUSTER_ID is in meta.properties of the controller"
+                     : "");
+    if (!dirs.empty()) print_to(stdout, "    # set log.dirs={} in the file first: format accepts no overrides\n", dirs);
   }
-  fmt::print("  highwater server {}\n", start);
-  fmt::print("To switch back to Apache Kafka\n");
-  fmt::print("  kill -TERM PID    # highwater's process; wait until it exits with status 0\n");
-  fmt::print("  highwater journal replay{}    # needed only after a crash\n", replayed);
-  fmt::print("  kafka-server-start.sh {}    # Apache's script, from the release that ran before\n", start);
+  print_to(stdout, "  highwater server {}\n", start);
+  print_to(stdout, "To switch back to Apache Kafka\n");
+  print_to(stdout, "  kill -TERM PID    # highwater's process; wait until it exits with status 0\n");
+  print_to(stdout, "  highwater journal replay{}    # needed only after a crash\n", replayed);
+  print_to(stdout, "  kafka-server-start.sh {}    # Apache's script, from the release that ran before\n", start);
 }
 
 ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values) {
@@ -144,8 +146,9 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   const auto explains_failure = [&loaded](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && key.key == loaded.error().key;
   };
-  if (!loaded && std::ranges::none_of(keys, explains_failure)) fmt::print("  refused  {}\n", loaded.error().text);
-  if (loaded && !loaded->reading.empty()) fmt::print("Notes on the file\n  {}\n", fmt::join(loaded->reading, "\n  "));
+  if (!loaded && std::ranges::none_of(keys, explains_failure)) print_to(stdout, "  refused  {}\n", loaded.error().text);
+  if (loaded && !loaded->reading.empty())
+    print_to(stdout, "Notes on the file\n  {}\n", fmt::join(loaded->reading, "\n  "));
   if (loaded) print_store_permissions(values);
   const auto names_nothing = [](const KeyVerdict& key) {
     return key.fate == KeyFate::refused && names_directories(key.key);
@@ -167,7 +170,7 @@ ExitStatus tell(const InitArguments& arguments, const configs::ConfigMap& values
   if (std::ranges::find(*directories, DirectoryFate::refused, &DirectoryVerdict::fate) != directories->end())
     return ExitStatus::error;
   print_commands(arguments, *loaded, *directories);
-  fmt::print("Nothing was changed.\n");
+  print_to(stdout, "Nothing was changed.\n");
   return ExitStatus::clean;
 }
 

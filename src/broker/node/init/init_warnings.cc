@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "broker/node/config/takeover_warnings.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/descriptor.h"
 #include "common/machines/configs/config_table.h"
@@ -46,9 +47,9 @@ std::optional<std::string> options_of_running_node(const std::vector<std::string
 void print_takeover_warnings(const configs::ConfigMap& values, const std::vector<KeyVerdict>& keys,
                              const TakeoverFacts& facts) {
   const auto print = [](const char* weight, const std::string& text) {
-    fmt::print("  {:<8} {}\n", weight, printable(text));
+    print_to(stdout, "  {:<8} {}\n", weight, printable(text));
   };
-  fmt::print("What stops working\n");
+  print_to(stdout, "What stops working\n");
   if (const auto warning = old_clients_warning(facts.metadata_version))
     print("warning", *warning + finding_old_clients);
   if (facts.metadata_version == 0)

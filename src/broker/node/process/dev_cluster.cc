@@ -21,6 +21,7 @@
 #include "broker/node/config/load.h"
 #include "broker/node/process/dev_layout.h"
 #include "broker/node/process/dev_services.h"
+#include "common/foundation/base/print.h"
 
 namespace highwater::node {
 namespace {
@@ -111,7 +112,7 @@ class DevCluster {
     if (!layout_.needs_growth()) return true;
     Result<void> stored;
     if (growth_ == 0) {
-      fmt::print("\n{} was created for fewer nodes. Adding voters and replicas:\n", options_.data);
+      print_to(stdout, "\n{} was created for fewer nodes. Adding voters and replicas:\n", options_.data);
       stored = layout_.begin_growth();
       if (stored) growth_ = start_child(growth_command());
     }
@@ -119,7 +120,7 @@ class DevCluster {
     if (growth_ > 0 && waitpid(growth_, &how, WNOHANG) == 0) return false;
     growth_ = 0;
     if (how == 0) stored = layout_.end_growth();
-    if (!stored) fmt::print(stderr, "highwater: {}\n", stored.error().text);
+    if (!stored) print_to(stderr, "highwater: {}\n", stored.error().text);
     return true;
   }
 
@@ -184,7 +185,7 @@ class DevCluster {
       member.metrics_url = &news[1];
       if (!told_) continue;
       publish_addresses();
-      fmt::print("\nNode {} is back as process {}.\n\n", member.number, member.process);
+      print_to(stdout, "\nNode {} is back as process {}.\n\n", member.number, member.process);
     }
   }
 
@@ -196,7 +197,7 @@ class DevCluster {
       if (stopping_ && heard.ssi_signo == SIGINT) {
         send_all(SIGKILL);
         services_.stop_at_once();
-        fmt::print(stderr, "Received SIGINT during the shutdown; killing the nodes and services.\n");
+        print_to(stderr, "Received SIGINT during the shutdown; killing the nodes and services.\n");
       }
       stopping_ = true;
     }
@@ -218,8 +219,8 @@ class DevCluster {
         continue;
       }
       member.starts_at = Clock::now() + restart_pause;
-      fmt::print("\nNode {} (process {}) exited; restarting it in {} s.\n\n", member.number, process,
-                 restart_pause.count());
+      print_to(stdout, "\nNode {} (process {}) exited; restarting it in {} s.\n\n", member.number, process,
+               restart_pause.count());
     }
   }
 
@@ -241,7 +242,7 @@ class DevCluster {
   }
 
   void fail(const std::string& sentence) {
-    fmt::print(stderr, "highwater: {}\n", sentence);
+    print_to(stderr, "highwater: {}\n", sentence);
     status_ = ExitStatus::error;
     stopping_ = true;
   }
@@ -252,18 +253,21 @@ class DevCluster {
     const std::string servers = bootstrap_servers();
     std::string metrics_urls;
     for (const Member& member : members_) metrics_urls += member.metrics_url + ",";
-    fmt::print("\nHighwater is ready: {} nodes, one cluster. Clients connect to {}.\n\n", members_.size(), servers);
+    print_to(stdout, "\nHighwater is ready: {} nodes, one cluster. Clients connect to {}.\n\n", members_.size(),
+             servers);
     for (const Member& member : members_)
-      fmt::print("  node {}  process {:<8} data in {}\n", member.number, member.process, member.preset.at("log.dirs"));
+      print_to(stdout, "  node {}  process {:<8} data in {}\n", member.number, member.process,
+               member.preset.at("log.dirs"));
     for (const Member& member : members_)
       if (!member.metrics_url.empty())
-        fmt::print("  metrics of node {}: {}/metrics\n", member.number, member.metrics_url);
+        print_to(stdout, "  metrics of node {}: {}/metrics\n", member.number, member.metrics_url);
     if (layout_.needs_growth())
-      fmt::print(
+      print_to(
+          stdout,
           "\nWarning: `highwater grow` has failed, so the cluster may become unavailable if node 1 stops. The next "
           "start tries again.\n");
-    fmt::print("\nA killed node is restarted after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
-    if (security_ != nullptr) fmt::print("{}", security_->instructions(servers));
+    print_to(stdout, "\nA killed node is restarted after {} s. Stop all of them with ^C.\n\n", restart_pause.count());
+    if (security_ != nullptr) print_to(stdout, "{}", security_->instructions(servers));
     publish_addresses();
     services_.start(servers, metrics_urls);
   }
@@ -288,7 +292,7 @@ ExitStatus run_dev_cluster(const DevOptions& options, const DevSecurity* securit
                            AddressFile& addresses) {
   auto layout = DevLayout::create(options);
   if (!layout) {
-    fmt::print(stderr, "highwater: {}\n", layout.error().text);
+    print_to(stderr, "highwater: {}\n", layout.error().text);
     return ExitStatus::error;
   }
   return DevCluster(options, *layout, security, shared, addresses).run();

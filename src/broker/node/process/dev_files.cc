@@ -11,6 +11,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/properties.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/descriptor.h"
@@ -94,7 +95,7 @@ void AddressFile::write_if_complete() {
   if (all.find("services")->erase("postgres")) all.add("postgres", services_["postgres"]);
   if (!security_directory_.empty()) all.add("command_config", security_directory_ + "/client.properties");
   const Result<void> written = replace_text_file(path_, all.dump() + "\n");
-  if (!written) fmt::print(stderr, "highwater: {}\n", written.error().text);
+  if (!written) print_to(stderr, "highwater: {}\n", written.error().text);
   is_written_ = is_written_ || written.has_value();
 }
 

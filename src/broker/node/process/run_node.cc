@@ -31,6 +31,7 @@
 #include "broker/node/process/remote_store.h"
 #include "broker/node/process/throttling_watch.h"
 #include "broker/node/security.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/address_text.h"
 #include "common/io/linux/cores.h"
@@ -128,7 +129,7 @@ class NodeProcess final : public program::SignalListener {
     if (!*started_) {
       log_.error("Fatal error during startup: {}", started_->error().text);
       writer_.flush();
-      fmt::print(stderr, "highwater: {}\n", started_->error().text);
+      print_to(stderr, "highwater: {}\n", started_->error().text);
       stop();
       return ExitStatus::error;
     }
@@ -147,7 +148,7 @@ class NodeProcess final : public program::SignalListener {
     may_stop_ = true;
     while (!stop_asked_ && failure_.empty())
       reactor_.run_until([this] { return !failure_.empty() || stop_asked_; }, forever);
-    if (!failure_.empty()) fmt::print(stderr, "highwater: {}\n", failure_);
+    if (!failure_.empty()) print_to(stderr, "highwater: {}\n", failure_);
     const bool clean = stop();
     return failure_.empty() && clean ? ExitStatus::clean : ExitStatus::error;
   }
@@ -331,7 +332,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   const auto http_settings =
       security ? monitoring::read_endpoint_settings(config.settings, **security) : std::unexpected(security.error());
   if (!http_settings) {
-    fmt::print(stderr, "highwater: {}\n", http_settings.error().text);
+    print_to(stderr, "highwater: {}\n", http_settings.error().text);
     return ExitStatus::bad_configuration;
   }
   const std::size_t descriptors = program::raise_descriptor_limit();
@@ -339,14 +340,14 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
       config.settings, {static_cast<std::size_t>(io::usable_cpus()), io::usable_memory_bytes(), descriptors});
   auto remote_storage = open_remote_store(config.settings.text, reactors);
   if (!remote_storage) {
-    fmt::print(stderr, "highwater: {}\n", printable(remote_storage.error().text));
+    print_to(stderr, "highwater: {}\n", printable(remote_storage.error().text));
     return ExitStatus::bad_configuration;
   }
   const StartClock clock = check_clock(config.settings, logger);
   const auto volumes = volumes_of(config.settings);
   auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms, .volume_table = volumes});
   if (!cores) {
-    fmt::print(stderr, "highwater: {}\n", cores.error().text);
+    print_to(stderr, "highwater: {}\n", cores.error().text);
     return ExitStatus::error;
   }
   for (std::size_t core = 0; core < (*cores)->size(); ++core)
@@ -368,7 +369,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   // After the threads that a node cannot do without.
   const auto endpoint = start_monitoring(*http_settings, by_default, config.settings, *security, log);
   if (!endpoint) {
-    fmt::print(stderr, "highwater: {}\n", endpoint.error().text);
+    print_to(stderr, "highwater: {}\n", endpoint.error().text);
     return ExitStatus::error;
   }
   const ExitStatus status = process.run(manner, endpoint->get());
@@ -381,20 +382,20 @@ ExitStatus load_and_run(const ConfigSources& sources, const program::LogOptions&
                         AfterSignal after_signal) {
   auto config = load_config(sources);
   if (!config) {
-    fmt::print(stderr, "highwater: {}\n", config.error().text);
+    print_to(stderr, "highwater: {}\n", config.error().text);
     return ExitStatus::bad_configuration;
   }
   if (const auto fits = fit_to_machine(config->settings); !fits) {
-    fmt::print(stderr, "highwater: {}\n", fits.error().text);
+    print_to(stderr, "highwater: {}\n", fits.error().text);
     return ExitStatus::bad_configuration;
   }
   try {
     return run(*config, log, manner, after_signal);
   } catch (const std::system_error& error) {  // of std::thread, before any node exists
-    fmt::print(stderr,
-               "highwater: cannot create a thread: {}; raise the process limit (ulimit -u, or pids of the "
-               "container)\n",
-               error.what());
+    print_to(stderr,
+             "highwater: cannot create a thread: {}; raise the process limit (ulimit -u, or pids of the "
+             "container)\n",
+             error.what());
     return ExitStatus::error;
   }
 }
@@ -409,27 +410,27 @@ ExitStatus run_dev(const DevOptions& options) {
     return run_dev(without_slash);
   }
   if (const int stored = nodes_of_stored_quorum(options); options.nodes < 3 && stored >= 3) {
-    fmt::print(stderr, "highwater: {0} belongs to a cluster of {1} nodes: starting with --nodes {1}\n", options.data,
-               stored);
+    print_to(stderr, "highwater: {0} belongs to a cluster of {1} nodes: starting with --nodes {1}\n", options.data,
+             stored);
     DevOptions all = options;
     all.nodes = stored;
     return run_dev(all);
   }
   AddressFile addresses(options);
   if (const auto prepared = addresses.prepare(); !prepared) {
-    fmt::print(stderr, "highwater: {}\n", printable(prepared.error().text));
+    print_to(stderr, "highwater: {}\n", printable(prepared.error().text));
     return ExitStatus::error;
   }
   const Result<DevSecurity> created = options.secure ? DevSecurity::create(options) : DevSecurity();
   if (!created) {
-    fmt::print(stderr, "highwater: {}\n", created.error().text);
+    print_to(stderr, "highwater: {}\n", created.error().text);
     return ExitStatus::error;
   }
   const DevSecurity* const security = options.secure ? &*created : nullptr;
   if (security != nullptr) addresses.set_security_directory(security->directory());
   const auto store = dev_store_settings(options);
   if (!store) {
-    fmt::print(stderr, "highwater: {}\n", printable(store.error().text));
+    print_to(stderr, "highwater: {}\n", printable(store.error().text));
     return ExitStatus::error;
   }
   if (options.nodes > 1) return run_dev_cluster(options, security, *store, addresses);

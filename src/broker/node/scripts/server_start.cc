@@ -10,6 +10,7 @@
 
 #include "broker/node/process/run_node.h"
 #include "broker/node/scripts/kafka_scripts.h"
+#include "common/foundation/base/print.h"
 
 namespace highwater::node {
 namespace {
@@ -24,7 +25,7 @@ constexpr std::string_view options_text =
     "--version           Print version information and exit.\n";
 
 int usage(std::string_view sentence) {
-  fmt::print(stderr, "{}\n{}", sentence, options_text);
+  print_to(stderr, "{}\n{}", sentence, options_text);
   return error;
 }
 
@@ -48,7 +49,7 @@ Side become_daemon(const std::string& console) {
   const int output = open(console.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
   const int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
   if (output < 0 || input < 0) {
-    fmt::print(stderr, "kafka-server-start: {} cannot be written: set LOG_DIR to a writable directory\n", console);
+    print_to(stderr, "kafka-server-start: {} cannot be written: set LOG_DIR to a writable directory\n", console);
     return Side::failed;
   }
   const pid_t child = fork();
@@ -98,7 +99,7 @@ bool holds(const std::vector<std::string>& arguments, std::string_view word) {
 
 int run_server_start(const std::string& program, std::vector<std::string> arguments) {
   if (arguments.empty()) {
-    fmt::print("USAGE: {} [-daemon] server.properties [--override property=value]*\n", program);
+    print_to(stdout, "USAGE: {} [-daemon] server.properties [--override property=value]*\n", program);
     return error;
   }
   const bool as_daemon = arguments.front() == "-daemon";
@@ -116,7 +117,7 @@ int run_server_start(const std::string& program, std::vector<std::string> argume
   if (arguments.empty() || holds(arguments, "--help"))
     return usage(fmt::format("USAGE: {} [-daemon] server.properties [--override property=value]*", program));
   if (holds(arguments, "--version")) {
-    fmt::print("4.4 (Highwater {})\n", HIGHWATER_VERSION);
+    print_to(stdout, "4.4 (Highwater {})\n", HIGHWATER_VERSION);
     return 0;
   }
   const Parsed parsed = parse(arguments);

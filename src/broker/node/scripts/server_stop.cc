@@ -20,6 +20,7 @@
 #include "broker/node/scripts/kafka_scripts.h"
 #include "common/auth/providers/config_providers.h"
 #include "common/auth/providers/references.h"
+#include "common/foundation/base/print.h"
 #include "common/machines/configs/values.h"
 
 namespace highwater::node {
@@ -145,7 +146,7 @@ std::string node_id_in(const RunningServer& server, const configs::ConfigMap& va
 
 int stop(const RunningServer& server, int number) {
   if (kill(server.pid, number) == 0 || errno == ESRCH) return 0;
-  fmt::print(stderr, "kafka-server-stop: ({}) - {}\n", server.pid, std::strerror(errno));
+  print_to(stderr, "kafka-server-stop: ({}) - {}\n", server.pid, std::strerror(errno));
   return error;
 }
 
@@ -162,26 +163,26 @@ Script script_called(std::string_view program) {
 int run_server_stop(const std::vector<std::string>& arguments) {
   if (std::ranges::find(arguments, "--help") != arguments.end() ||
       std::ranges::find(arguments, "-h") != arguments.end()) {
-    fmt::print("{}", usage);
+    print_to(stdout, "{}", usage);
     return 0;
   }
   if (const std::string problem = problem_with(arguments); !problem.empty()) {
-    fmt::print(stderr, "kafka-server-stop: {}, nothing was stopped\n{}", problem, usage);
+    print_to(stderr, "kafka-server-stop: {}, nothing was stopped\n{}", problem, usage);
     return error;
   }
   const std::string role = value_of(arguments, "--process-role=");
   const std::string node = value_of(arguments, "--node-id=");
   if (!role.empty() && !node.empty())
-    fmt::print("When both node-id and process-role are provided, the value for node-id will take precedence\n");
+    print_to(stdout, "When both node-id and process-role are provided, the value for node-id will take precedence\n");
   const int number = signal_to_send();
   if (number == 0) {
-    fmt::print(stderr, "kafka-server-stop: SIGNAL={} is not supported: use TERM, INT, KILL, HUP or QUIT\n",
-               std::getenv("SIGNAL"));
+    print_to(stderr, "kafka-server-stop: SIGNAL={} is not supported: use TERM, INT, KILL, HUP or QUIT\n",
+             std::getenv("SIGNAL"));
     return error;
   }
   const std::vector<RunningServer> servers = running_servers();
   if (servers.empty()) {
-    fmt::print("No kafka server to stop\n");
+    print_to(stdout, "No kafka server to stop\n");
     return error;
   }
   int status = 0;
@@ -193,7 +194,8 @@ int run_server_stop(const std::vector<std::string>& arguments) {
     const auto values = read_identity(server.config);
     if (!values) {
       if (kill(server.pid, 0) != 0 && errno == ESRCH) continue;  // ended since, and its file went with it
-      fmt::print(
+      print_to(
+          stdout,
           "Can not find the configuration file in the current directory. Please make sure the kafka stop process and "
           "the start process are called in the same directory.\n");
       status = error;  // the script would leave the others alone

@@ -17,6 +17,7 @@
 #include "broker/recovery/backup/node_backup.h"
 #include "broker/recovery/backup/stored_backup.h"
 #include "broker/recovery/offline/stopped_node.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node::backup {
@@ -110,10 +111,11 @@ Result<void> write_backup(io::Host& host, const NodeDirectories& source, const s
 void print_summary(const Manifest& manifest, const std::string& target, std::uint64_t linked) {
   std::uint64_t total = 0;
   for (const StoredFile& file : manifest.files) total += file.size;
-  fmt::print("Wrote {} to {}: {} files, {} copied, {} linked\n", describe(manifest), target, manifest.files.size(),
-             size_text(total - linked), size_text(linked));
+  print_to(stdout, "Wrote {} to {}: {} files, {} copied, {} linked\n", describe(manifest), target,
+           manifest.files.size(), size_text(total - linked), size_text(linked));
   if (linked > 0)
-    fmt::print(
+    print_to(
+        stdout,
         "The backup shares files with the node through hard links. To protect it against the loss of this disk, copy "
         "it to another disk.\n");
 }
@@ -150,14 +152,15 @@ ExitStatus report_check(io::Host& host, const std::string& directory, CheckDepth
   if (!found.has_value()) return refuse_with(found.error().text);
   const auto& partitions = found->losses;
   for (const auto& [partition, losses] : partitions)
-    for (const std::string& loss : losses) fmt::print("{}: {}\n", partition, loss);
+    for (const std::string& loss : losses) print_to(stdout, "{}: {}\n", partition, loss);
   const Manifest& manifest = stored->manifest();
   if (depth == CheckDepth::content && partitions.empty())
-    fmt::print("Verified {}: {} files, {}\n", describe(manifest), manifest.files.size(), size_text(progress.bytes()));
+    print_to(stdout, "Verified {}: {} files, {}\n", describe(manifest), manifest.files.size(),
+             size_text(progress.bytes()));
   if (depth == CheckDepth::content && found->tiered_partitions > 0)
-    fmt::print(
-        "{} partition(s) have older records only in the remote store. Check those with: highwater tiered verify\n",
-        found->tiered_partitions);
+    print_to(stdout,
+             "{} partition(s) have older records only in the remote store. Check those with: highwater tiered verify\n",
+             found->tiered_partitions);
   if (partitions.empty()) return ExitStatus::clean;
   (void)std::fflush(stdout);
   refuse_with(fmt::format(

@@ -21,6 +21,7 @@
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/integrity/accepted_loss.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 
@@ -43,12 +44,12 @@ class BackupRefill final : public LogRefill {
       is_sound = whole_.has_value() || std::ranges::all_of(patches_, [&](Patch& patch) { return check(log, patch); });
     }
     HW_TRY(remark_wrong_offsets());
-    for (const std::string& line : remarks_) fmt::print("{}: {}\n", log.name, line);
+    for (const std::string& line : remarks_) print_to(stdout, "{}: {}\n", log.name, line);
     std::vector<restore::Extent> refilled;
     for (const Patch& patch : patches_) {
       refilled.push_back({patch.pieces.front().begin, patch.pieces.back().end});
-      fmt::print("{}: offsets {} to {} are restored from a backup\n", log.name, refilled.back().begin,
-                 refilled.back().end - 1);
+      print_to(stdout, "{}: offsets {} to {} are restored from a backup\n", log.name, refilled.back().begin,
+               refilled.back().end - 1);
     }
     return refilled;
   }
@@ -137,8 +138,8 @@ class BackupRefill final : public LogRefill {
       FolderCopy& found = sources_[piece.copy - 1].found;
       restore::Extent& extent = found.copy.extents[piece.extent];
       extent.end = found.damaged_from.value_or(extent.end) < extent.end ? *found.damaged_from : extent.begin;
-      fmt::print("{}: {}, so it is not used{}\n", log.name, read.error().text,
-                 extent.end > extent.begin ? fmt::format(" from offset {} on", extent.end) : "");
+      print_to(stdout, "{}: {}, so it is not used{}\n", log.name, read.error().text,
+               extent.end > extent.begin ? fmt::format(" from offset {} on", extent.end) : "");
       return false;
     }
     return true;
@@ -170,7 +171,7 @@ class BackupRefill final : public LogRefill {
                       "identified. If you are sure that it is the same topic, copy "
                       "the node's partition.metadata file to that path",
                       log.name, unidentified));
-    if (sources_.empty()) fmt::print("{}: no backup has this partition\n", log.name);
+    if (sources_.empty()) print_to(stdout, "{}: no backup has this partition\n", log.name);
     return {};
   }
 

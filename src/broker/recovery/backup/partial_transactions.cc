@@ -15,6 +15,7 @@
 
 #include "broker/engine/quorum/metadata_log/sound_prefix.h"
 #include "broker/recovery/backup/transaction_states.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/values.h"
@@ -66,19 +67,21 @@ Result<OpenTransactions> find_open_transactions(const StoredBackup& stored) {
 }  // namespace
 
 Result<void> warn_of_partial_transactions(const StoredBackup& stored) {
-  fmt::print(
+  print_to(
+      stdout,
       "Each tiered partition ends with its last upload, so a transaction that ended after the backup may be restored "
       "in only some of its partitions.\n");
   HW_ASSIGN(const std::vector<std::string> untiered, find_untiered_topics(stored));
   if (!untiered.empty())
-    fmt::print("These topics were not tiered, and end at the backup without any later records: {}.\n",
-               first_names(untiered));
+    print_to(stdout, "These topics were not tiered, and end at the backup without any later records: {}.\n",
+             first_names(untiered));
   HW_ASSIGN(const OpenTransactions open, find_open_transactions(stored));
   std::vector<std::string> texts;
   for (const auto& [id, partitions] : open)
     texts.push_back(fmt::format("{} (in {})", id, fmt::join(std::views::keys(partitions), ", ")));
   if (!texts.empty())
-    fmt::print(
+    print_to(
+        stdout,
         "These transactions were open at the backup, and are aborted, except in partitions whose commit marker was "
         "uploaded to remote storage: {}.\n",
         first_names(texts));

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/foundation/base/print.h"
 #include "common/io/host.h"
 
 namespace highwater::node::backup {
@@ -28,7 +29,7 @@ class Progress {
     if (bytes_ >> 16 == (bytes_ - bytes) >> 16) return;  // a small batch is checked faster than the clock is read
     if (host_.now() < last_line_ + Duration::from_seconds(5)) return;
     last_line_ = host_.now();
-    fmt::print(stderr, "{} {} so far\n", label_, size_text(bytes_));
+    print_to(stderr, "{} {} so far\n", label_, size_text(bytes_));
   }
 
  private:

@@ -17,6 +17,7 @@
 #include "broker/recovery/backup/partial_transactions.h"
 #include "broker/recovery/backup/restored_state.h"
 #include "broker/recovery/backup/stored_backup.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 #include "common/machines/configs/values.h"
 
@@ -67,7 +68,7 @@ class Restore {
   // For what the operator does only after a dry run: stop the node, move its data away, confirm.
   Result<void> require(Result<void> condition) const {
     if (condition.has_value() || !arguments_.is_dry_run) return condition;
-    fmt::print("Before the restore: {}.\n", condition.error().text);
+    print_to(stdout, "Before the restore: {}.\n", condition.error().text);
     return {};
   }
 
@@ -167,29 +168,32 @@ class Restore {
 void print_next_steps(const RestorePlan& plan, const configs::BrokerSettings& settings, const std::string& config) {
   if (!plan.are_logs_suspect) {
     if (plan.metadata == RestorePlan::Metadata::keep)
-      fmt::print(
+      print_to(
+          stdout,
           "First start the controller that was restored from the newest backup, and just enough other controllers for "
           "a majority. Otherwise topics that were created between the backups may be missing.\n");
-    fmt::print(
-        "Start the node. Restart the clients, since they may have seen records that the restored node does not "
-        "have.\n");
+    print_to(stdout,
+             "Start the node. Restart the clients, since they may have seen records that the restored node does not "
+             "have.\n");
     return;
   }
   if (plan.metadata == RestorePlan::Metadata::fetch_before_voting) {
-    fmt::print("The node does not vote until it has the metadata log of the active controller.\n");
+    print_to(stdout, "The node does not vote until it has the metadata log of the active controller.\n");
   } else if (settings.is_controller) {
-    fmt::print(
+    print_to(
+        stdout,
         "This node is the only controller: any broker whose metadata is newer than the backup will shut down instead "
         "of using the restored metadata.\n");
   }
   if (settings.is_broker)
-    fmt::print(
+    print_to(
+        stdout,
         "This node's replicas do not lead until they have caught up. If some partitions have no other replica, wait "
         "until the rest are in sync, then stop the node and run: highwater accept-loss -c {} --all\n",
         config);
-  fmt::print(
-      "If all nodes of the cluster are being restored, empty this node's directories and repeat the restore with "
-      "--whole-cluster.\n");
+  print_to(stdout,
+           "If all nodes of the cluster are being restored, empty this node's directories and repeat the restore with "
+           "--whole-cluster.\n");
 }
 
 // A copy has the cluster id and the topic ids of the original, so it takes the original's objects for its own.
@@ -225,7 +229,7 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   const bool takes_later_records = settings.is_broker && may_use_remote_storage(manifest, settings);
   const auto warn = [&] {
     const Result<void> named = takes_later_records ? warn_of_partial_transactions(stored) : Result<void>();
-    if (!named.has_value()) fmt::print("The affected transactions cannot be listed: {}.\n", named.error().text);
+    if (!named.has_value()) print_to(stdout, "The affected transactions cannot be listed: {}.\n", named.error().text);
   };
   if (arguments.is_dry_run) {
     warn();
@@ -241,7 +245,8 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   HW_TRY(restore.copy());
   HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.copies(), manifest, settings, arguments));
   if (arguments.is_dry_run) {
-    fmt::print(
+    print_to(
+        stdout,
         "This was a dry run of {}; nothing was changed. A restore loses the records written after the backup, unless "
         "other replicas have them.\n",
         describe(manifest));
@@ -249,11 +254,12 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
   }
   if (const Result<void> done = restore.commit(); !done.has_value())
     return failure(fmt::format("{}. Empty the log directories and restore again", done.error().text));
-  fmt::print("Restored {}.\n", describe(manifest));
+  print_to(stdout, "Restored {}.\n", describe(manifest));
   print_next_steps(plan, settings, arguments.config);
   if (!plan.are_logs_suspect) warn();
   if (!plan.are_logs_suspect && takes_later_records)
-    fmt::print(
+    print_to(
+        stdout,
         "Tiered partitions also recover the records that were uploaded to remote storage after the backup. If the "
         "original cluster is permanently gone, start this cluster, then make it the owner of the remote data with: "
         "highwater tiered restore -c {} --take-over --all\n",

@@ -27,6 +27,7 @@
 #include "broker/recovery/offline/journal_command.h"
 #include "broker/recovery/offline/log_files.h"
 #include "broker/recovery/offline/stopped_node.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node {
@@ -74,9 +75,9 @@ class AcceptLoss {
     if (done.has_value()) co_await select_logs();
     for (std::size_t i = 0; i < logs_.size() && done.has_value(); ++i) done = co_await accept(logs_[i]);
     if (done.has_value() && logs_.empty())
-      fmt::print("No log is suspect (marked as possibly missing records); nothing was changed.\n");
+      print_to(stdout, "No log is suspect (marked as possibly missing records); nothing was changed.\n");
     if (done.has_value() && !logs_.empty() && arguments_.is_dry_run)
-      fmt::print("This was a dry run; nothing was changed.\n");
+      print_to(stdout, "This was a dry run; nothing was changed.\n");
     co_return done;
   }
 
@@ -91,10 +92,10 @@ class AcceptLoss {
       if (arguments_.is_dry_run) {
         const auto journal = co_await files_.list(engine::join_path(root, engine::journal_directory_name));
         if (journal.has_value() && !journal->empty())
-          fmt::print(
-              "{} has a journal, which a dry run does not replay. It may hold records that count as lost below; "
-              "`highwater journal replay` restores them\n",
-              root);
+          print_to(stdout,
+                   "{} has a journal, which a dry run does not replay. It may hold records that count as lost below; "
+                   "`highwater journal replay` restores them\n",
+                   root);
         continue;
       }
       const auto report = co_await replay_and_print(reactor_, root, engine::OnLoss::remove_journal, roots);
@@ -132,7 +133,8 @@ class AcceptLoss {
       if (log.is_marked || log.was_refused || is_named(log.name) || (log.is_damaged && refill_ != nullptr))
         return false;
       if (log.is_damaged)
-        fmt::print(
+        print_to(
+            stdout,
             "{}: the log is damaged, but was skipped because it is not marked as suspect (possibly missing records). "
             "Name the partition in the command to discard the damaged "
             "records, or add --backup to restore them\n",
@@ -333,18 +335,21 @@ class AcceptLoss {
       const std::string offsets = range.past == no_offset ? fmt::format("from {} on", range.first)
                                                           : fmt::format("{} to {}", range.first, range.past - 1);
       if (range.kept_as.empty()) {
-        fmt::print("{}: offsets {} are damaged or missing in {}\n", name, offsets, range.segment);
+        print_to(stdout, "{}: offsets {} are damaged or missing in {}\n", name, offsets, range.segment);
       } else {
-        fmt::print("{}: offsets {} are lost; the former {} is now {}\n", name, offsets, range.segment, range.kept_as);
+        print_to(stdout, "{}: offsets {} are lost; the former {} is now {}\n", name, offsets, range.segment,
+                 range.kept_as);
       }
     }
     for (const auto& txn : loss.undecided)
-      fmt::print(
+      print_to(
+          stdout,
           "{}: the transaction of producer {} from offset {} on may have lost its commit or abort marker; it will be "
           "committed or aborted together with the producer's next transaction\n",
           name, txn.producer, txn.first);
     if (loss.has_confirmed_end)
-      fmt::print(
+      print_to(
+          stdout,
           "{}: some offsets before the last batch of the log are missing; that batch is accepted as valid and keeps "
           "its offsets\n",
           name);
@@ -380,11 +385,11 @@ class AcceptLoss {
     if (has_loss || arguments_.is_dry_run) {
       Result<void> done = co_await print_plan(log, loss, former_end, refilled);
       if (log.is_marked && log.marked_end <= 0 && former_end <= loss.end && !log.name.starts_with("__"))
-        fmt::print(
-            "{}: its previous end offset is unknown, so later offsets may be assigned again. A group that has "
-            "committed such an offset would skip new records: reset its offsets with kafka-consumer-groups before "
-            "producers write\n",
-            log.name);
+        print_to(stdout,
+                 "{}: its previous end offset is unknown, so later offsets may be assigned again. A group that has "
+                 "committed such an offset would skip new records: reset its offsets with kafka-consumer-groups before "
+                 "producers write\n",
+                 log.name);
       if (done.has_value()) done = co_await write_resume_note(log, former_end);
       if (!done.has_value() || arguments_.is_dry_run) co_return done;
     }
@@ -403,16 +408,16 @@ class AcceptLoss {
     if (!had_origin.has_value()) co_return std::unexpected(had_origin.error());
     HW_CO_TRY(io::with_path(folder, co_await engine::remove_suspect_marker(files_, folder)));
     if (!refilled.empty() && loss.lost.empty() && former_end <= loss.end && !log.is_marked) {
-      fmt::print("{}: it is repaired; the log ends at offset {}\n", log.name, loss.end);
+      print_to(stdout, "{}: it is repaired; the log ends at offset {}\n", log.name, loss.end);
     } else if (has_changed || has_loss || *had_origin) {
-      fmt::print("{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
+      print_to(stdout, "{}: the loss is accepted; the log ends at offset {}\n", log.name, loss.end);
     } else if (log.had_extents) {
-      fmt::print(
-          "{}: the compacted segments now on disk are accepted as complete, although records may be missing from "
-          "them\n",
-          log.name);
+      print_to(stdout,
+               "{}: the compacted segments now on disk are accepted as complete, although records may be missing from "
+               "them\n",
+               log.name);
     } else {
-      fmt::print("{}: no loss was found; nothing was changed\n", log.name);
+      print_to(stdout, "{}: no loss was found; nothing was changed\n", log.name);
     }
     co_return Result<void>{};
   }

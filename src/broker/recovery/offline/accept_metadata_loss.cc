@@ -12,6 +12,7 @@
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/metadata_loss.h"
 #include "broker/node/directory_locks.h"
+#include "common/foundation/base/print.h"
 
 namespace highwater::node {
 namespace {
@@ -19,24 +20,24 @@ namespace {
 using Finding = engine::MetadataLoss::Finding;
 
 void print_sound_part(const engine::SoundMetadata& prefix) {
-  if (prefix.damage.has_value()) fmt::print("{}\n", *prefix.damage);
-  if (prefix.end.offset == 0) return fmt::print("{} has no intact records\n", prefix.directory);
+  if (prefix.damage.has_value()) print_to(stdout, "{}\n", *prefix.damage);
+  if (prefix.end.offset == 0) return print_to(stdout, "{} has no intact records\n", prefix.directory);
   const std::time_t seconds = prefix.image->timestamp_ms() / 1'000;
-  fmt::print("{} is intact up to offset {} in epoch {}, written at {:%F %T} UTC\n", prefix.directory,
-             prefix.end.offset - 1, prefix.end.epoch, fmt::gmtime(seconds));
+  print_to(stdout, "{} is intact up to offset {} in epoch {}, written at {:%F %T} UTC\n", prefix.directory,
+           prefix.end.offset - 1, prefix.end.epoch, fmt::gmtime(seconds));
 }
 
 void print_loss(const engine::SoundMetadata& prefix, Offset former_end) {
   if (former_end <= prefix.end.offset)
-    return fmt::print("This node has no evidence that the metadata log had records after its intact part\n");
-  fmt::print("Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
+    return print_to(stdout, "This node has no evidence that the metadata log had records after its intact part\n");
+  print_to(stdout, "Offsets {} to {} are lost\n", prefix.end.offset, former_end - 1);
   if (!prefix.later_records.empty())
-    fmt::print("These records after the damage are still readable, but are lost too:\n");
-  for (const auto& [type, count] : prefix.later_records) fmt::print("  {} {}\n", count, type);
+    print_to(stdout, "These records after the damage are still readable, but are lost too:\n");
+  for (const auto& [type, count] : prefix.later_records) print_to(stdout, "  {} {}\n", count, type);
   if (prefix.later_topics.empty()) return;
   const bool is_cut = prefix.later_topics.size() == engine::SoundMetadata::later_topics_max;
-  fmt::print("The lost records created {}these topics, whose directories the brokers will rename to -stray: {}\n",
-             is_cut ? "at least " : "", fmt::join(prefix.later_topics, ", "));
+  print_to(stdout, "The lost records created {}these topics, whose directories the brokers will rename to -stray: {}\n",
+           is_cut ? "at least " : "", fmt::join(prefix.later_topics, ", "));
 }
 
 }  // namespace
@@ -66,8 +67,8 @@ io::Task<Result<void>> accept_metadata_loss(io::Reactor& reactor, const configs:
   print_sound_part(loss.best());
   if (*finding == Finding::lost) print_loss(loss.best(), loss.former_end());
   if (arguments.is_dry_run || *finding == Finding::sound) {
-    fmt::print("{}: {}nothing was changed\n", metadata_partition_name,
-               *finding == Finding::sound ? "no loss was found; " : "");
+    print_to(stdout, "{}: {}nothing was changed\n", metadata_partition_name,
+             *finding == Finding::sound ? "no loss was found; " : "");
     co_return Result<void>{};
   }
   if (*finding == Finding::repairable)
@@ -76,8 +77,8 @@ io::Task<Result<void>> accept_metadata_loss(io::Reactor& reactor, const configs:
         "only if none is elected");
   const auto accepted = co_await loss.accept();
   if (!accepted.has_value()) co_return std::unexpected(accepted.error());
-  fmt::print("{}: the loss is accepted; the log continues at offset {}, and its former files are in {}\n",
-             metadata_partition_name, accepted->next_offset, accepted->kept_in);
+  print_to(stdout, "{}: the loss is accepted; the log continues at offset {}, and its former files are in {}\n",
+           metadata_partition_name, accepted->next_offset, accepted->kept_in);
   co_return Result<void>{};
 }
 

@@ -16,6 +16,7 @@
 #include "broker/node/directory_locks.h"
 #include "broker/recovery/offline/stopped_node.h"
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::node {
@@ -65,7 +66,7 @@ io::Task<Result<void>> replay_all(io::Reactor& reactor, JournalReplayArguments a
   std::vector<std::string> damaged;
   for (const std::string& root : roots) {
     if (std::ranges::find(*existing, root) == existing->end()) {
-      fmt::print("{}: does not exist\n", root);
+      print_to(stdout, "{}: does not exist\n", root);
       continue;
     }
     const auto report = co_await replay_and_print(reactor, root, engine::OnLoss::keep_journal, *existing);
@@ -73,14 +74,14 @@ io::Task<Result<void>> replay_all(io::Reactor& reactor, JournalReplayArguments a
       problems.push_back(report.error().text);
       continue;
     }
-    if (!report->had_journal) fmt::print("{}: there is no journal\n", root);
+    if (!report->had_journal) print_to(stdout, "{}: there is no journal\n", root);
     if (!report->losses.empty()) damaged.push_back(root);
     const auto noted = co_await note_replay(reactor.files(), root, report->losses);
     if (!noted.has_value())
-      fmt::print(
-          "{}: the partition directories cannot be marked as replayed ({}); run `highwater journal replay` again "
-          "before you move those directories\n",
-          root, io::io_error_text(noted.error()));
+      print_to(stdout,
+               "{}: the partition directories cannot be marked as replayed ({}); run `highwater journal replay` again "
+               "before you move those directories\n",
+               root, io::io_error_text(noted.error()));
   }
   if (!damaged.empty())
     problems.push_back(
@@ -101,10 +102,10 @@ io::Task<Result<engine::ReplayReport>> replay_and_print(io::Reactor& reactor, st
   auto report = co_await engine::replay_journal(reactor, logger, root, on_loss, std::move(all_roots));
   if (!report.has_value() || !report->had_journal) co_return report;
   const bool is_kept = on_loss == engine::OnLoss::keep_journal && !report->losses.empty();
-  fmt::print("{}: replayed {} bytes into {} log{}{}\n", root, report->bytes, report->logs, report->logs == 1 ? "" : "s",
-             is_kept ? "" : ", and removed the journal");
+  print_to(stdout, "{}: replayed {} bytes into {} log{}{}\n", root, report->bytes, report->logs,
+           report->logs == 1 ? "" : "s", is_kept ? "" : ", and removed the journal");
   for (const engine::JournalLoss& loss : report->losses)
-    fmt::print("{} may lack records: {}\n", loss.folder, loss.reason);
+    print_to(stdout, "{} may lack records: {}\n", loss.folder, loss.reason);
   co_return report;
 }
 

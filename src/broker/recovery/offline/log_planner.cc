@@ -9,6 +9,7 @@
 #include "broker/machines/restore/resumption.h"
 #include "broker/machines/tiering/metadata_records.h"
 #include "broker/recovery/bucket/stored_log.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 #include "common/protocol/api/internal_topics.h"
 
@@ -31,11 +32,11 @@ LogPlanner::LogPlanner(io::Reactor& reactor, const configs::ConfigMap& broker, S
 
 void LogPlanner::give_up_store(const std::string& cause) {
   storage_.reset();
-  fmt::print(
-      "The remote storage bucket cannot be read, so this plan does not take its segments into account: {}. Tiered "
-      "partitions reject writes until the bucket can be "
-      "read\n",
-      printable(cause));
+  print_to(stdout,
+           "The remote storage bucket cannot be read, so this plan does not take its segments into account: {}. Tiered "
+           "partitions reject writes until the bucket can be "
+           "read\n",
+           printable(cause));
 }
 
 io::Task<Result<restore::Copy>> LogPlanner::read_bucket(tiering::NamedPartition name) {
@@ -62,7 +63,7 @@ io::Task<Result<void>> LogPlanner::print(std::string folder, restore::Copy log, 
   std::vector<std::string> lines = restore::describe(decided->plan, decided->copies);
   if (decided->action == restore::Resumption::Action::adopt)
     lines.back() += " (or later, if the broker must first write markers to end open transactions)";
-  for (const std::string& line : lines) fmt::print("{}: {}\n", folder, line);
+  for (const std::string& line : lines) print_to(stdout, "{}: {}\n", folder, line);
   co_return Result<void>();
 }
 

@@ -13,6 +13,7 @@
 #include "broker/engine/log/dirs/replica_list.h"
 #include "broker/engine/log/storage/files/checkpoint_text.h"
 #include "broker/engine/log/storage/files/file_names.h"
+#include "common/foundation/base/print.h"
 #include "common/io/linux/linux_host.h"
 
 namespace highwater::node {
@@ -53,7 +54,7 @@ Result<void> check_broker_user(const std::vector<std::string>& roots) {
 }
 
 ExitStatus refuse_with(std::string_view sentence, ExitStatus status) {
-  fmt::print(stderr, "{}\n", sentence);
+  print_to(stderr, "{}\n", sentence);
   return status;
 }
 

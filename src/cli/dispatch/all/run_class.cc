@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/dispatch/tools.h"
+#include "common/foundation/base/print.h"
 #include "common/foundation/base/utf8.h"
 
 namespace highwater::tools {
@@ -62,11 +63,10 @@ int run_class(std::span<const std::string> arguments) {
     for (const auto& [simple_name, verb] : tool_classes)
       if (name.substr(name.rfind('.') + 1) == simple_name)
         return run_called(fmt::format("kafka-{}", verb), arguments.subspan(1)).value_or(1);
-  fmt::print(
-      stderr,
-      "kafka-run-class: Highwater runs no Java, and has no tool for {}. `highwater --help` lists its tools. For a "
-      "node, use kafka-server-start or kafka-storage; for other classes, Apache Kafka's script.\n",
-      printable(name));
+  print_to(stderr,
+           "kafka-run-class: Highwater runs no Java, and has no tool for {}. `highwater --help` lists its tools. For a "
+           "node, use kafka-server-start or kafka-storage; for other classes, Apache Kafka's script.\n",
+           printable(name));
   return 1;
 }
 
