@@ -23,6 +23,13 @@ std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t li
   return row[b.size()];
 }
 
+// In a short word, two other letters make another word, unless they have only changed places.
+bool are_similar(std::string_view a, std::string_view b, std::size_t distance) {
+  const std::size_t dashes = a.starts_with("--") && b.starts_with("--") ? 2 : 0;
+  const std::size_t letters = std::max(a.size(), b.size()) - dashes;
+  return 2 * distance < letters || (distance == 1 && letters == 2) || std::ranges::is_permutation(a, b);
+}
+
 }  // namespace
 
 NearestWord::NearestWord(std::string_view unknown)
@@ -32,7 +39,7 @@ void NearestWord::offer(std::string_view known) {
   const std::size_t needed = found_.empty() ? 0 : 1;  // nearer than the one that was found
   if (limit_ < needed) return;
   const std::size_t distance = edit_distance(unknown_, known, limit_ - needed);
-  if (distance > limit_ - needed) return;
+  if (distance > limit_ - needed || !are_similar(unknown_, known, distance)) return;
   limit_ = distance;
   found_ = known;
 }

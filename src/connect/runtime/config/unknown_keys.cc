@@ -65,8 +65,10 @@ bool is_misspelling(std::string_view given, std::string_view known) {
     known.remove_suffix(1);
   }
   if (known.empty()) return given.size() <= 2;
-  NearestWord nearest(given);
-  nearest.offer(known);
+  const std::string context = given.size() < 5 ? "....." : "";  // it finds short words dissimilar
+  const std::string padded = context + std::string(known);
+  NearestWord nearest(context + std::string(given));
+  nearest.offer(padded);
   return !nearest.found().empty();
 }
 
