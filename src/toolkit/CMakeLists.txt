@@ -5,7 +5,7 @@ highwater_compile_together(toolkit_output toolkit/command toolkit/comparison too
 highwater_compile_together(toolkit_service_calls toolkit/activity toolkit/service_client toolkit/usage toolkit/usage/admin)
 
 highwater_module(toolkit/framework COLD NO_EXCEPTIONS PARSER
-  DEPS client/admin client/cluster common/auth/providers common/io common/io/linux common/link common/protocol/api)
+  DEPS client/admin client/cluster client/library common/auth/providers common/io common/io/linux common/link common/protocol/api)
 highwater_module(toolkit/formats NO_EXCEPTIONS
   DEPS toolkit/framework common/foundation/crypto common/foundation/wire common/machines/configs common/protocol/api common/protocol/messages
     common/protocol/records

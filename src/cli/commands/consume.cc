@@ -115,7 +115,8 @@ Outcome<std::optional<std::string>> decode_part(RecordCodec& codec, RecordCodec:
 class Reader final : private client::RecordSink {
  public:
   Reader(Session& session, Plan plan)
-      : cluster_(&session.cluster()),
+      : session_(&session),
+        cluster_(&session.cluster()),
         plan_(std::move(plan)),
         progress_(session.reactor(), "read", STDOUT_FILENO),
         consumer_(session, plan_.consumer) {}
@@ -134,7 +135,7 @@ class Reader final : private client::RecordSink {
       const Outcome<void> found = co_await find_ends();
       if (!found) co_return found;
       const Outcome<void> checked = co_await check_group_progress();
-      if (!checked) co_return checked;
+      if (!checked) co_return std::unexpected(session_->explain(checked.error(), "fetch"));
       const std::int64_t before = printed_;
       const auto polled = co_await consumer_.poll(*this);
       if (!polled) co_return std::unexpected(polled.error());
@@ -317,6 +318,7 @@ class Reader final : private client::RecordSink {
            '\n';
   }
 
+  Session* session_;
   client::Cluster* cluster_;
   Plan plan_;
   std::int64_t printed_ = 0;

@@ -211,6 +211,13 @@ class Writer final : private Outbox::Listener {
   Outbox outbox_;
 };
 
+// A user who may not describe the topic cannot tell whether it exists. Any other lacks the right to create it.
+std::unexpected<Refusal> uncreated_topic(Session& session, const std::string& topic, api::ErrorCode code) {
+  Outcome<Catalog> catalog = ask_catalog(session, {topic});
+  const bool is_hidden = catalog && catalog->topics[topic].error == code;
+  return refused_topic(session, topic, code, is_hidden ? "produce" : "createTopics");
+}
+
 // The brokers make a topic that is not there, if they may.
 Outcome<void> find_topic(Session& session, const std::string& topic) {
   const Outcome<Catalog> catalog = ask_catalog(session);
@@ -225,8 +232,7 @@ Outcome<void> find_topic(Session& session, const std::string& topic) {
           fmt::format("Invalid topic name '{}': use up to 249 letters, digits, '.', '_' and '-'", shown(topic)));
     if (facts != nullptr && facts->error == api::ErrorCode::none && !facts->partitions.empty()) break;
     if (facts != nullptr && client::classify(api::ApiKey::metadata, facts->error) == client::ErrorAction::fail)
-      return terse(fmt::format("Topic '{}': {} ({})", shown(topic), api::error_text(facts->error),
-                               api::error_name(facts->error)));
+      return uncreated_topic(session, topic, facts->error);
     if (!attempts.again()) return unknown_name("topic", topic, names_of(*catalog));
   }
   complain("Created topic '{}'.{}\n", shown(topic), nearest_name(topic, names_of(*catalog)));

@@ -62,6 +62,7 @@ constexpr std::array create_rules = {
                  "Replication factor (default: the brokers' setting)."},
     ArgumentRule{"--config", "-c", Takes::several, Need::none,
                  "Topic settings, such as retention.ms=60000 cleanup.policy=compact."},
+    ArgumentRule{"--if-not-exists", "", Takes::nothing, Need::none, "Succeed without a change if the topic exists."},
     server_rule,
     config_rule,
     output_rule,
@@ -283,6 +284,12 @@ Outcome<void> create(const Target& target, const Arguments& arguments, const std
   }
   Session& session = *target.session;
   const Outcome<Uuid> id = session.call("createTopics", admin::create_topic(session.admin(), topic));
+  if (!id && id.error().code == api::ErrorCode::topic_already_exists && arguments.has("--if-not-exists")) {
+    write_out(target.output == Output::json
+                  ? json_line(Json{{"topic", name}, {"created", false}}) + '\n'
+                  : fmt::format("Topic '{}' already exists, and is unchanged.\n", shown(name)));
+    return {};
+  }
   if (!id) return std::unexpected(not_made(session, topic, id.error()));
   tell_done(target, "Created", "topic", name);
   return {};

@@ -75,7 +75,7 @@ io::Task<void> Outbox::send(client::Message message, std::int32_t partition) {
                   .at = cluster_->reactor().now(),
                   .number = count_++};
   if (!known) {
-    listener_->ended(sent, std::unexpected(known.error()));
+    listener_->ended(sent, std::unexpected(session_->explain(known.error(), "produce", topic_)));
     co_return;
   }
   message.topic = topic_;
@@ -115,12 +115,14 @@ void Outbox::tell(Sent sent, const client::DeliveryReport& report) {
   if (report.status == client::DeliveryStatus::delivered) {
     listener_->ended(sent, report.offset);
   } else {
-    listener_->ended(sent, std::unexpected(not_delivered(report, sent, topic_, producer_.options())));
+    listener_->ended(sent, std::unexpected(session_->explain(not_delivered(report, sent, topic_, producer_.options()),
+                                                             "produce", topic_)));
   }
 }
 
 Refusal Outbox::not_done(const client::ClientError& error, std::string_view what) const {
-  if (error.origin == client::ClientError::Origin::broker) return refusal_by(error);
+  if (error.origin == client::ClientError::Origin::broker)
+    return session_->explain(refusal_by(error), "produce", topic_);
   return {.type = "org.apache.kafka.common.errors.TimeoutException",
           .text = fmt::format("Timeout expired after {}ms while awaiting {}", producer_.options().block_max.ms(), what),
           .cause = {},

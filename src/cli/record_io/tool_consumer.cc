@@ -74,7 +74,8 @@ Refusal consumer_refusal(const client::ConsumerError& error) {
 
 io::Task<Outcome<client::ConsumerEvent>> ToolConsumer::poll(client::RecordSink& sink) {
   client::ConsumerEvent event = co_await consumer_.poll(sink, session_->reactor().now() + poll_wait);
-  if (event.kind == client::ConsumerEvent::Kind::error) co_return std::unexpected(consumer_refusal(event.error));
+  if (event.kind == client::ConsumerEvent::Kind::error)
+    co_return std::unexpected(session_->explain(consumer_refusal(event.error), "fetch"));
   warn_if_stuck();
   co_return event;
 }
@@ -97,7 +98,8 @@ void ToolConsumer::close(Duration limit) {
   closing.spawn(close_consumer(consumer_, committed));
   session_->reactor().run_until([&closing] { return closing.size() == 0; }, limit);
   if (committed && *committed) return;
-  const std::string why = committed ? consumer_refusal(committed->error()).text : "the coordinator did not respond";
+  const std::string why = committed ? session_->explain(consumer_refusal(committed->error()), "offsetCommit").text
+                                    : "the coordinator did not respond";
   write_log(Weight::warning, "The last offsets may not be committed: " + why, "highwater");
 }
 

@@ -49,8 +49,10 @@ Result<void> LogComparison::fetch() {
   Session& session = partition_.session;
   const Offset from = position_;
   for (Attempts attempts = session.attempts(); position_ == from;) {
-    const auto batches = session.call("fetch", admin::fetch_batches(session.admin(), partition_.name,
-                                                                    partition_.topic_id, from, comparison_fetch_bytes));
+    const auto batches = session.call(
+        "fetch",
+        admin::fetch_batches(session.admin(), partition_.name, partition_.topic_id, from, comparison_fetch_bytes),
+        partition_.name.topic);
     if (!batches)
       return failure(fmt::format("{} cannot be read at offset {}: {}", partition_.name.text(), from,
                                  tiered::failure_of(batches.error()).text));
@@ -115,8 +117,9 @@ Result<void> LogAppender::wait_to_retry(const admin::Result<admin::MirrorAppende
     return failure(fmt::format("broker {}, which leads {}, is not a Highwater broker", answer->leader, name));
   std::string cause;
   if (!answer)
-    cause = fmt::format("{} cannot be written: {}", name,
-                        tiered::failure_of(partition_.session.refusal(answer.error(), "produce")).text);
+    cause = fmt::format(
+        "{} cannot be written: {}", name,
+        tiered::failure_of(partition_.session.refusal(answer.error(), "mirrorAppend", partition_.name.topic)).text);
   if ((answer || admin::is_retriable_mirror_error(answer.error())) && attempts.again()) {
     const Instant now = partition_.session.reactor().now();
     if (!next_notice_.has_value()) next_notice_ = now + first_notice_delay;

@@ -30,7 +30,7 @@ Result<std::optional<ExistingTopic>> describe_existing(Session& session, const s
       session.wait(admin::describe_config(session.admin(), resource, {{std::string(api::mirror_topic_key)}}));
   if (const admin::Error* error = !topic ? &topic.error() : !entries ? &entries.error() : nullptr) {
     if (error->is(api::ErrorCode::unknown_topic_or_partition)) return std::nullopt;
-    return std::unexpected(tiered::failure_of(session.refusal(*error, "describeTopics")));
+    return std::unexpected(tiered::failure_of(session.refusal(*error, "describeTopics", name)));
   }
   ExistingTopic existing{topic->id, static_cast<std::int32_t>(topic->partitions.size()), ""};
   for (const admin::ConfigEntry& entry : *entries)
@@ -53,7 +53,7 @@ std::optional<Uuid> original_in_lock(std::string_view value) {
 Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::string& name) {
   const admin::NewTopic probe{name, 1, 1};
   for (Attempts attempts = session.attempts();;) {
-    const auto valid = session.call("createTopics", admin::validate_new_topic(session.admin(), probe));
+    const auto valid = session.call("createTopics", admin::validate_new_topic(session.admin(), probe), name);
     // A policy may refuse the probe. The creation itself says what is wrong.
     if (valid || valid.error().code == api::ErrorCode::policy_violation) return std::nullopt;
     if (valid.error().code != api::ErrorCode::topic_already_exists)
@@ -69,7 +69,7 @@ Result<void> set_lock(Session& session, const std::string& name, std::optional<s
   const admin::ConfigResource resource{admin::ConfigKind::topic, name};
   changes.push_back({std::string(api::mirror_topic_key), std::move(lock)});
   return tiered::as_result(
-      session.call("incrementalAlterConfigs", admin::alter_config(session.admin(), resource, changes)));
+      session.call("incrementalAlterConfigs", admin::alter_config(session.admin(), resource, changes), resource.name));
 }
 
 std::int64_t default_retention_ms(Session& session) {

@@ -32,7 +32,7 @@ Result<void> read_settings(Session& session, std::set<admin::ConfigResource> res
     }
     if (!entries)
       return failure(fmt::format("The settings of topic '{}' cannot be read: {}", resource.name,
-                                 failure_of(session.refusal(entries.error(), "describeConfigs")).text));
+                                 failure_of(session.refusal(entries.error(), "describeConfigs", resource.name)).text));
     LiveTopic& topic = topics.at(resource.name);
     for (const admin::ConfigEntry& entry : *entries) {
       if (entry.name == "remote.storage.enable") topic.is_tiered = entry.value == "true";
@@ -83,8 +83,10 @@ Result<Uuid> create_restored_topic(Session& session, admin::NewTopic topic, conf
   settings[std::string(api::lineage_key)] = api::unfinished_lineage;
   topic.configs.assign(settings.begin(), settings.end());
   topic.replication_factor = options.replication_factor.value_or(topic.replication_factor);
-  const auto id = session.call("createTopics", options.is_dry_run ? admin::validate_new_topic(session.admin(), topic)
-                                                                  : admin::create_topic(session.admin(), topic));
+  const auto id = session.call("createTopics",
+                               options.is_dry_run ? admin::validate_new_topic(session.admin(), topic)
+                                                  : admin::create_topic(session.admin(), topic),
+                               topic.name);
   if (id) return *id;
   std::string_view advice;
   if (id.error().code == api::ErrorCode::invalid_replication_factor)
@@ -141,7 +143,7 @@ Result<std::optional<std::string>> find_read_error(Session& session, const Parti
       const admin::Error& error = batches.error();
       for (const api::ErrorCode code : {api::ErrorCode::kafka_storage_error, api::ErrorCode::corrupt_message})
         if (error.is(code)) return std::string(api::error_name(code));
-      cause = failure_of(session.refusal(error, "fetch")).text;
+      cause = failure_of(session.refusal(error, "fetch", partition.topic)).text;
     }
     if ((!batches && batches.error().is(api::ErrorCode::topic_authorization_failed)) || !attempts.again())
       return failure(fmt::format("{} cannot be read at offset {}: {}", partition.text(), offset, cause));

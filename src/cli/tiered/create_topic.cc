@@ -388,8 +388,8 @@ class TopicRestore {
     std::vector<admin::ConfigChange> changes{{std::string(api::lineage_key), lineage_}};
     for (const auto& entry : keys_) changes.push_back({entry.first, std::nullopt});
     const admin::ConfigResource resource{admin::ConfigKind::topic, original_.name};
-    return as_result(
-        session_.call("incrementalAlterConfigs", admin::alter_config(session_.admin(), resource, changes)));
+    return as_result(session_.call("incrementalAlterConfigs", admin::alter_config(session_.admin(), resource, changes),
+                                   resource.name));
   }
 
   Result<void> fill_partition(const PartitionPlan& partition, RecordedSegments& recorded) {

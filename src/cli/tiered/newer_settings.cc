@@ -31,8 +31,8 @@ Result<void> alter_topic(const Command& command, const std::string& topic,
                          const std::vector<admin::ConfigChange>& changes) {
   if (changes.empty()) return {};
   const admin::ConfigResource resource{admin::ConfigKind::topic, topic};
-  return as_result(
-      command.session.call("incrementalAlterConfigs", admin::alter_config(command.session.admin(), resource, changes)));
+  return as_result(command.session.call("incrementalAlterConfigs",
+                                        admin::alter_config(command.session.admin(), resource, changes), topic));
 }
 
 }  // namespace
@@ -58,9 +58,9 @@ Result<NewerSettings> find_newer_settings(const Command& command, const SavedTop
   if (!saved.description.has_value()) return newer;
   const configs::ConfigMap& settings = saved.description->settings;
   const admin::ConfigResource resource{admin::ConfigKind::topic, saved.name};
-  HW_ASSIGN(
-      const admin::ConfigEntries entries,
-      as_result(command.session.call("describeConfigs", admin::describe_config(command.session.admin(), resource))));
+  HW_ASSIGN(const admin::ConfigEntries entries,
+            as_result(command.session.call("describeConfigs", admin::describe_config(command.session.admin(), resource),
+                                           resource.name)));
   const auto policy = std::ranges::find(entries, "cleanup.policy", &admin::ConfigEntry::name);
   const bool deletes = policy == entries.end() || policy->value.value_or("").contains("delete");
   for (const admin::ConfigEntry& entry : entries) {
@@ -106,7 +106,8 @@ Result<void> apply_newer_settings(const Command& command, const NewerSettings& n
   }
   if (newer.partitions.has_value())
     HW_TRY(as_result(command.session.call(
-        "createPartitions", admin::create_partitions(command.session.admin(), newer.topic, *newer.partitions))));
+        "createPartitions", admin::create_partitions(command.session.admin(), newer.topic, *newer.partitions),
+        newer.topic)));
   for (Attempts attempts = command.session.attempts(); newer.costs_records();) {
     HW_ASSIGN(const LiveTopics live, find_live_topics(command.session));
     const auto topic = live.find(newer.topic);

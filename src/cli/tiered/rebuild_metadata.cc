@@ -100,7 +100,7 @@ class PartitionRebuild {
     if (!stored->has_value() || (*stored)->last_offset < log_.local_start) return true;
     auto fetch = admin::fetch_batches(session_.admin(), {name_.topic, name_.id.index}, name_.id.topic_id,
                                       std::min(offset, (*stored)->last_offset), 1);
-    HW_ASSIGN(const Slice batches, as_result(session_.call("fetch", std::move(fetch))));
+    HW_ASSIGN(const Slice batches, as_result(session_.call("fetch", std::move(fetch), name_.topic)));
     const std::optional<engine::BatchIdentity> local = engine::identify_batch(batches.view());
     if (!local.has_value())
       return failure(fmt::format("the leader returned no record at offset {}; run the command again", offset));

@@ -39,7 +39,8 @@ Result<bool> RecordedSegments::find_topic() {
   HW_ASSIGN(Catalog catalog, of_metadata("found", ask_catalog(session_, {name})));
   const Catalog::Topic& topic = catalog.topics[name];
   if (topic.error == api::ErrorCode::topic_authorization_failed)
-    return failure(fmt::format("{} cannot be read: {}", name, api::error_text(topic.error)));
+    return failure(fmt::format("{} cannot be read: {}", name,
+                               session_.explain(refused_by_broker(topic.error), "fetch", name).text));
   if (partitions_ > 0 && topic.id != topic_id_) return failure(fmt::format("{} was deleted meanwhile", name));
   topic_id_ = topic.id;
   partitions_ = static_cast<std::int32_t>(topic.leaders.size());
@@ -81,7 +82,8 @@ Result<void> RecordedSegments::read(std::int32_t index, Offset end) {
   Offset& position = positions_.at(index);
   for (Attempts attempts = session_.attempts(); position < end;) {
     auto fetch = admin::fetch_batches(session_.admin(), partition, topic_id_, position, metadata_fetch_bytes);
-    HW_ASSIGN(const Slice batches, of_metadata("read", session_.call("fetch", std::move(fetch))));
+    HW_ASSIGN(const Slice batches,
+              of_metadata("read", session_.call("fetch", std::move(fetch), tiering::metadata_topic)));
     const Offset before = position;
     if (const auto applied = apply(batches, position); !applied)
       return failure(fmt::format("{} is damaged at offset {}: {}", partition.text(), position, applied.error().text));
@@ -140,7 +142,7 @@ Result<void> RecordedSegments::write(const tiering::NamedPartition& partition,
         builder.append({.timestamp = now, .value = records::Nullable::of(value)});
     }
     auto append = admin::append_batch(session_.admin(), target, topic_id_, Slice::copy_of(builder.finish()));
-    HW_TRY(of_metadata("written", session_.call("produce", std::move(append))));
+    HW_TRY(of_metadata("written", session_.call("produce", std::move(append), tiering::metadata_topic)));
   }
   return {};
 }
@@ -162,7 +164,7 @@ Result<void> RecordedSegments::write_claims(std::span<const Uuid> ids) {
         builder.append({.timestamp = now.ms, .value = records::Nullable::of(value)});
       }
     auto append = admin::append_batch(session_.admin(), target, topic_id_, Slice::copy_of(builder.finish()));
-    HW_TRY(of_metadata("written", session_.call("produce", std::move(append))));
+    HW_TRY(of_metadata("written", session_.call("produce", std::move(append), tiering::metadata_topic)));
   }
   return {};
 }

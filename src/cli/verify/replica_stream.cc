@@ -85,7 +85,8 @@ Result<void> ReplicaStream::open(Offset end) {
     if (error != ErrorCode::topic_authorization_failed && attempts.again()) continue;
     if (error == ErrorCode::none || error == ErrorCode::offset_out_of_range || error == ErrorCode::offset_not_available)
       return failure(fmt::format("broker {} has not reached offset {}", broker_, end));
-    return failure(fmt::format("broker {} responds with {}", broker_, api::error_name(error)));
+    const std::string text = fmt::format("broker {} responds with {}", broker_, api::error_name(error));
+    return failure(session_->explain(refused_by_broker(error, text), "fetch").text);
   }
   next_ = std::max(next_, start_);
   return {};

@@ -38,11 +38,16 @@ Error Denials::explain(Error error, const Needs& needs) const {
     right = needs.topic.empty() ? fmt::format("{} on the topic", needs.on_topic)
                                 : fmt::format("{} on topic {}", needs.on_topic, needs.topic);
   } else if (error.code == api::wire_code(group_authorization_failed) && !needs.on_group.empty()) {
-    right = fmt::format("{} on group {}", needs.on_group, needs.group.empty() ? group_ : needs.group);
+    const std::string_view group = needs.group.empty() ? group_ : needs.group;
+    right = group.empty() ? fmt::format("{} on the group", needs.on_group)
+                          : fmt::format("{} on group {}", needs.on_group, group);
   } else if (error.code == api::wire_code(transactional_id_authorization_failed) && !transactional_id_.empty()) {
     right = "WRITE on transactional id " + transactional_id_;
   } else if (error.code == api::wire_code(cluster_authorization_failed) && needs.on_topic == "WRITE") {
-    right = "WRITE on the topic";  // an idempotent producer needs that on some topic
+    // An idempotent producer needs that on some topic.
+    right = needs.topic.empty() ? "WRITE on the topic" : fmt::format("WRITE on topic {}", needs.topic);
+  } else if (error.code == api::wire_code(cluster_authorization_failed) && !needs.on_cluster.empty()) {
+    right = fmt::format("{} on the cluster", needs.on_cluster);
   }
   if (right.empty()) return error;
   error.text += printable(fmt::format("{} {} needs {}", error.text.ends_with('.') ? "" : ".", user_, right));

@@ -20,6 +20,7 @@ class Denials {
     std::string_view topic = {};
     std::string_view on_group = {};
     std::string_view group = {};  // group.id unless it is given
+    std::string_view on_cluster = {};
   };
 
   // Other errors stay as they are.

@@ -144,9 +144,10 @@ Result<void> PartitionReader::fetch() {
       }
       cluster_.is_failing = true;
     }
-    return failure(
-        fmt::format("the {} cannot be read at offset {}: {}", cluster_.name, next_,
-                    advanced ? "the broker returns no records" : api::error_name(client::code_of(advanced.error()))));
+    const ErrorCode code = advanced ? ErrorCode::none : client::code_of(advanced.error());
+    const std::string text = fmt::format("the {} cannot be read at offset {}: {}", cluster_.name, next_,
+                                         advanced ? "the broker returns no records" : api::error_name(code));
+    return failure(session.explain(tools::refused_by_broker(code, text), "fetch", partition_.topic).text);
   }
 }
 

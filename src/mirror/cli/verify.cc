@@ -82,13 +82,13 @@ class Survey {
 
   Result<Offset> offset(const tools::PartitionName& partition, tools::OffsetTime time) const {
     const admin::Result<Offset>& found = offsets_.at(time).at(partition);
-    return found ? Result<Offset>(*found) : refusal(found.error());
+    return found ? Result<Offset>(*found) : refusal(found.error(), "listOffsets", partition.topic);
   }
 
   // Empty if the cluster does not tell it.
   Result<std::string> setting(const std::string& name, std::string_view key) const {
     const auto& entries = settings_.at({admin::ConfigKind::topic, name});
-    if (!entries) return refusal(entries.error());
+    if (!entries) return refusal(entries.error(), "describeConfigs", name);
     const auto entry = std::ranges::find(*entries, key, &admin::ConfigEntry::name);
     return entry == entries->end() ? "" : entry->value.value_or("");
   }
@@ -97,8 +97,9 @@ class Survey {
 
  private:
   Session& session() const { return cluster_.session; }
-  std::unexpected<Failure> refusal(const admin::Error& error) const {
-    return failure(fmt::format("on the {}: {}", cluster_.name, session().refusal(error, {}).text));
+  std::unexpected<Failure> refusal(const admin::Error& error, std::string_view call,
+                                   std::string_view topic_name) const {
+    return failure(fmt::format("on the {}: {}", cluster_.name, session().refusal(error, call, topic_name).text));
   }
 
   ReadCluster& cluster_;

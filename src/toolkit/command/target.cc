@@ -48,7 +48,10 @@ Outcome<Target> open_target(const Arguments& arguments, MissingTopics missing) {
                      .properties = target.properties,
                      .creates_topics = missing == MissingTopics::made,
                      .audience = Connection::Audience::people,
-                     .config_option = target.profile.empty() ? "--command-config" : "the profile"});
+                     .config_option = target.profile.empty() ? "--command-config" : "the profile",
+                     // With --to, a command works on two topics.
+                     .topic = arguments.has("--to") ? "" : arguments.text("topic").value_or(""),
+                     .group = arguments.text("group").value_or(arguments.text("--group").value_or(""))});
   // The text only says, as Apache's tools do, that no KafkaAdminClient was created. The cause says why.
   if (!session && session.error().config_error) return terse(*session.error().config_error);
   if (!session) return std::unexpected(session.error());
@@ -79,8 +82,16 @@ std::unexpected<Refusal> unlisted_topic(Session& session, const std::string& nam
   constexpr api::ErrorCode denied = api::ErrorCode::topic_authorization_failed;
   const Outcome<Catalog> catalog = ask_catalog(session, {name});
   if (catalog && catalog->topics.contains(name) && catalog->topics.at(name).error == denied)
-    return terse(fmt::format("Topic '{}': {} ({})", shown(name), api::error_text(denied), api::error_name(denied)));
+    return refused_topic(session, name, denied, "describeTopics");
   return unknown_name("topic", name, known);
+}
+
+std::unexpected<Refusal> refused_topic(const Session& session, const std::string& name, api::ErrorCode code,
+                                       std::string_view call) {
+  Refusal refusal =
+      terse(fmt::format("Topic '{}': {} ({})", shown(name), api::error_text(code), api::error_name(code))).error();
+  refusal.code = code;
+  return std::unexpected(session.explain(std::move(refusal), call, name));
 }
 
 bool is_secured(Session& session) {
@@ -137,7 +148,7 @@ int tell_person(const Refusal& refusal) {
 
 int tell_person(const ProgramRule& program, const Misread& misread) {
   if (misread.help) return tell_misread(program, misread, success);
-  complain("{0}: {1} (see {0} --help)\n", program.name, misread.plain.empty() ? misread.text : misread.plain);
+  complain("{}\n", misread_sentence(program, misread));
   return failed;
 }
 

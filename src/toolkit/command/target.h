@@ -46,6 +46,9 @@ std::string nearest_name(std::string_view name, const std::set<std::string>& kno
 std::unexpected<Refusal> unknown_name(std::string_view kind, std::string_view name, const std::set<std::string>& known);
 // For a topic that is missing from the listing `known`: it does not exist, or ACLs hide it.
 std::unexpected<Refusal> unlisted_topic(Session& session, const std::string& name, const std::set<std::string>& known);
+// For the error in a topic's metadata. `call` is what the command wanted to do, as for Session::explain().
+std::unexpected<Refusal> refused_topic(const Session& session, const std::string& name, api::ErrorCode code,
+                                       std::string_view call);
 // Whether the connection uses TLS or SASL, which makes it likely that ACLs filter listings.
 bool is_secured(Session& session);
 

@@ -7,9 +7,11 @@
 
 #include "common/foundation/base/nearest_word.h"
 #include "common/foundation/base/secret_text.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/endings.h"
+#include "toolkit/framework/kafka_options.h"
 
 namespace highwater::tools {
 namespace {
@@ -135,6 +137,7 @@ class ArgumentReader {
   std::expected<Arguments, Misread> read() {
     std::optional<Misread> wrong = take(program_->arguments);
     if (!wrong && command_ != nullptr) wrong = take(command_->arguments);
+    if (!wrong) wrong = check_aliases();
     if (!wrong && command_ != nullptr) wrong = check(command_->arguments);
     const CommandRule* command = std::exchange(command_, nullptr);
     if (!wrong && command == nullptr && !program_->commands.empty()) wrong = misread("too few arguments");
@@ -145,8 +148,13 @@ class ArgumentReader {
 
  private:
   Misread misread(std::string text, std::string plain = {}) const {
-    return {.text = std::move(text), .plain = std::move(plain), .usage = usage_of(*program_, command_)};
+    return {.text = std::move(text),
+            .plain = std::move(plain),
+            .usage = usage_of(*program_, command_),
+            .command = std::string(command_ == nullptr ? "" : command_->name)};
   }
+
+  std::string full_command() const { return fmt::format("{} {}", program_->name, arguments_.command_); }
 
   std::optional<Misread> take(Rules rules) {
     std::size_t positional = 0;
@@ -159,7 +167,7 @@ class ArgumentReader {
         continue;
       }
       if (command_ == nullptr && !program_->commands.empty()) return choose_command(word);
-      while (positional < rules.size() && !is_positional(rules[positional])) ++positional;
+      while (positional < rules.size() && !takes_word(rules[positional])) ++positional;
       if (positional == rules.size())
         return misread(fmt::format("unrecognized arguments: '{}'", hide_secrets("", word)),
                        fmt::format("unexpected argument '{}'", hide_secrets("", word)));
@@ -167,9 +175,12 @@ class ArgumentReader {
         return misread(fmt::format("argument {}: {}", rules[positional].name, *refused),
                        no_number(rules[positional], word));
       arguments_.given_[rules[positional].name].emplace_back(word);
-      if (rules[positional].takes != Takes::several) ++positional;
     }
     return std::nullopt;
+  }
+
+  bool takes_word(const ArgumentRule& rule) const {
+    return is_positional(rule) && (rule.takes == Takes::several || !arguments_.has(rule.name));
   }
 
   std::optional<Misread> choose_command(std::string_view word) {
@@ -186,8 +197,7 @@ class ArgumentReader {
   }
 
   std::optional<Misread> take_option(Rules rules, std::string_view word) {
-    const std::size_t equals = word.find('=');
-    const std::string_view name = word.substr(0, equals);
+    const std::string_view name = word.substr(0, word.find('='));
     const ArgumentRule* rule = nullptr;
     std::size_t beginnings = 0;
     for (const ArgumentRule& each : rules) {
@@ -206,10 +216,44 @@ class ArgumentReader {
       rule = implied;
       beginnings = 1;
     }
-    if (beginnings != 1) return unrecognized(rules, name);
+    if (beginnings != 1) return take_alias(rules, word);
     if (rule == &implied_json_rule) arguments_.given_["--output"].emplace_back("json");
-    std::vector<std::string>& values = arguments_.given_[rule->name];
-    if (rule->takes == Takes::nothing) return check_alone(rules, *rule);
+    return take_values(rules, *rule, word);
+  }
+
+  std::optional<Misread> take_alias(Rules rules, std::string_view word) {
+    const std::string_view name = word.substr(0, word.find('='));
+    const OptionAlias* const alias = find_option_alias(full_command(), name);
+    if (alias == nullptr) return unrecognized(rules, name);
+    aliases_.push_back(alias);
+    if ((alias->ours.empty() || !alias->value.empty()) && name != word)
+      return misread(fmt::format("{} takes no value", name));
+    if (alias->ours.empty()) return std::nullopt;
+    const auto rule = std::ranges::find(rules, alias->ours, &ArgumentRule::name);
+    if (rule == rules.end()) return unrecognized(rules, name);
+    if (rule->takes != Takes::several && arguments_.has(rule->name))
+      return misread(fmt::format("{} stands for {}, which is already given", name, rule->name));
+    return take_values(rules, *rule, alias->value.empty() ? std::string(word) : fmt::format("={}", alias->value));
+  }
+
+  std::optional<Misread> check_aliases() const {
+    const bool is_decided =
+        arguments_.has("--dry-run") || std::ranges::count(aliases_, "--execute", &OptionAlias::name) > 0;
+    for (const OptionAlias* alias : aliases_) {
+      for (const std::string& excluded : list_items(alias->excludes))
+        if (arguments_.has(excluded)) return misread(fmt::format("{} contradicts {}", alias->name, excluded));
+      if (alias->needs_decision && !is_decided)
+        return misread(fmt::format("{} needs --execute or --dry-run; {}{}{} commits without either", alias->name,
+                                   alias->ours, alias->value.empty() ? "" : " ", alias->value));
+    }
+    return std::nullopt;
+  }
+
+  // `word` is the option as it was typed, perhaps with its value.
+  std::optional<Misread> take_values(Rules rules, const ArgumentRule& rule, std::string_view word) {
+    const std::size_t equals = word.find('=');
+    std::vector<std::string>& values = arguments_.given_[rule.name];
+    if (rule.takes == Takes::nothing) return check_alone(rules, rule);
     std::string value;
     if (equals != std::string_view::npos) {
       value = word.substr(equals + 1);
@@ -217,15 +261,15 @@ class ArgumentReader {
                (!words_[at_].starts_with('-') || words_[at_] == "-" || whole_number<double>(words_[at_]))) {
       value = words_[at_++];
     } else {
-      return misread(fmt::format("argument {}: expected one argument", names(*rule)),
-                     fmt::format("{} needs a value", names(*rule)));
+      return misread(fmt::format("argument {}: expected one argument", names(rule)),
+                     fmt::format("{} needs a value", names(rule)));
     }
-    if (auto refused = refuse_value(*rule, value))
-      return misread(fmt::format("argument {}: {}", names(*rule), *refused), no_number(*rule, value));
+    if (auto refused = refuse_value(rule, value))
+      return misread(fmt::format("argument {}: {}", names(rule), *refused), no_number(rule, value));
     values.push_back(std::move(value));
-    while (rule->takes == Takes::several && at_ < words_.size() && !words_[at_].starts_with('-'))
+    while (rule.takes == Takes::several && at_ < words_.size() && !words_[at_].starts_with('-'))
       values.push_back(words_[at_++]);
-    return check_alone(rules, *rule);
+    return check_alone(rules, rule);
   }
 
   std::optional<Misread> check_alone(Rules rules, const ArgumentRule& rule) const {
@@ -242,10 +286,19 @@ class ArgumentReader {
     for (const ArgumentRule* rule : implied_rules(*program_, rules)) nearest.offer(rule->name);
     const std::string hint =
         nearest.found().empty() ? std::string() : fmt::format("\nDid you mean:\n\t{}", nearest.found());
-    const std::string question =
-        nearest.found().empty() ? std::string() : fmt::format("; did you mean {}?", nearest.found());
+    std::string advice(equivalent_of(full_command(), word));
+    if (advice.empty()) advice = other_commands_with(word);
+    if (advice.empty() && !nearest.found().empty()) advice = fmt::format("did you mean {}?", nearest.found());
     return misread(fmt::format("unrecognized arguments: '{}'{}", word, hint),
-                   fmt::format("there is no option {}{}", word, question));
+                   fmt::format("there is no option {}{}{}", word, advice.empty() ? "" : "; ", advice));
+  }
+
+  std::string other_commands_with(std::string_view option) const {
+    std::vector<std::string_view> others;
+    for (const CommandRule& each : program_->commands)
+      if (command_ != nullptr && std::ranges::count(each.arguments, option, &ArgumentRule::name) > 0)
+        others.push_back(each.name);
+    return others.empty() ? "" : fmt::format("it belongs to {} {}", program_->name, fmt::join(others, ", "));
   }
 
   std::optional<Misread> check(Rules rules) const {
@@ -267,6 +320,7 @@ class ArgumentReader {
   std::size_t at_ = 0;
   const CommandRule* command_ = nullptr;
   Arguments arguments_;
+  std::vector<const OptionAlias*> aliases_;  // those that were given
 };
 
 std::expected<Arguments, Misread> Arguments::read(const ProgramRule& program, std::span<const std::string> words) {
@@ -304,6 +358,12 @@ int tell_misread(const ProgramRule& program, const Misread& misread, int status_
   complain("{}{}: error: {}\n", misread.usage.empty() ? usage_of(program, nullptr) : misread.usage, program.name,
            misread.text);
   return failed;
+}
+
+std::string misread_sentence(const ProgramRule& program, const Misread& misread) {
+  return fmt::format("{0}: {1} (see {0}{2}{3} --help)", program.name,
+                     misread.plain.empty() ? misread.text : misread.plain, misread.command.empty() ? "" : " ",
+                     misread.command);
 }
 
 }  // namespace highwater::tools

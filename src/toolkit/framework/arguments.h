@@ -47,9 +47,10 @@ struct ProgramRule {
 // Why there are no arguments: help was asked for, or something is wrong.
 struct Misread {
   bool help = false;
-  std::string text;   // of the help, or what is wrong
-  std::string plain;  // what is wrong, for people, where `text` has Java's words
-  std::string usage;  // one line for each part of the command line
+  std::string text;          // of the help, or what is wrong
+  std::string plain;         // what is wrong, for people, where `text` has Java's words
+  std::string usage;         // one line for each part of the command line
+  std::string command = {};  // the one that was being read, if any
 };
 
 class Arguments {
@@ -76,5 +77,7 @@ class Arguments {
 // Prints the usage and what is wrong, as `name: error: text`, and returns the status of a failure; or the help and
 // `status_of_help`, which is not the same for all of Apache's tools.
 int tell_misread(const ProgramRule& program, const Misread& misread, int status_of_help);
+// What is wrong, in one line for people, with the help that lists the options.
+std::string misread_sentence(const ProgramRule& program, const Misread& misread);
 
 }  // namespace highwater::tools

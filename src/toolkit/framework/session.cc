@@ -9,6 +9,7 @@
 #include "common/io/linux/resolver.h"
 #include "common/protocol/api/api_table.h"
 #include "toolkit/framework/console.h"
+#include "toolkit/framework/missing_rights.h"
 #include "toolkit/framework/properties_file.h"
 #include "toolkit/framework/settings.h"
 #include "toolkit/framework/words.h"
@@ -132,6 +133,9 @@ Outcome<std::unique_ptr<Session>> Session::open(const Connection& connection) {
   if (session->for_people_) session->options_.unreachable_timeout = absence_max;
   session->servers_ = connection.servers;
   session->config_option_ = connection.config_option;
+  session->topic_ = connection.topic;
+  session->settings_ = *settings;
+  if (!connection.group.empty()) session->settings_["group.id"] = connection.group;
   session->cluster_ = std::make_unique<client::Cluster>(*session->reactor_, std::move(options));
   return session;
 }
@@ -165,10 +169,15 @@ void Session::on_retry(const admin::Error& error) {
   if (!for_people_ && !error.from_broker()) tell_trouble(error.node, error.cause.link);
 }
 
-Refusal Session::refusal(const admin::Error& error, std::string_view name) const {
+Refusal Session::explain(Refusal refusal, std::string_view name, std::string_view topic) const {
+  if (!for_people_) return refusal;
+  return with_missing_right(std::move(refusal), name, topic.empty() ? topic_ : topic, settings_);
+}
+
+Refusal Session::refusal(const admin::Error& error, std::string_view name, std::string_view topic) const {
   const client::ClientError& cause = error.cause;
-  if (error.message) return refused_by_broker(cause.code, *error.message);
-  if (error.from_broker()) return refused_by_broker(cause);
+  if (error.message) return explain(refused_by_broker(cause.code, *error.message), name, topic);
+  if (error.from_broker()) return explain(refused_by_broker(cause), name, topic);
   if (!cause.detail.empty()) return refused_by_broker(api::ErrorCode::request_timed_out, cause.detail);
   if (error.is_unsupported()) {
     if (for_people_ && error.request == api::ApiKey::metadata)

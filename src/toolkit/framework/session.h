@@ -34,6 +34,9 @@ struct Connection {
   // Scripts get what Apache's tools say when no node answers, after the whole time of a call; people soon a sentence.
   enum class Audience : std::uint8_t { scripts, people } audience = Audience::scripts;
   std::string_view config_option = "--command-config";  // a literal, for hints
+  // What the command works on, if that is one topic or group. People are told them in a denial.
+  std::string topic = {};
+  std::string group = {};
 };
 
 // The file of --command-config and options like it.
@@ -98,14 +101,17 @@ class Session final : private admin::RetryListener {
 
   admin::Client admin() { return {cluster_.get(), options_, this}; }
   // `name` is the call's name in the timeout messages of Apache's client, such as "listTopics".
-  Refusal refusal(const admin::Error& error, std::string_view name) const;
+  // `topic` is the one that the call was about, if it may differ from the connection's.
+  Refusal refusal(const admin::Error& error, std::string_view name, std::string_view topic = {}) const;
+  // For people, adds the missing right to a denial.
+  Refusal explain(Refusal refusal, std::string_view name, std::string_view topic = {}) const;
 
   // Runs an admin call.
   template <class T>
-  Outcome<T> call(std::string_view name, io::Task<admin::Result<T>> task) {
+  Outcome<T> call(std::string_view name, io::Task<admin::Result<T>> task, std::string_view topic = {}) {
     if (const Outcome<void> probed = probe(); !probed) return std::unexpected(probed.error());
     admin::Result<T> result = wait(std::move(task));
-    if (!result) return std::unexpected(refusal(result.error(), name));
+    if (!result) return std::unexpected(refusal(result.error(), name, topic));
     if constexpr (std::is_void_v<T>) {
       return {};
     } else {
@@ -115,8 +121,12 @@ class Session final : private admin::RetryListener {
   // The first error among per-item results.
   template <class Key, class Value>
   Outcome<void> check(std::string_view name, const admin::Results<Key, Value>& results) const {
-    if (const admin::Status status = admin::first_error(results); !status)
-      return std::unexpected(refusal(status.error(), name));
+    for (const auto& [key, result] : results) {
+      if (result) continue;
+      std::string_view topic;
+      if constexpr (std::is_same_v<Key, admin::Partition>) topic = key.topic;
+      return std::unexpected(refusal(result.error(), name, topic));
+    }
     return {};
   }
 
@@ -153,6 +163,8 @@ class Session final : private admin::RetryListener {
   Connection::To to_ = Connection::To::brokers;
   std::string servers_;  // as they were typed
   std::string_view config_option_;
+  std::string topic_;
+  Properties settings_;  // resolved, with the connection's group as group.id
   admin::Options options_;
   bool for_people_ = false;
   bool trouble_told_ = false;

@@ -14,8 +14,8 @@ Outcome<FoundOffsets> ask_offsets(Session& session, const PartitionNames& partit
   bool reached = results.empty();
   for (const auto& [partition, offset] : results) {
     reached = reached || offset || offset.error().from_broker();
-    found[partition] =
-        offset ? Outcome<Offset>(*offset) : std::unexpected(session.refusal(offset.error(), "listOffsets"));
+    found[partition] = offset ? Outcome<Offset>(*offset)
+                              : std::unexpected(session.refusal(offset.error(), "listOffsets", partition.topic));
   }
   if (!reached) return std::unexpected(found.begin()->second.error());
   return found;

@@ -261,8 +261,7 @@ int report(const Failure& error) {
 
 int report(const tools::ProgramRule& program, const tools::Misread& misread) {
   if (misread.help) return tools::tell_misread(program, misread, 0);
-  return report(
-      {fmt::format("{0}: {1} (see {0} --help)", program.name, misread.plain.empty() ? misread.text : misread.plain)});
+  return report({tools::misread_sentence(program, misread)});
 }
 
 }  // namespace highwater::services

@@ -104,9 +104,9 @@ class CommonMistakes(NodeTest):
                                 (["storage"], "a subcommand is required"),
                                 (["produce", "my", "orders"], "unexpected argument 'orders'")):
             done = subprocess.run([BINARY, *words], input="", capture_output=True, text=True, timeout=PATIENCE)
-            name = "highwater " + words[0]
+            name, command = "highwater " + words[0], " create" if "create" in words else ""
             told = re.sub(r"range \[(\d+) - (\d+)\]", r"range \1 to \2", done.stderr)  # the notation of CLI11 2.4
-            self.assertEqual((done.returncode, told), (1, f"{name}: {sentence} (see {name} --help)\n"))
+            self.assertEqual((done.returncode, told), (1, f"{name}: {sentence} (see {name}{command} --help)\n"))
 
     def test_a_setting_that_nobody_knows(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
