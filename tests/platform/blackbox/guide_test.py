@@ -4,6 +4,7 @@ import os
 import re
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.page_runner import commands_of
@@ -53,7 +54,10 @@ class Guide(DocTest):
     def test_the_checklist_finds_the_topics_at_risk(self):
         cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), roles=BOTH))
         broker = cluster.nodes[1].bootstrap
-        (set_minimum, _), (check, _) = STEP.findall((GUIDE / "production.md").read_text(encoding="utf-8").replace("localhost:9092", broker))
+        steps = STEP.findall((GUIDE / "production.md").read_text(encoding="utf-8"))
+        set_minimum, check = (f"{command.strip()} --profile cluster" for command, _ in steps)
+        self.enterContext(mock.patch.dict(os.environ, XDG_CONFIG_HOME=self.folder))
+        self.shell(f"highwater profile create cluster -b {broker}")
         cluster.create_topic("plain", [[1, 2, 3]])
         cluster.create_topic("single", [[1]])
         self.shell(f"kafka-topics --bootstrap-server {broker} --create --topic lax --replica-assignment 1:2:3 --config min.insync.replicas=1")

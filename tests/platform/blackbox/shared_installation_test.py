@@ -1,5 +1,6 @@
 """docs/guide/shared-installation.md runs as printed."""
 
+import json
 import re
 import signal
 import unittest
@@ -11,6 +12,23 @@ from tests.platform.support.shared_installation import SERVICE_PORTS, SharedInst
 
 
 class Page(SharedInstallation):
+    def add_a_team_with_an_avro_connector(self) -> None:
+        self.shell(self.new_team)
+        for port in (9101, 9102, 9103):
+            ask = f"highwater acl list --user billing --profile admin -b localhost:{self.ports[port]}"
+            until(PATIENCE, "the team's rights on each broker", lambda ask=ask: "connect-billing." in self.shell(ask))
+        output = self.shell(self.avro_connector)
+        self.assertNotIn("Warning", output)
+        (record,) = (json.loads(line) for line in output.splitlines() if line.startswith("{"))
+        self.assertRegex(record["userid"], r"^User_\d+$")
+        self.assertEqual(re.findall(r"\w+\.\w+-value", self.shell("highwater schema list --profile billing")), ["billing.users-value"])
+        self.assertIn("use --url URL or --profile NAME", self.shell(f"highwater schema list -b localhost:{self.ports[9101]}", 1))
+
+    def follow_the_checklist(self) -> None:
+        set_minimum, check = (f"{block.strip()} --profile admin" for block in self.blocks_of("production.md"))
+        self.assertIn("Completed updating", self.shell(set_minimum))
+        until(PATIENCE, "a cluster that survives", lambda: "Survives the loss of a node: yes" in self.shell(check + " || true"))
+
     def test_each_team_runs_a_connector_and_a_view_and_sees_only_its_own(self) -> None:
         self.shell(self.certificates)
         nodes = self.start_nodes()
@@ -36,10 +54,15 @@ class Page(SharedInstallation):
             listed = Http(self.url_of(service), f"{self.folder}/ca.pem", ("sales", password)).get(path).text
             self.assertEqual(("sales." in listed, "stock." in listed), (True, False), listed)
 
+        self.shell("highwater sql --profile stock -e 'CREATE FUNCTION stock_double(n INT) RETURNS INT RETURN n * 2;'")
+        self.assertIn("* 2", self.shell("highwater sql --profile sales -e 'DESCRIBE FUNCTION stock_double;'"))
+        self.follow_the_checklist()
+
         # The services' own checks are no findings, and their users lack nothing.
         self.shell("for i in 1 2 3; do highwater sql --profile sales -e 'SHOW STREAMS;'; done")
         top = self.shell("highwater top --profile admin --json --window 60")
         self.assertEqual(re.findall(r'"kind":"denied".{200}|"client_id":"","user":"User:(?!node|admin)[^"]*', top), [])
+        self.add_a_team_with_an_avro_connector()  # `apply` logs in as every user, which `top` would list
         logs = "".join(process.output for process in nodes + services)
         self.assertEqual(re.findall(r"(?m)^.*Principal = User:(?!admin).* is Denied.*", logs), [])
         self.assertEqual([line for service in services for line in service.lines if " WARN " in line or " ERROR " in line], [])

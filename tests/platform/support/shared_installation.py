@@ -21,7 +21,8 @@ class SharedInstallation(DocTest):
         first = free_ports(len(PORTS))
         self.ports = {printed: first + index for index, printed in enumerate(PORTS)}
         self.certificates, self.servers, self.voters, *_ = self.blocks_of("secure-cluster.md")
-        self.listener, self.users, self.configure, self.services, self.teams, self.checks = self.blocks_of("shared-installation.md")
+        (self.listener, self.users, self.configure, self.services, self.teams, self.checks,
+         self.new_team, self.avro_connector) = self.blocks_of("shared-installation.md")
 
     def blocks_of(self, page: str) -> list[str]:
         text = (DOCS / "guide" / page).read_text(encoding="utf-8").replace("/usr/share/highwater", str(ROOT / "packaging"))
