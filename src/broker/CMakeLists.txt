@@ -211,7 +211,8 @@ highwater_module(broker/node COLD NO_EXCEPTIONS
 highwater_module(broker/node/config COLD PARSER DEPS common/auth/providers common/machines/configs common/machines/metadata common/machines/sasl
   common/program)
 highwater_module(broker/node/format ADMIN
-  DEPS broker/engine/quorum/metadata_log broker/machines/raft broker/node common/link common/protocol/api common/protocol/messages
+  DEPS broker/engine/quorum/metadata_log broker/engine/quorum/raft broker/machines/raft broker/node common/link common/protocol/api
+    common/protocol/messages
     broker/node/config common/foundation/crypto common/io common/io/linux common/machines/configs common/machines/metadata)
 highwater_module(broker/recovery/offline ADMIN
   DEPS broker/engine/log/dirs broker/engine/log/journal broker/engine/log/storage broker/engine/quorum/metadata_log

@@ -29,8 +29,8 @@ highwater_module(client
   TEST_DEPS common/foundation/wire common/io/sim common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(client/balance COLD NO_EXCEPTIONS
   DEPS client/admin common/foundation/json common/machines/balance common/protocol/messages)
-highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/foundation/json common/machines/configs common/protocol/api
-  common/protocol/activity)
+highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/foundation/json common/io common/machines/configs
+  common/machines/metadata common/protocol/api common/protocol/activity)
 highwater_module(client/library
   DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
     common/io common/io/linux common/machines/sasl common/protocol/api common/protocol/messages)

@@ -42,6 +42,7 @@ class ControllerListeners {
     engine::Quorum& quorum;
     LogLevels& log_levels;
     server::Diagnostics& diagnostics;
+    const server::NodeStatus& status;
     std::string cluster_id;
     Logger log;
     Instant (*metrics_clock)() = nullptr;

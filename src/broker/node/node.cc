@@ -364,6 +364,14 @@ void Node::Body::make_quorum() {
   options.incarnation = incarnation;
   options.precise_clock = metrics_clock;
   options.controllers.security = security->controller();
+  node_status.update_membership([&](auto& own) { own.metadata_directory = options.directory_id; });
+  options.on_finding = [this](const raft::QuorumFinding& finding) {
+    node_status.update_membership([&](auto& own) {
+      own.quorum_trouble = finding.text;
+      own.other_quorums = finding.other_quorums;
+      own.other_clusters = finding.other_clusters;
+    });
+  };
   options.liveness = liveness_options(settings);
   options.liveness.broker_security = security->inter_broker();
   options.liveness.on_probe_results = [this](const replica::ProbeResults& results) { publish_probe_results(results); };
@@ -405,9 +413,9 @@ void Node::Body::publish_probe_results(const replica::ProbeResults& results) {
 
 // Before the quorum leads: who votes with this node, or follows it, must reach it for that.
 Result<void> Node::Body::serve_controllers() {
-  controller_listeners.emplace(ControllerListeners::Deps{cores, settings, *security, *certificates, handlers, quotas,
-                                                         *connections, publisher(), *quorum, log_sink.levels(),
-                                                         diagnostics, identity.cluster_id, log, metrics_clock});
+  controller_listeners.emplace(ControllerListeners::Deps{
+      cores, settings, *security, *certificates, handlers, quotas, *connections, publisher(), *quorum,
+      log_sink.levels(), diagnostics, node_status, identity.cluster_id, log, metrics_clock});
   auto serving = controller_listeners->start();
   if (serving) add_bound_listeners(listeners, settings, controller_listeners->bound());
   return serving;
@@ -508,11 +516,14 @@ io::Task<Result<void>> Node::Body::start_broker() {
   const auto on_unreported_failure = [this] {
     fail("an offline log directory could not be reported to a controller within log.dir.failure.timeout.ms");
   };
+  const auto set_id_in_use = [this](bool is_in_use) {
+    node_status.update_membership([&](auto& own) { own.is_id_in_use = is_in_use; });
+  };
   lifecycle.emplace(
       engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), quorum->images(), quorum->status(),
                                     log.named("kafka.server.BrokerLifecycleManager",
                                               fmt::format("[BrokerLifecycleManager id={}] ", settings.node_id)),
-                                    on_unreported_failure},
+                                    on_unreported_failure, std::bind_front(set_id_in_use, true)},
       std::move(broker), broker_times(settings));
   cordon_reporter.emplace(CordonReporter::Deps{publisher(), *lifecycle, settings, *directories});
   if (given_up) lifecycle->give_up();
@@ -522,6 +533,7 @@ io::Task<Result<void>> Node::Body::start_broker() {
     for (const std::string& note : new_notes) (void)co_await reactor().files().remove(note);
   if (!epoch) co_return std::unexpected(epoch.error());
   registered = true;
+  set_id_in_use(false);
 
   loaded = true;
   co_await load_partitions(std::move(*found));
@@ -699,6 +711,8 @@ void Node::give_up_start() {
 }
 
 const std::vector<BoundListener>& Node::listeners() const { return body_->listeners; }
+
+const server::NodeStatus& Node::status() const { return body_->node_status; }
 
 void Node::set_process_source(server::ProcessSource& source) { body_->diagnostics.process = &source; }
 

@@ -78,6 +78,8 @@ class Node {
   const std::vector<BoundListener>& listeners() const;
   // For monitoring, after start().
   Components components();
+  // Any thread may read it, also before start().
+  const server::NodeStatus& status() const;
   // Call before start(). The source must outlive the node.
   void set_process_source(server::ProcessSource& source);
   // Ready with a sentence when the node can no longer go on (a failed write of the metadata log); stop() it then. One

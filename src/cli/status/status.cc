@@ -16,7 +16,6 @@
 #include "client/health/health.h"
 #include "common/foundation/base/utf8.h"
 #include "common/http/url.h"
-#include "common/io/address_text.h"
 #include "toolkit/activity/findings.h"
 #include "toolkit/command/remedy.h"
 #include "toolkit/command/target.h"
@@ -34,7 +33,7 @@ constexpr std::array status_rules = {
     usage::connect_rule,
     usage::sql_rule,
     ArgumentRule{"--controllers", "", Takes::text, Need::none,
-                 "HOST:PORT of a controller: also check the TLS stores of the nodes that are only controllers."},
+                 "HOST:PORT of a controller: also check the nodes that are only controllers."},
     ArgumentRule{"--controller-config", "", Takes::text, Need::none,
                  "A client properties file for the controllers' listener (default: that of --command-config)."},
     server_rule,
@@ -52,14 +51,14 @@ constexpr ProgramRule status_program{
 std::string broker_table(const health::Health& cluster) {
   std::vector<nlohmann::ordered_json> rows;
   for (const auto& [id, broker] : cluster.brokers) {
-    const io::Address address{broker.node.host, static_cast<std::uint16_t>(broker.node.port)};
     rows.push_back({{"broker", id},
                     {"state", broker.state},
-                    {"address", address.host.empty() ? "-" : io::address_text(address)},
+                    {"address", broker.node.host.empty() ? "-" : health::address_of(broker.node)},
                     {"rack", broker.node.rack.value_or("-")},
                     {"leaders", broker.leaders},
                     {"replicas", broker.replicas},
-                    {"disk", broker.disk_used_percent ? fmt::format("{}%", *broker.disk_used_percent) : "-"}});
+                    {"disk", broker.disk_used_percent ? fmt::format("{}%", *broker.disk_used_percent) : "-"},
+                    {"release", broker.release.empty() ? "-" : broker.release}});
   }
   return rows_text(rows, Output::table);
 }
@@ -118,6 +117,10 @@ void print_health(const health::Health& cluster, const Arguments& arguments) {
       cluster.controller != no_node ? std::to_string(cluster.controller) : "unknown", cluster.topics,
       cluster.partitions);
   write_out(broker_table(cluster));
+  std::vector<nlohmann::ordered_json> controllers;
+  for (const auto& [id, release] : cluster.controller_releases)
+    controllers.push_back({{"controller", id}, {"release", release.empty() ? "-" : release}});
+  if (!controllers.empty()) write_out('\n' + rows_text(controllers, Output::table));
   if (cluster.production) print_production(*cluster.production);
   if (!cluster.problems.empty() || !cluster.advice.empty()) write_out("\n");
   for (const health::Problem& problem : cluster.problems) print_problem(problem, arguments);
@@ -240,6 +243,22 @@ void check_controllers(Session& session, Duration timeout, health::Health& clust
                               session.refusal(seen.cluster.error(), "describeCluster").text));
 }
 
+io::Task<admin::Result<health::Health>> note_refusal(io::Task<admin::Result<health::Health>> check, bool& is_refused) {
+  admin::Result<health::Health> result = co_await std::move(check);
+  is_refused = !result && !result.error().from_broker() && result.error().cause.link == link::LinkError::unreachable;
+  co_return result;
+}
+
+Outcome<health::Health> check_cluster(Session& session, Duration timeout, const health::Options& options) {
+  bool is_refused = false;
+  Outcome<health::Health> cluster = session.call(
+      "describeCluster", note_refusal(health::check_health(session.admin(), timeout, options), is_refused));
+  if (is_refused)
+    cluster.error().text +=
+        " A node opens it only once a controller is active; its log and /readyz say what it waits for.";
+  return cluster;
+}
+
 int exit_status_of(const health::Health& cluster) {
   if (cluster.status != health::Status::healthy) return cluster.status == health::Status::degraded ? 2 : 3;
   return cluster.production && (!cluster.advice.empty() || cluster.production->survives_node_loss != true) ? 4 : 0;
@@ -262,8 +281,7 @@ int run_status(std::span<const std::string> words) {
   if (!controllers) return tell_person(controllers.error());
   const health::Options options{arguments->has("--production") ? health::Depth::production : health::Depth::advice,
                                 connection_options(*arguments)};
-  auto cluster =
-      target->session->call("describeCluster", health::check_health(target->session->admin(), timeout, options));
+  auto cluster = check_cluster(*target->session, timeout, options);
   if (!cluster) return tell_person(cluster.error());
   check_clients(*target->session, *cluster);
   std::vector<std::string> notes = check_work(*target->session, *services, *cluster);

@@ -26,6 +26,30 @@ messages::ListOffsetsRequest end_offsets_request(std::span<const Partition> part
   return request;
 }
 
+constexpr std::int8_t controller_endpoints = 2;
+
+std::vector<std::string> strings_of(const std::vector<wire::Text>& texts) {
+  std::vector<std::string> strings;
+  strings.reserve(texts.size());
+  for (const wire::Text& text : texts) strings.push_back(text.str());
+  return strings;
+}
+
+Result<NodeReport> parse_node(const messages::DescribeClusterResponse& response, NodeId /*node*/) {
+  NodeReport report{{.id = response.cluster_id.str(), .controller = response.controller_id}};
+  for (const auto& one : response.brokers)
+    report.cluster.nodes.push_back({one.broker_id, one.host.str(), one.port, from_wire(one.rack), one.is_fenced});
+  if (response.node) {
+    report.id = response.node->node_id;
+    report.release = response.node->release.str();
+    report.directory = response.node->metadata_directory_id;
+    report.other_listeners = strings_of(response.node->listeners);
+    report.other_quorums = strings_of(response.node->other_quorums);
+    report.other_clusters = strings_of(response.node->other_clusters);
+  }
+  return unless_failed(response, std::move(report));
+}
+
 }  // namespace
 
 io::Task<Result<PartitionErrors>> probe_leader(Client client, NodeId leader, std::span<const Partition> partitions) {
@@ -73,16 +97,26 @@ io::Task<Result<bool>> is_quorum_out_of_space(Client client) {
   return call<messages::DescribeQuorumResponse, bool>(client, Target::any_broker(), std::move(request), parse);
 }
 
+io::Task<Result<NodeReport>> describe_node(Client client, NodeId node) {
+  using Response = messages::DescribeClusterResponse;
+  messages::DescribeClusterRequest request;
+  if (client.talks_to_controllers()) request.endpoint_type = controller_endpoints;
+  request.include_fenced_brokers = !client.talks_to_controllers();
+  request.include_node = true;
+  auto report = co_await call<Response, NodeReport>(client, Target::node(node), request, parse_node);
+  if (report || !report.error().is_unsupported()) co_return report;
+  request.include_fenced_brokers = false;
+  report = co_await call<Response, NodeReport>(client, Target::node(node), request, parse_node);
+  co_return report;
+}
+
 io::Task<Result<std::vector<std::string>>> list_refused_stores(Client client, NodeId broker) {
   using Listeners = std::vector<std::string>;
   messages::DescribeClusterRequest request;
-  constexpr std::int8_t controller_endpoints = 2;
   if (client.talks_to_controllers()) request.endpoint_type = controller_endpoints;
   request.include_faults = true;
   const auto parse = [](const auto& response, NodeId) {
-    Listeners listeners;
-    for (const auto& name : response.listeners_with_refused_stores) listeners.push_back(name.str());
-    return unless_failed(response, std::move(listeners));
+    return unless_failed(response, strings_of(response.listeners_with_refused_stores));
   };
   return call<messages::DescribeClusterResponse, Listeners>(client, Target::node(broker), std::move(request), parse);
 }

@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "client/admin/client.h"
+#include "client/admin/nodes.h"
 
 namespace highwater::client::admin {
 
@@ -21,6 +21,20 @@ io::Task<Result<std::map<Partition, Offset>>> probe_ends(Client client, NodeId l
 // Whether the active controller has dropped records for lack of space, and has committed none since. Only Highwater's
 // controller reports that; Apache's stops instead.
 io::Task<Result<bool>> is_quorum_out_of_space(Client client);
+
+// What one node says about its cluster and itself. Apache Kafka and Highwater up to 1.3.0 tell only the first.
+struct NodeReport {
+  ClusterDescription cluster;  // with the fenced brokers, from Kafka 4.0 on
+  NodeId id = no_node;
+  // These need DESCRIBE on the cluster, and are empty without it; see docs/formats/wire.md.
+  std::string release = {};
+  Uuid directory = {};
+  std::vector<std::string> other_listeners = {};
+  std::vector<std::string> other_quorums = {};
+  std::vector<std::string> other_clusters = {};
+};
+// Asks whoever listens at the address of `node`; no_node is any.
+io::Task<Result<NodeReport>> describe_node(Client client, NodeId node);
 
 // The listeners of `broker` that use their previous TLS stores, because they have refused the present ones. Apache
 // Kafka and Highwater 1.0.0 report none.

@@ -17,6 +17,12 @@ CauseText text_of(Cause cause) {
               "--election-type unclean"};
     case Cause::broker_down:
       return {"broker_down", "The broker of a replica is down", "Start the broker."};
+    case Cause::broker_cut_off:
+      return {"broker_cut_off", "The broker of a replica runs, but is cut off from the active controller",
+              "Repair the network between the broker and the controllers."};
+    case Cause::advertised_address:
+      return {"advertised_address", "The broker runs, but its advertised address does not lead to it from here",
+              "Correct its advertised.listeners or the way to that address, or use another listener."};
     case Cause::broker_unreachable:
       return {"broker_unreachable", "The broker does not respond",
               "Check its process, its disks and the network to its advertised address."};

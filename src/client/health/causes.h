@@ -12,7 +12,9 @@ namespace highwater::client::health {
 enum class Cause : std::uint8_t {
   broker_awaited,
   broker_down,
+  broker_cut_off,
   broker_unreachable,
+  advertised_address,
   log_dir_offline,
   suspect_log,
   disk_stalled,

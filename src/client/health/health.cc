@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/health/checks.h"
+#include "client/health/views.h"
 
 namespace highwater::client::health {
 namespace {
@@ -99,12 +100,14 @@ class PartitionCheck {
     const Observation& seen;
     const ReplicaStates& states;
     const FaultReporters& reporters;
+    const std::set<NodeId>& served_elsewhere;
     Health& health;
   };
   PartitionCheck(const Context& context, const std::string& topic, const admin::PartitionDescription& partition)
       : seen_(context.seen),
         states_(context.states),
         reporters_(context.reporters),
+        served_elsewhere_(context.served_elsewhere),
         health_(context.health),
         name_{topic, partition.index},
         partition_(partition) {}
@@ -186,6 +189,10 @@ class PartitionCheck {
 
   std::optional<Cause> check_leader() {
     const ReplicaStates::Replica leader{name_, partition_.leader};
+    if (served_elsewhere_.contains(partition_.leader)) {
+      health_.skipped.insert("leaders");
+      return std::nullopt;
+    }
     if (seen_.silent_leaders.contains(partition_.leader))
       return seen_.directories.contains(partition_.leader) ? Cause::broker_unreachable : Cause::broker_down;
     const auto refused = seen_.refused.find(name_);
@@ -239,6 +246,7 @@ class PartitionCheck {
   const Observation& seen_;
   const ReplicaStates& states_;
   const FaultReporters& reporters_;
+  const std::set<NodeId>& served_elsewhere_;
   Health& health_;
   admin::Partition name_;
   const admin::PartitionDescription& partition_;
@@ -294,12 +302,13 @@ void check_directory(const admin::DescribedDirectory& directory, const Directori
   if (is_almost_full(directory)) report_full(directory, all, name, health);
 }
 
-bool is_denied(const admin::Error& error) {
-  return error.is_unsupported() || error.is(api::ErrorCode::cluster_authorization_failed);
-}
-
 void check_broker(const Observation& seen, BrokerHealth& broker, Health& health) {
   const NodeId id = broker.node.id;
+  broker.release = release_of(seen, id);
+  if (check_reach(seen, id, health)) {
+    broker.state = "unreachable";
+    return;
+  }
   const auto found = seen.directories.find(id);
   if (found == seen.directories.end()) {
     report(health, brokers_down, std::to_string(id));
@@ -397,7 +406,8 @@ void check_voter(const Observation& seen, const admin::QuorumReplica& voter, Hea
   constexpr std::int64_t running_within_ms = 3'000;
   const std::int64_t recently = leader_time_of(quorum) - running_within_ms;
   const bool is_running = voter.last_fetch_timestamp > recently;
-  if (is_running && has_namesake(recently)) report(health, duplicate_node_id, std::to_string(voter.id));
+  if (!check_kept_out(seen, voter, health) && is_running && has_namesake(recently))
+    report(health, duplicate_node_id, std::to_string(voter.id));
   const bool is_replaced =
       !is_running && has_namesake(std::max(voter.last_fetch_timestamp, leader_time_of(quorum) - voter_lag_max_ms));
   if (!is_replaced) {
@@ -435,7 +445,16 @@ void check_quorum(const Observation& seen, Health& health) {
     report(health, controller_cannot_commit, std::to_string(quorum->leader));
   for (const auto& voter : quorum->voters) check_voter(seen, voter, health);
   check_missing_voters(seen, leader_time_of(*quorum), health);
+  check_shared_broker_ids(seen, health);
 }
+
+void sort_problems(Health& health) {
+  std::ranges::sort(health.problems, [](const Problem& left, const Problem& right) {
+    return left.severity != right.severity ? left.severity > right.severity : left.code < right.code;
+  });
+}
+
+Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
 
 Json causes_json(const Problem& problem) {
   Json causes = Json::array();
@@ -466,7 +485,7 @@ Json problems_json(const std::vector<Problem>& problems) {
                             {"summary", problem.summary},
                             {"count", problem.count},
                             {"examples", string_array(problem.examples)},
-                            {"remedy", problem.remedy.empty() ? Json() : Json(problem.remedy)},
+                            {"remedy", text_or_null(problem.remedy)},
                             {"commands", string_array(problem.commands)}}))
         .add("causes", causes_json(problem));
   return array;
@@ -483,7 +502,7 @@ void add_production(const Production& production, Json& all) {
     Json& directories = entry.add("directories", Json::array());
     for (const admin::DescribedDirectory& one : host.directories)
       directories.push(Json::object({{"path", one.path},
-                                     {"file_system", one.file_system.empty() ? Json() : Json(one.file_system)},
+                                     {"file_system", text_or_null(one.file_system)},
                                      {"sync_us", one.last_sync_us < 0 ? Json() : Json(one.last_sync_us)}}));
   }
 }
@@ -510,7 +529,11 @@ Health evaluate(const Observation& seen) {
   Health health;
   health.cluster_id = seen.cluster.id;
   check_quorum(seen, health);
-  for (const admin::Node& node : seen.cluster.nodes) health.brokers[node.id].node = node;
+  std::set<NodeId> served_elsewhere;
+  for (const admin::Node& node : seen.cluster.nodes) {
+    health.brokers[node.id].node = node;
+    if (serves_elsewhere(seen, node.id)) served_elsewhere.insert(node.id);
+  }
   const ReplicaStates states(seen);
   const FaultReporters reporters = fault_reporters(seen);
   for (const auto& [name, topic] : seen.topics) {
@@ -523,13 +546,15 @@ Health evaluate(const Observation& seen) {
       ++health.partitions;
       for (const NodeId replica : partition.replicas) ++health.brokers[replica].replicas;
       if (partition.leader != no_node) ++health.brokers[partition.leader].leaders;
-      PartitionCheck({seen, states, reporters, health}, name, partition).run();
+      PartitionCheck({seen, states, reporters, served_elsewhere, health}, name, partition).run();
     }
   }
   for (auto& [id, broker] : health.brokers) {
     broker.node.id = id;
     check_broker(seen, broker, health);
   }
+  correct_causes(seen, health);
+  check_split(seen, health);
   note_fencings(seen, health);
   check_stores(seen.refused_stores, "broker", health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
@@ -541,9 +566,7 @@ Health evaluate(const Observation& seen) {
     check_survival(seen, health);
     check_hosts(seen, health);
   }
-  std::ranges::sort(health.problems, [](const Problem& left, const Problem& right) {
-    return left.severity != right.severity ? left.severity > right.severity : left.code < right.code;
-  });
+  sort_problems(health);
   return health;
 }
 
@@ -557,6 +580,11 @@ void add_controllers(const ControllerObservation& seen, Health& health) {
            fmt::format("the controllers given with --controllers belong to cluster {}", seen.cluster->id));
   } else {
     check_stores(seen.refused_stores, "controller", health);
+    for (const auto& [id, answer] : seen.reports) {
+      health.controller_releases[id] = answer ? answer->release : "";
+      if (answer) check_listed_controllers(*answer, health);
+    }
+    sort_problems(health);
   }
 }
 
@@ -571,7 +599,8 @@ Json to_json(const Health& health) {
                       {"state", broker.state},
                       {"leaders", broker.leaders},
                       {"replicas", broker.replicas},
-                      {"disk_used_percent", broker.disk_used_percent ? Json(*broker.disk_used_percent) : Json()}}));
+                      {"disk_used_percent", broker.disk_used_percent ? Json(*broker.disk_used_percent) : Json()},
+                      {"release", text_or_null(broker.release)}}));
   Json all = Json::object({{"status", status_name(health.status)},
                            {"cluster_id", health.cluster_id},
                            {"controller", health.controller != no_node ? Json(health.controller) : Json()},
@@ -581,6 +610,11 @@ Json to_json(const Health& health) {
   all.add("problems", problems_json(health.problems));
   all.add("skipped", string_array(health.skipped));
   all.add("advice", problems_json(health.advice));
+  if (!health.controller_releases.empty()) {
+    Json& controllers = all.add("controllers", Json::array());
+    for (const auto& [id, release] : health.controller_releases)
+      controllers.push(Json::object({{"id", id}, {"release", text_or_null(release)}}));
+  }
   if (health.production) add_production(*health.production, all);
   return all;
 }

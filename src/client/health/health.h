@@ -52,6 +52,7 @@ struct BrokerHealth {
   std::size_t leaders = 0;
   std::size_t replicas = 0;
   std::optional<std::int64_t> disk_used_percent;  // of its fullest directory
+  std::string release;                            // as in docs/formats/status.md; empty if unknown
 };
 
 struct Health {
@@ -61,15 +62,17 @@ struct Health {
   std::size_t topics = 0;
   std::size_t partitions = 0;
   std::map<NodeId, BrokerHealth> brokers;
-  std::vector<Problem> problems;  // critical ones first
-  std::set<std::string> skipped;  // checks that the caller may not run, or that the cluster lacks
-  std::vector<Problem> advice;    // does not affect the status
+  std::map<NodeId, std::string> controller_releases;  // of those that are no brokers; see add_controllers()
+  std::vector<Problem> problems;                      // critical ones first
+  std::set<std::string> skipped;                      // checks that the caller may not run, or that the cluster lacks
+  std::vector<Problem> advice;                        // does not affect the status
   std::optional<Production> production;
   std::vector<std::string> notes;  // about the recent past; they affect no exit status
 };
 
 // Fails only if no broker returns the metadata. Waits at most `timeout` for each response, and asks brokers
 // concurrently. A partition counts as offline only if it stays so for about two seconds, which an election does not.
+// If the first broker cannot reach the controller and another can, the result is that other broker's view.
 io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout = Duration::from_seconds(5),
                                              Options options = {});
 // No broker knows the TLS stores of a node that is only a controller. `client` was bootstrapped with the controllers.

@@ -9,6 +9,7 @@
 #include "client/admin/probes.h"
 #include "client/admin/topics.h"
 #include "client/health/open_transactions.h"
+#include "common/io/address_text.h"
 
 namespace highwater::client::health {
 
@@ -33,6 +34,12 @@ struct Options {
 struct ClockOffset {
   std::int64_t least_ms = 0;
   std::int64_t most_ms = 0;
+};
+
+// Taken a second after the rest, if a node may just have started or stopped.
+struct SecondLook {
+  std::int64_t since = 0;   // the active controller's time at the first look; Observation::quorum is of the second
+  admin::NodeReport entry;  // of any server
 };
 
 struct Observation {
@@ -62,13 +69,38 @@ struct Observation {
   std::set<NodeId> silent_leaders;
   std::set<std::string> restoring;  // the topics whose restore has not finished
   bool are_restores_unknown = false;
+
+  admin::NodeReport entry;  // of the server that has described `cluster`
+  // Of whoever answers at the advertised address of each broker in `cluster`; for a fenced one, only if somebody does.
+  admin::Results<NodeId, admin::NodeReport> reports;
+  std::map<std::string, admin::NodeReport> listed;  // of further bootstrap servers, by address
+  // If a report has no node id: the brokers whose id is refused at their address, and their highest metadata.version.
+  std::set<NodeId> disowned;
+  std::map<NodeId, std::int16_t> metadata_versions;
+  std::set<NodeId> without_controller;  // they respond, but do not answer for the controller while others do
+  std::optional<SecondLook> second_look;
 };
 
 // What the controllers have answered on their own listeners.
 struct ControllerObservation {
   admin::Result<admin::ClusterDescription> cluster;
   admin::Results<NodeId, std::vector<std::string>> refused_stores;  // of those that are no brokers
+  admin::Results<NodeId, admin::NodeReport> reports;                // likewise
 };
+
+inline std::string address_of(const admin::Node& node) {
+  return io::address_text({node.host, static_cast<std::uint16_t>(node.port)});
+}
+
+// The broker is Highwater's, and lets the caller describe the cluster.
+inline bool reports_faults(const admin::Result<Directories>& directories) {
+  return directories && !directories->empty() && directories->front().fault != api::DirectoryFault::unknown;
+}
+
+// The caller may not ask, or the cluster lacks the request.
+inline bool is_denied(const admin::Error& error) {
+  return error.is_unsupported() || error.is(api::ErrorCode::cluster_authorization_failed);
+}
 
 inline bool tolerates_failure(std::size_t voters) { return voters >= 3; }
 

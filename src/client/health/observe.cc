@@ -6,7 +6,10 @@
 #include "client/admin/replicas.h"
 #include "client/admin/timed_calls.h"
 #include "client/health/checks.h"
+#include "client/health/other_servers.h"
+#include "client/health/views.h"
 #include "common/machines/configs/restore_keys.h"
+#include "common/machines/metadata/features.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/api/restore_lock.h"
 
@@ -20,8 +23,26 @@ constexpr int full_rechecks_max = 7;
 constexpr Duration full_recheck_pause = Duration::from_ms(500);
 
 constexpr Duration transaction_age_min = Duration::from_seconds(10);
+// Every running node fetches the metadata log in that time.
+constexpr Duration second_look_delay = Duration::from_seconds(1);
 
 using admin::TimedCalls;
+
+// For what only refines a diagnosis. It grows with the timeout, which includes the delay of a slow name server.
+Duration short_wait(Duration timeout) { return Duration{timeout.nanoseconds / 5}; }
+
+io::Task<admin::Status> list_cluster(admin::Client client, Observation& seen) {
+  auto metadata = co_await admin::fetch_metadata(client, std::nullopt);
+  if (!metadata) co_return std::unexpected(metadata.error());
+  // Once, or the first request to each broker would do it.
+  const std::vector<std::string> no_topics;
+  (void)co_await client.cluster->refresh_existing(no_topics);
+  const auto entry = co_await admin::describe_node(client, no_node);
+  seen.entry = entry.value_or(admin::NodeReport{{.id = client.cluster->cluster_id(), .nodes = metadata->brokers}});
+  seen.cluster = seen.entry.cluster;
+  seen.topics = std::move(metadata->topics);
+  co_return admin::Status();
+}
 
 bool is_out_of_sync(const admin::Result<admin::TopicDescription>& topic) {
   return topic && std::ranges::any_of(topic->partitions, [](const admin::PartitionDescription& partition) {
@@ -46,11 +67,6 @@ bool is_full_with_space(const admin::Result<Directories>& directories) {
          });
 }
 
-// The broker is Highwater's, and lets the caller describe the cluster.
-bool reports_faults(const admin::Result<Directories>& directories) {
-  return directories && !directories->empty() && directories->front().fault != api::DirectoryFault::unknown;
-}
-
 // A controller that was removed stays registered.
 bool is_in_quorum(const admin::QuorumDescription& quorum, NodeId node) {
   const auto is_node = [node](const admin::QuorumReplica& replica) { return replica.id == node; };
@@ -64,16 +80,150 @@ bool shows_restore(const admin::ConfigEntry& entry) {
 
 class Observer {
  public:
-  Observer(admin::Client client, Duration timeout, Observation& seen)
-      : client_(client), reactor_(client.cluster->reactor()), timeout_(timeout), seen_(seen) {}
+  struct Sources {
+    admin::Client brokers;
+    admin::Client controller;            // for the requests that a broker forwards
+    std::vector<io::Address> bootstrap;  // whose views are compared
+  };
+  Observer(Sources sources, Duration timeout, Observation& seen)
+      : client_(sources.brokers),
+        forwarder_(sources.controller),
+        bootstrap_(std::move(sources.bootstrap)),
+        reactor_(client_.cluster->reactor()),
+        timeout_(timeout),
+        seen_(seen) {}
+
+  io::Task<void> observe_partitions() {
+    co_await observe_brokers();
+    co_await recheck_failed();
+    co_await observe_eligible();
+    co_await observe_min_isr();
+    co_await observe_restores();
+    co_await observe_transactions();
+    co_await observe_settings();
+  }
+
+  // After the partitions: without a controller, these requests block the connection that they use.
+  io::Task<void> observe_controller() {
+    admin::Result<admin::Reassignments> moves;
+    TimedCalls calls(reactor_);
+    calls.add(admin::describe_quorum(forwarder_), seen_.quorum = no_response());
+    calls.add(admin::is_quorum_out_of_space(forwarder_), seen_.is_quorum_out_of_space = no_response());
+    if (std::ranges::any_of(seen_.topics, [](const auto& topic) { return is_out_of_sync(topic.second); }))
+      calls.add(admin::list_reassignments(forwarder_), moves);
+    co_await calls.wait(timeout_);
+    if (!moves) co_return;
+    for (const auto& [partition, move] : *moves) seen_.adding[partition] = move.adding.size();
+  }
+
+  // The same, but ends early with another server if that answers for the controller much sooner.
+  io::Task<ControllerSearch> observe_controller_or_search() {
+    auto [promise, future] = reactor_.make_future<ControllerSearch>();
+    io::TaskGroup running(reactor_.ready());
+    running.spawn(search_later(promise));
+    running.spawn(observe_controller_first(promise));
+    ControllerSearch search = co_await std::move(future);
+    co_return search;
+  }
+
+  io::Task<void> finish() {
+    co_await observe_roles();
+    if ((seen_.quorum || is_denied(seen_.quorum.error())) && needs_second_look(seen_)) co_await look_again();
+  }
+
+ private:
+  io::Task<void> search_later(io::Promise<ControllerSearch>& result) {
+    const Duration wait = short_wait(timeout_);
+    co_await reactor_.sleep_until(reactor_.now() + wait);
+    ControllerSearch search = co_await search_controller(client_, seen_, wait + wait);
+    if (result.pending()) result.complete(std::move(search));
+  }
+
+  io::Task<void> observe_controller_first(io::Promise<ControllerSearch>& result) {
+    co_await observe_controller();
+    if (result.pending()) result.complete({});
+  }
+
+  io::Task<void> look_again() {
+    const Instant due = reactor_.now() + second_look_delay;
+    {
+      // A broker that had only paused answers now.
+      TimedCalls again(reactor_);
+      for (auto& [broker, report] : seen_.reports)
+        if (!report) again.add(describe_node_once(client_, broker), report);
+      co_await again.wait(second_look_delay);
+    }
+    co_await reactor_.sleep_until(due);
+    admin::Result<admin::NodeReport> entry = no_response();
+    admin::Result<admin::QuorumDescription> quorum = no_response();
+    TimedCalls calls(reactor_);
+    calls.add(admin::describe_node(forwarder_, no_node), entry);
+    if (seen_.quorum) calls.add(admin::describe_quorum(forwarder_), quorum);
+    co_await calls.wait(timeout_);
+    if (!entry || (seen_.quorum && (!quorum || quorum->epoch != seen_.quorum->epoch))) co_return;
+    seen_.second_look = {seen_.quorum ? leader_time_of(*seen_.quorum) : 0, std::move(*entry)};
+    if (quorum) seen_.quorum = std::move(quorum);
+  }
 
   io::Task<void> observe_brokers() {
-    const ByLeader led = partitions_by_leader();
+    ByLeader led = partitions_by_leader();
     io::TaskGroup running(reactor_.ready());
-    for (const admin::Node& node : seen_.cluster.nodes)
-      if (!node.is_fenced) running.spawn(observe_directories(node.id));
+    running.spawn(observe_other_servers(client_, bootstrap_, short_wait(timeout_), seen_));
+    for (const admin::Node& node : seen_.cluster.nodes) {
+      if (node.is_fenced) continue;
+      running.spawn(observe_broker(node.id, std::move(led[node.id])));
+      led.erase(node.id);
+    }
     for (const auto& [leader, partitions] : led) running.spawn(probe(leader, partitions));
     co_await running.drained();
+  }
+
+  io::Task<void> observe_broker(NodeId broker, std::vector<admin::Partition> led) {
+    const bool may_be_there = co_await identify(broker);
+    if (!may_be_there) {
+      seen_.directories[broker] = no_response();
+      seen_.silent_leaders.insert(broker);
+      co_return;
+    }
+    io::TaskGroup running(reactor_.ready());
+    running.spawn(observe_directories(broker));
+    running.spawn(probe(broker, led));
+    co_await running.drained();
+  }
+
+  // Returns false if the broker's address is silent, or leads to another node. A refused connection is tried again by
+  // the next requests.
+  io::Task<bool> identify(NodeId broker) {
+    admin::Result<admin::NodeReport>& report = seen_.reports[broker] = no_response();
+    {
+      TimedCalls calls(reactor_);
+      calls.add(describe_node_once(client_, broker), report);
+      co_await calls.wait(timeout_);
+    }
+    if (!report) co_return report.error().from_broker() || report.error().cause.link != link::LinkError::timed_out;
+    if (report->cluster.id != seen_.cluster.id) {
+      // Or requests to any broker would go there.
+      if (const auto channel = client_.cluster->open_channel(broker)) channel->close();
+    } else if (report->id == no_node && seen_.options.depth != Depth::problems) {
+      co_await identify_unnamed(broker);
+    }
+    co_return !is_misdirected(seen_, broker);
+  }
+
+  // A broker describes only its own settings. Kafka: ConfigHelper.describeConfigs.
+  io::Task<void> identify_unnamed(NodeId broker) {
+    const admin::ConfigResource resource{admin::ConfigKind::broker, std::to_string(broker)};
+    const std::vector<std::string> keys{"node.id"};
+    admin::Result<admin::ConfigEntries> settings = no_response();
+    admin::Result<admin::NodeVersions> versions = no_response();
+    TimedCalls calls(reactor_);
+    calls.add(admin::describe_config(client_, resource, {keys}), settings);
+    calls.add(admin::describe_versions(client_, broker), versions);
+    co_await calls.wait(timeout_);
+    if (!settings && settings.error().is(api::ErrorCode::invalid_request)) seen_.disowned.insert(broker);
+    if (versions)
+      seen_.metadata_versions[broker] =
+          versions->supported_features[std::string(metadata::metadata_version_feature)].highest;
   }
 
   // A partition that fails may be between two leaders, or may just have been created or deleted.
@@ -176,19 +326,6 @@ class Observer {
     }
   }
 
-  // Last: without a controller, these requests block the connection that they use.
-  io::Task<void> observe_controller() {
-    admin::Result<admin::Reassignments> moves;
-    TimedCalls calls(reactor_);
-    calls.add(admin::describe_quorum(client_), seen_.quorum = no_response());
-    calls.add(admin::is_quorum_out_of_space(client_), seen_.is_quorum_out_of_space = no_response());
-    if (std::ranges::any_of(seen_.topics, [](const auto& topic) { return is_out_of_sync(topic.second); }))
-      calls.add(admin::list_reassignments(client_), moves);
-    co_await calls.wait(timeout_);
-    if (!moves) co_return;
-    for (const auto& [partition, move] : *moves) seen_.adding[partition] = move.adding.size();
-  }
-
   // The quorum's description does not tell a broker from a controller that was never added.
   io::Task<void> observe_roles() {
     if (!seen_.quorum || tolerates_failure(seen_.quorum->voters.size())) co_return;
@@ -202,7 +339,6 @@ class Observer {
     co_await running.drained();
   }
 
- private:
   ByLeader partitions_by_leader() const {
     ByLeader led;
     for (const auto& [name, topic] : seen_.topics) {
@@ -327,6 +463,8 @@ class Observer {
   }
 
   admin::Client client_;
+  admin::Client forwarder_;
+  std::vector<io::Address> bootstrap_;
   io::Reactor& reactor_;
   Duration timeout_;
   Observation& seen_;
@@ -335,27 +473,35 @@ class Observer {
 }  // namespace
 
 io::Task<admin::Result<Health>> check_health(admin::Client client, Duration timeout, Options options) {
-  auto metadata = co_await admin::fetch_metadata(client, std::nullopt);
-  if (!metadata) co_return std::unexpected(metadata.error());
-  auto cluster = co_await admin::describe_cluster(client, admin::FencedBrokers::include);
-  // Brokers before Kafka 4.0 do not list the fenced ones.
-  if (!cluster && cluster.error().is_unsupported()) cluster = co_await admin::describe_cluster(client);
-  Observation seen;
-  seen.options = std::move(options);
-  seen.cluster =
-      cluster.value_or(admin::ClusterDescription{.id = client.cluster->cluster_id(), .nodes = metadata->brokers});
-  seen.topics = std::move(metadata->topics);
+  Observation seen{.options = options};
+  const admin::Status listed = co_await list_cluster(client, seen);
+  if (!listed) co_return std::unexpected(listed.error());
   client.listener = nullptr;  // a failure is a finding, not a warning
-  Observer observer(client, timeout, seen);
-  co_await observer.observe_brokers();
-  co_await observer.recheck_failed();
-  co_await observer.observe_eligible();
-  co_await observer.observe_min_isr();
-  co_await observer.observe_restores();
-  co_await observer.observe_transactions();
-  co_await observer.observe_settings();
-  co_await observer.observe_controller();
-  co_await observer.observe_roles();
+  // A single server has just been asked.
+  const std::vector<io::Address>& servers = client.cluster->options().bootstrap;
+  const bool compares_servers = servers.size() > 1 && options.depth != Depth::problems;
+  const std::vector<io::Address> bootstrap = compares_servers ? servers : std::vector<io::Address>();
+  Observer observer({client, client, bootstrap}, timeout, seen);
+  co_await observer.observe_partitions();
+  const ControllerSearch search = co_await observer.observe_controller_or_search();
+  if (search.working) {
+    const OneServer brokers(client, *search.working), controller(client, *search.working);
+    Observation current{.options = std::move(options), .without_controller = search.without_controller};
+    admin::Status relisted = no_response();
+    {
+      TimedCalls calls(client.cluster->reactor());
+      calls.add(list_cluster(brokers.client(), current), relisted);
+      co_await calls.wait(timeout);
+    }
+    if (relisted) {
+      Observer second({brokers.client(), controller.client(), bootstrap}, timeout, current);
+      co_await second.observe_partitions();
+      co_await second.observe_controller();
+      co_await second.finish();
+      co_return evaluate(current);
+    }
+  }
+  co_await observer.finish();
   co_return evaluate(seen);
 }
 
@@ -371,9 +517,11 @@ io::Task<ControllerObservation> observe_controllers(admin::Client client, const 
   }
   if (seen.cluster) {
     TimedCalls calls(client.cluster->reactor());
-    for (const admin::Node& node : seen.cluster->nodes)
-      if (!health.brokers.contains(node.id) && (!quorum || is_in_quorum(*quorum, node.id)))
-        calls.add(admin::list_refused_stores(client, node.id), seen.refused_stores[node.id] = no_response());
+    for (const admin::Node& node : seen.cluster->nodes) {
+      if (health.brokers.contains(node.id) || (quorum && !is_in_quorum(*quorum, node.id))) continue;
+      calls.add(admin::list_refused_stores(client, node.id), seen.refused_stores[node.id] = no_response());
+      calls.add(admin::describe_node(client, node.id), seen.reports[node.id] = no_response());
+    }
     co_await calls.wait(timeout);
   }
   co_return seen;

@@ -13,6 +13,7 @@
 #include "broker/engine/quorum/metadata_log/compaction_changes.h"
 #include "broker/engine/quorum/quorum_metrics.h"
 #include "broker/engine/quorum/raft/disk_monitor.h"
+#include "broker/engine/quorum/raft/quorum_watch.h"
 #include "broker/engine/quorum/raft/raft_recovery.h"
 #include "broker/engine/quorum/raft/raft_service.h"
 #include "broker/engine/quorum/raft/replication_loop.h"
@@ -75,6 +76,7 @@ struct Quorum::Impl {
   Logger log;
   RaftOptions options;
   LivenessOptions liveness_options;
+  std::function<void(const raft::QuorumFinding&)> on_finding;
   bool given_up = false;
   io::Promise<std::string> failure_waiter;
 
@@ -98,6 +100,7 @@ struct Quorum::Impl {
   ControllerRegistration registration;
   std::optional<LivenessMonitor> liveness;
   std::optional<MetadataDiskMonitor> disk_monitor;
+  std::optional<QuorumWatch> watch;
   std::optional<BootstrapLevels> bootstrap_levels;
 };
 
@@ -106,6 +109,7 @@ Quorum::Impl::Impl(Cores& cores, std::vector<MetadataPublisher*> publishers, Quo
       log(std::move(logger)),
       options(to_raft_options(config)),
       liveness_options(std::move(config.liveness)),
+      on_finding(std::move(config.on_finding)),
       publisher(*publishers[0]),
       status([this] { on_failure(); }),
       metadata_log(reactor, {config.metadata_directory, config.segment_bytes, config.segment_ms, config.is_controller},
@@ -146,6 +150,7 @@ io::Task<Result<void>> Quorum::Impl::start() {
   auto caught_up = replication.start();
   if (options.is_controller) driver.start_timer();
   disk_monitor.emplace(MetadataDiskMonitor::Deps{reactor, options, metadata_log, driver, follower, log});
+  watch.emplace(QuorumWatch::Deps{reactor, options, status, link, driver, log, on_finding});
   if (liveness_options.floor > Duration{}) {
     liveness.emplace(
         LivenessMonitor::Deps{reactor, options, images, link, driver, events, active_controller.broker_connections(),
@@ -172,6 +177,7 @@ void Quorum::Impl::give_up() {
 io::Task<void> Quorum::Impl::stop() {
   liveness.reset();
   disk_monitor.reset();
+  watch.reset();
   if (driver.leads() && !driver.leads_alone() && status.running()) co_await driver.resign();
   status.begin_stop();
   metadata_log.begin_stop();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "broker/engine/quorum/liveness/liveness_options.h"
 #include "broker/engine/quorum/raft/controller_link.h"
 #include "broker/machines/controller/controller.h"
+#include "broker/machines/raft/quorum_diagnosis.h"
 #include "broker/machines/raft/raft.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/log.h"
@@ -59,7 +61,8 @@ struct QuorumOptions {
   // The other controllers in the configuration. The log may name more.
   ControllerLinkOptions controllers;
   LivenessOptions liveness;
-  Instant (*precise_clock)() = nullptr;  // for metrics only
+  std::function<void(const raft::QuorumFinding&)> on_finding;  // see QuorumWatch
+  Instant (*precise_clock)() = nullptr;                        // for metrics only
 };
 
 class Quorum {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
+#include "broker/engine/quorum/raft/controller_probe.h"
 #include "broker/node/security.h"
 #include "common/io/address_text.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/link/call.h"
 #include "common/protocol/api/error_code.h"
-#include "common/protocol/api/internal_topics.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
 
@@ -19,20 +19,6 @@ constexpr Duration search_time_max = Duration::from_seconds(3);
 RunningController undecided(const std::string& address, std::string_view cause) {
   return {.address = address,
           .problem = "could not be asked whether the cluster already exists: " + std::string(cause)};
-}
-
-// A controller refuses a fetch in epoch 0 with its own epoch and leader, even before it has applied any metadata
-// (KIP-595).
-messages::FetchRequest epoch_probe(const std::string& cluster_id) {
-  messages::FetchRequest request;
-  request.cluster_id = wire::Text(cluster_id);
-  auto& topic = request.topics.emplace_back();
-  topic.topic = api::cluster_metadata_topic;
-  topic.topic_id = metadata_topic_id;
-  auto& partition = topic.partitions.emplace_back();
-  partition.current_leader_epoch = 0;
-  partition.last_fetched_epoch = 0;
-  return request;
 }
 
 void add_answer(const std::string& address, const messages::FetchResponse& response,
@@ -88,8 +74,8 @@ std::vector<RunningController> find_running_controllers(io::LinuxReactor& reacto
   std::size_t pending = others.size();
   io::TaskGroup tasks(reactor.ready());
   for (const io::Address& address : others)
-    tasks.spawn(ask_controller(std::make_shared<link::Channel>(reactor, address, options), epoch_probe(cluster_id),
-                               found, pending));
+    tasks.spawn(ask_controller(std::make_shared<link::Channel>(reactor, address, options),
+                               engine::epoch_probe(cluster_id), found, pending));
   reactor.run_until([&pending] { return pending == 0; }, search_time_max);
   return found;
 }

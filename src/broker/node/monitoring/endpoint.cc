@@ -113,8 +113,7 @@ class HttpEndpoint final : public Endpoint {
       return plain_line(200, "Highwater node: /metrics /healthz /readyz /readyz/in-sync");
     });
     router.add("GET", "/healthz", [this](const http::Request&) { return probe_response(check_alive()); });
-    router.add("GET", "/readyz",
-               [this](const http::Request&) { return probe_response(check_running(&Collector::check_ready)); });
+    router.add("GET", "/readyz", [this](const http::Request&) { return get_readiness(); });
     router.add("GET", "/readyz/in-sync",
                [this](const http::Request&) { return probe_response(check_running(&Collector::check_in_sync)); });
     router.add("GET", "/metrics", [this](const http::Request& request) { return get_metrics(request); });
@@ -122,6 +121,8 @@ class HttpEndpoint final : public Endpoint {
   }
 
   const std::vector<std::string>& urls() const override { return urls_; }
+
+  void on_starting(const server::NodeStatus& status) override { status_ = &status; }
 
   void on_started(Components components) override {
     collector_ = std::make_unique<Collector>(std::move(components), settings_, security_->inter_broker());
@@ -149,9 +150,28 @@ class HttpEndpoint final : public Endpoint {
   }
 
   Result<void> check_running(Result<void> (Collector::*check)()) {
-    if (state_ == NodeState::starting) return failure("the node is starting");
+    if (state_ == NodeState::starting) return failure(with_trouble("the node is starting"));
     if (state_ == NodeState::stopping) return failure("the node is stopping");
     return (*collector_.*check)();
+  }
+
+  // A split cluster stays ready: each part serves its clients, and only the operator can choose one.
+  http::Response get_readiness() {
+    const Result<void> ready = check_running(&Collector::check_ready);
+    const bool is_split = ready && !status_.load()->membership().other_quorums.empty();
+    return is_split ? plain_line(200, with_trouble("ok")) : probe_response(ready);
+  }
+
+  std::string with_trouble(const std::string& state) const {
+    const server::NodeStatus* const status = status_;
+    if (status == nullptr) return state;
+    const server::NodeStatus::Membership own = status->membership();
+    if (own.is_id_in_use)
+      return fmt::format(
+          "{}. Another broker is registered with node.id {}. Unless that is this node's previous process, whose "
+          "session ends soon, stop one of the two and give it an id of its own",
+          state, settings_.node_id);
+    return own.quorum_trouble.empty() ? state : state + ". " + own.quorum_trouble;
   }
 
   http::Response get_metrics(const http::Request& request) {
@@ -217,7 +237,8 @@ class HttpEndpoint final : public Endpoint {
   const std::uint64_t memory_limit_ = io::usable_memory_bytes();
   std::vector<std::string> urls_;
   std::atomic<NodeState> state_ = NodeState::starting;
-  std::unique_ptr<Collector> collector_;  // set before the state becomes running
+  std::atomic<const server::NodeStatus*> status_ = nullptr;  // set before the state becomes running
+  std::unique_ptr<Collector> collector_;                     // likewise
   std::atomic<int> scrapes_ = 0;
   std::mutex scrape_mutex_;  // guards the next two
   Baselines baselines_;

@@ -6,6 +6,7 @@
 
 #include "broker/node/components.h"
 #include "broker/node/monitoring/endpoint_settings.h"
+#include "broker/server/network/node_status.h"
 
 namespace highwater::node::monitoring {
 
@@ -20,6 +21,8 @@ class Endpoint {
   virtual ~Endpoint() = default;
 
   virtual const std::vector<std::string>& urls() const = 0;
+  // The status must outlive the endpoint.
+  virtual void on_starting(const server::NodeStatus& status) = 0;
   virtual void on_started(Components components) = 0;
   // Call before Node::stop().
   virtual void on_stopping() = 0;

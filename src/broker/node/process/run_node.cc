@@ -114,6 +114,7 @@ class NodeProcess final : public program::SignalListener {
 
   ExitStatus run(const Manner& manner, monitoring::Endpoint* endpoint) {
     monitoring_ = endpoint;
+    if (monitoring_ != nullptr) monitoring_->on_starting(node_.status());
     // Its lookups take threads, so it comes after those that a node cannot do without.
     peer_names_ = std::make_unique<PeerNames>(config_.settings, cores_, log_);
     node_.set_process_source(reporter_);

@@ -12,6 +12,9 @@
 #include "broker/server/handlers/describe_diagnostics.h"
 #include "broker/server/handlers/handlers.h"
 #include "broker/server/network/config_validator.h"
+#include "broker/server/network/core_activity.h"
+#include "broker/server/network/node_status.h"
+#include "common/io/address_text.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/machines/metadata/features.h"
@@ -109,6 +112,25 @@ api::ErrorCode add_node_faults(const RequestContext& context, DescribeClusterRes
   return api::ErrorCode::none;
 }
 
+// docs/formats/wire.md
+void add_own_node(const RequestContext& context, DescribeClusterResponse& response) {
+  auto& node = response.node.emplace();
+  node.node_id = context.doors.settings->node_id;
+  if (!context.allows(Operation::describe, Resource::cluster, cluster_resource, Audit::quiet)) return;
+  const ProcessSource* const process =
+      context.doors.activity != nullptr ? context.doors.activity->node().process : nullptr;
+  if (process != nullptr) node.release = wire::Text(process->release());
+  if (const metadata::BrokerImage* const own = context.image->find_broker(node.node_id))
+    for (const metadata::ListenerImage& listener : own->listeners)
+      if (listener.name != context.listener())
+        node.listeners.emplace_back(listener.name + "://" + io::address_text({listener.host, listener.port}));
+  if (context.doors.status == nullptr) return;
+  const NodeStatus::Membership membership = context.doors.status->membership();
+  node.metadata_directory_id = membership.metadata_directory;
+  for (const std::string& address : membership.other_quorums) node.other_quorums.emplace_back(address);
+  for (const std::string& address : membership.other_clusters) node.other_clusters.emplace_back(address);
+}
+
 }  // namespace
 
 io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest& request, RequestContext& context) {
@@ -130,6 +152,7 @@ io::Task<DescribeClusterResponse> describe_cluster(const DescribeClusterRequest&
                                                  ? context.authorized_operations(Resource::cluster, cluster_resource)
                                                  : 0;
   }
+  if (request.include_node) add_own_node(context, response);
   api::ErrorCode error = co_await describe_access(request, context, response);
   if (error == api::ErrorCode::none && request.include_faults) error = add_node_faults(context, response);
   if (error == api::ErrorCode::none) error = co_await describe_diagnostics(request, context, response);

@@ -1,4 +1,5 @@
-// What a broker reports to `highwater status` beside the state of its logs. One per node, shared by its cores.
+// What a node reports to `highwater status` and /readyz beside the state of its logs. One per node, shared by its
+// cores.
 #pragma once
 
 #include <atomic>
@@ -8,10 +9,12 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/mutex.h"
 #include "common/foundation/base/time.h"
+#include "common/foundation/base/uuid.h"
 
 namespace highwater::server {
 
@@ -57,6 +60,24 @@ class NodeStatus {
     return fencings_;
   }
 
+  // Of this node's place in its cluster.
+  struct Membership {
+    Uuid metadata_directory;
+    std::string quorum_trouble;  // for people; empty if there is none
+    bool is_id_in_use = false;   // so the broker cannot register
+    // Addresses of listed controllers that are in another quorum with this cluster's id, and with another id.
+    std::vector<std::string> other_quorums;
+    std::vector<std::string> other_clusters;
+  };
+  void update_membership(const auto& change) {
+    const MutexLock lock(mutex_);
+    change(membership_);
+  }
+  Membership membership() const {
+    const MutexLock lock(mutex_);
+    return membership_;
+  }
+
  private:
   static constexpr std::size_t fencings_max = 4096;
 
@@ -64,6 +85,7 @@ class NodeStatus {
   mutable Mutex mutex_;
   std::map<std::string, Instant> refused_topics_ HW_GUARDED_BY(mutex_);  // at most the three internal topics
   std::deque<Fencing> fencings_ HW_GUARDED_BY(mutex_);
+  Membership membership_ HW_GUARDED_BY(mutex_);
 };
 
 }  // namespace highwater::server

@@ -51,6 +51,7 @@ struct BrokerLifecycle::State {
         quorum_status(deps.quorum_status),
         log(std::move(deps.log)),
         on_unreported_failure(std::move(deps.on_unreported_failure)),
+        on_id_in_use(std::move(deps.on_id_in_use)),
         identity(std::move(who)),
         times(when),
         tasks(deps.reactor.ready()) {}
@@ -76,6 +77,7 @@ struct BrokerLifecycle::State {
   const QuorumStatus& quorum_status;
   Logger log;
   std::function<void()> on_unreported_failure;
+  std::function<void()> on_id_in_use;
   BrokerIdentity identity;
   BrokerTimes times;
   BrokerEpoch epoch = -1;
@@ -235,6 +237,7 @@ io::Task<void> BrokerLifecycle::State::register_broker() {
     if (is_final)
       co_return finish_registration(failure(fmt::format("broker {} could not register with the controller: {} ({})",
                                                         identity.id, api::error_name(why), api::error_text(why))));
+    if (why != logged && why == ErrorCode::duplicate_broker_registration && on_id_in_use) on_id_in_use();
     if (std::exchange(logged, why) != why)
       log.warn("The controller has not registered broker {} yet: {}; retrying for {} ms{}", identity.id,
                api::error_name(why), (deadline - reactor.now()).ms(),

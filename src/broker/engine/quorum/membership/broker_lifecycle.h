@@ -58,6 +58,8 @@ class BrokerLifecycle {
     Logger log;
     // Called if the controller has not heard of a failed log directory within directory_failure_timeout.
     std::function<void()> on_unreported_failure = nullptr;
+    // Called when the controller begins to refuse the registration, because the id is in use.
+    std::function<void()> on_id_in_use = nullptr;
   };
   BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times);
   ~BrokerLifecycle();

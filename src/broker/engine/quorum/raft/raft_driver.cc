@@ -213,9 +213,18 @@ std::vector<KnownController> RaftDriver::other_voters() const {
   return others;
 }
 
+void RaftDriver::set_moved_voters(std::vector<KnownController> moved) {
+  for (const KnownController& voter : moved)
+    if (std::ranges::find(moved_voters_, voter.address, &KnownController::address) == moved_voters_.end())
+      log_.info("Voter {} is now at {}:{}", voter.id, voter.address.host, voter.address.port);
+  moved_voters_ = std::move(moved);
+}
+
 io::Task<std::shared_ptr<link::Channel>> RaftDriver::voter_channel(NodeId voter) {
-  const auto address = address_of(voter);
+  auto address = address_of(voter);
   if (!address.has_value()) co_return nullptr;
+  const auto moved = std::ranges::find(moved_voters_, voter, &KnownController::id);
+  if (moved != moved_voters_.end()) address = moved->address;
   auto channel = co_await peers_.channel(*address);
   co_return channel.has_value() ? *channel : nullptr;
 }

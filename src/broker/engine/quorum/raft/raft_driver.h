@@ -81,6 +81,9 @@ class RaftDriver {
 
   std::optional<io::Address> address_of(NodeId node) const;
   std::vector<KnownController> other_voters() const;
+  // Voters that were found at another address than the log's. Only voter_channel() goes there. That cannot change the
+  // outcome of an election, because a vote request names the voter's directory id, and any other node refuses it.
+  void set_moved_voters(std::vector<KnownController> moved);
   // Returns null if the voter is unknown or unreachable.
   io::Task<std::shared_ptr<link::Channel>> voter_channel(NodeId voter);
   // Separate from the ControllerLink, so that elections never wait behind a fetch.
@@ -109,6 +112,7 @@ class RaftDriver {
 
   std::optional<raft::Raft> raft_;
   link::Peers peers_;
+  std::vector<KnownController> moved_voters_;
   Notifier timer_;
   Instant timer_deadline_;
   bool timer_suspended_ = false;
