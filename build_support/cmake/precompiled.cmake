@@ -38,7 +38,7 @@ if(HIGHWATER_UNITY)
     broker/engine/replication/partition/partition.h broker/engine/quorum/metadata_log/metadata_publisher.h)
   highwater_header_group(connect "^(connect|mirror)_" ${services} connect/api/connector.h)
   highwater_header_group(sql "^sql_" ${services} sql/catalog/catalog.h)
-  highwater_header_group(services "^(apply|console|registry|rest|serde|service|toolkit_service|cli_schema|toolkit_usage)(_|$)|^client_library$"
+  highwater_header_group(services "^(apply|console|registry|rest|serde|service|toolkit_service|cli_schema|toolkit_usage|toolkit_decoding|toolkit_decoders|toolkit_records)(_|$)|^client_library$"
     ${services})
   highwater_header_group(client "^(client|cli|toolkit|sim)(_|$)" ${protocol} common/link/call.h client/cluster/cluster.h client/admin/call.h
     client/admin/configs.h client/admin/topics.h)

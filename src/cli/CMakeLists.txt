@@ -48,7 +48,8 @@ highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS too
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS toolkit/command toolkit/formats toolkit/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics toolkit/queries cli/record_io toolkit/usage toolkit/usage/map
     client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/foundation/json
-    common/http common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api common/protocol/records
+    common/http common/http/client common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
+    common/protocol/records toolkit/service_client
   ADMIN_FILES acl acl_changes blocked_readers group group_reset profile tool_address topic topic_use user_overview)
 highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/balance common/machines/balance)
 highwater_module(cli/grow ADMIN NO_EXCEPTIONS
@@ -94,7 +95,7 @@ highwater_module(cli/main ADMIN
     common/machines/configs common/program/daemon common/program/launcher)
 highwater_module(cli/schema_records
   DEPS cli/commands toolkit/framework cli/kafka/console_consumer cli/kafka/console_producer toolkit/service_client common/foundation/json
-    common/http serde/avro serde/protobuf serde/registry)
+    common/http common/protocol/records serde/avro serde/protobuf serde/registry toolkit/records)
 
 file(GLOB kafka_tools RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/kafka kafka/*)
 highwater_subcommand(command produce cli/schema_records)

@@ -11,12 +11,11 @@ add_custom_command(OUTPUT ${console_assets}
 highwater_compile_together(console console*)
 
 highwater_module(console/oidc ADMIN PARSER DEPS common/foundation/crypto common/foundation/json common/http common/machines/sasl)
-highwater_module(console/decoders PARSER DEPS common/foundation/json serde/plain serde/protobuf)
 highwater_module(console/records
-  DEPS toolkit/formats toolkit/framework common/foundation/crypto common/foundation/json common/protocol/api console/decoders serde/avro
-    serde/json_schema serde/plain serde/protobuf serde/registry sql/expression sql/functions sql/syntax sql/types)
+  DEPS common/foundation/crypto common/foundation/json serde/avro serde/json_schema serde/plain serde/protobuf serde/registry sql/expression
+    sql/functions sql/syntax sql/types toolkit/records)
 highwater_module(console ADMIN
-  DEPS toolkit/activity toolkit/service_client toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
+  DEPS toolkit/activity toolkit/records toolkit/service_client toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
     common/http/server common/io/linux common/machines/sasl common/protocol/api console/oidc console/records serde/registry service/host sql/syntax
   GENERATED ${console_assets}
   COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader traffic.*)

@@ -57,8 +57,8 @@ Outcome<kafka::TopicFacts> readable_topic(const Call& call, const std::optional<
 
 }  // namespace
 
-RecordText Browse::row(const kafka::Received& record) {
-  RecordText text = decoder.decode(record);
+decoding::RecordText Browse::row(const kafka::Received& record) {
+  decoding::RecordText text = decoder.decode(record);
   text.columns = columns.cells(record, decoder);
   return text;
 }
@@ -104,7 +104,7 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   const auto format = [&](std::string_view key) {
     return input.query_choice(key, {"auto", "text", "hex", "integer", "double", "msgpack", "protobuf"});
   };
-  RecordDecoder decoder(registries.of(call.caller), format("key_format"), format("value_format"));
+  decoding::RecordDecoder decoder(registries.of(call.caller), format("key_format"), format("value_format"));
   auto filter = RecordFilter::compile(input.query("filter"), input.query("where"));
   if (!filter) input.reject(filter.error().text);
   auto columns = RecordColumns::parse(input.query("columns"));

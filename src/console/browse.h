@@ -9,9 +9,9 @@
 #include "console/api.h"
 #include "console/records/record_columns.h"
 #include "console/records/record_filter.h"
-#include "console/records/record_text.h"
 #include "console/registries.h"
 #include "console/topic_reader.h"
+#include "toolkit/records/record_text.h"
 
 namespace highwater::console {
 
@@ -26,7 +26,7 @@ struct Browse {
   bool newest_first = true;
   RecordFilter filter;
   TopicReader reader;
-  RecordDecoder decoder;
+  decoding::RecordDecoder decoder;
   RecordColumns columns;
   OffsetRanges ranges;
   std::vector<std::int32_t> unavailable;  // partitions without a leader
@@ -34,7 +34,7 @@ struct Browse {
 
   bool matches(const kafka::Received& record) { return filter.matches(record, decoder); }
   // With its columns.
-  RecordText row(const kafka::Received& record);
+  decoding::RecordText row(const kafka::Received& record);
   // Passes on the record at `offset` of the only partition.
   Outcome<void> read_one(std::int64_t offset, const std::function<void(const kafka::Received&)>& on_record);
   // For results that must be complete. The first fails if a partition has no leader, and the second if the filter has

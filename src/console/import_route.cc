@@ -11,25 +11,25 @@
 #include "console/record_routes.h"
 #include "console/record_search.h"
 #include "console/record_writer.h"
-#include "console/records/record_import.h"
+#include "toolkit/records/record_import.h"
 
 namespace highwater::console {
 namespace {
 
 constexpr std::size_t previewed_records = 3;
 
-using ImportedPart = std::optional<ImportedField> ImportedRecord::*;
+using ImportedPart = std::optional<decoding::ImportedField> decoding::ImportedRecord::*;
 
 // Encodes the keys or the values that call for a schema with the subject's latest. Returns how many it encoded.
 Outcome<std::size_t> apply_schema(serde::Registry* registry, const std::string& subject, ImportedPart part,
-                                  std::span<ImportedRecord> records) {
-  using enum ImportedField::Kind;
+                                  std::span<decoding::ImportedRecord> records) {
+  using enum decoding::ImportedField::Kind;
   std::optional<serde::Result<serde::RegisteredSchema>> schema;
   const std::string_view id_header =
-      part == &ImportedRecord::key ? serde::key_schema_header : serde::value_schema_header;
+      part == &decoding::ImportedRecord::key ? serde::key_schema_header : serde::value_schema_header;
   std::size_t encoded = 0;
-  for (ImportedRecord& record : records) {
-    std::optional<ImportedField>& field = record.*part;
+  for (decoding::ImportedRecord& record : records) {
+    std::optional<decoding::ImportedField>& field = record.*part;
     if (!field || field->kind == bytes) continue;
     if (registry != nullptr && !schema) schema = registry->by_version(subject);
     if (schema && !*schema && schema->error().kind != serde::Error::Kind::not_found)
@@ -38,7 +38,7 @@ Outcome<std::size_t> apply_schema(serde::Registry* registry, const std::string& 
       if (field->kind == text) continue;
       return refuse(400, fmt::format("Line {}: the record needs a schema of the subject '{}'.", record.line, subject));
     }
-    auto content = encode_by_schema(**schema, field->content);
+    auto content = decoding::encode_by_schema(**schema, field->content);
     if (!content)
       return refuse(400, fmt::format("Line {} does not match the schema of '{}': {}", record.line, subject,
                                      content.error().text));
@@ -51,10 +51,10 @@ Outcome<std::size_t> apply_schema(serde::Registry* registry, const std::string& 
 }
 
 // Valid as long as `imported` and `headers`.
-kafka::Record view_of(const ImportedRecord& imported, std::vector<kafka::Header>& headers) {
+kafka::Record view_of(const decoding::ImportedRecord& imported, std::vector<kafka::Header>& headers) {
   headers.clear();
   for (const auto& [key, value] : imported.headers) headers.push_back({key, value});
-  const auto content = [](const ImportedField& field) { return std::string_view(field.content); };
+  const auto content = [](const decoding::ImportedField& field) { return std::string_view(field.content); };
   return {{},
           imported.key.transform(content),
           imported.value.transform(content),
@@ -63,10 +63,11 @@ kafka::Record view_of(const ImportedRecord& imported, std::vector<kafka::Header>
           imported.timestamp};
 }
 
-Json preview_of(std::span<const ImportedRecord> records, std::string_view topic, RecordDecoder decoder) {
+Json preview_of(std::span<const decoding::ImportedRecord> records, std::string_view topic,
+                decoding::RecordDecoder decoder) {
   Json preview = Json::array();
   std::vector<kafka::Header> headers;
-  for (const ImportedRecord& imported : records.first(std::min(records.size(), previewed_records))) {
+  for (const decoding::ImportedRecord& imported : records.first(std::min(records.size(), previewed_records))) {
     const kafka::Record record = view_of(imported, headers);
     const kafka::Received received{
         topic, record.partition.value_or(-1), -1, record.timestamp.value_or(-1), record.key, record.value, headers};
@@ -75,22 +76,21 @@ Json preview_of(std::span<const ImportedRecord> records, std::string_view topic,
   return preview;
 }
 
-Outcome<std::vector<ImportedRecord>> read_file(const Call& call, std::string_view format_name) {
-  const auto format = format_name == "csv"     ? ImportFormat::csv
-                      : format_name == "lines" ? ImportFormat::lines
-                                               : ImportFormat::jsonl;
-  if (const auto reserved = call.request.reserve(import_memory_bytes(call.request.body, format)); !reserved)
+Outcome<std::vector<decoding::ImportedRecord>> read_file(const Call& call, std::string_view format_name) {
+  const auto format = format_name == "csv"     ? decoding::ImportFormat::csv
+                      : format_name == "lines" ? decoding::ImportFormat::lines
+                                               : decoding::ImportFormat::jsonl;
+  if (const auto reserved = call.request.reserve(decoding::import_memory_bytes(call.request.body, format)); !reserved)
     return refuse(reserved.error().status, reserved.error().message);
-  auto records = read_records(call.request.body, format);
+  auto records = decoding::read_records(call.request.body, format);
   if (!records) return refuse(400, records.error().text);
   if (records->empty()) return refuse(400, "The file has no records.");
   return std::move(*records);
 }
 
-// As milliseconds, these are the years 1970 to 1973.
-Outcome<void> refuse_seconds(std::span<const ImportedRecord> records) {
-  for (const ImportedRecord& record : records)
-    if (!record.has_offset && record.timestamp >= 100'000'000 && record.timestamp < 100'000'000'000)
+Outcome<void> refuse_seconds(std::span<const decoding::ImportedRecord> records) {
+  for (const decoding::ImportedRecord& record : records)
+    if (decoding::has_time_in_seconds(record))
       return refuse(
           400,
           fmt::format("Line {}: the timestamp {} looks like seconds. Give milliseconds since 1970 or a time such as "
@@ -100,7 +100,7 @@ Outcome<void> refuse_seconds(std::span<const ImportedRecord> records) {
 }
 
 // The records that are older than the topic's retention. Null if the caller may not read its settings.
-Json count_expired(const Call& call, const std::string& topic, std::span<const ImportedRecord> records) {
+Json count_expired(const Call& call, const std::string& topic, std::span<const decoding::ImportedRecord> records) {
   auto settings = call.admin().describe_settings(kafka::Owner::topic, topic,
                                                  {{"retention.ms", "cleanup.policy", "message.timestamp.type"}});
   if (!settings) return {};
@@ -111,7 +111,7 @@ Json count_expired(const Call& call, const std::string& topic, std::span<const I
     return 0;
   const std::int64_t oldest = io::read_wall().ms - retention;
   return std::ranges::count_if(
-      records, [&](const ImportedRecord& record) { return record.timestamp.value_or(INT64_MAX) < oldest; });
+      records, [&](const decoding::ImportedRecord& record) { return record.timestamp.value_or(INT64_MAX) < oldest; });
 }
 
 }  // namespace
@@ -126,8 +126,8 @@ Reply import_records(Registries& registries, Call& call) {
   if (!only_checks) call.audit("IMPORT RECORDS", name);
   HW_ASSIGN(const kafka::TopicFacts topic, writable_topic(call, name));
   HW_ASSIGN(RecordWriter writer, RecordWriter::open(call, topic, options));
-  HW_ASSIGN(std::vector<ImportedRecord> records, read_file(call, format));
-  for (const ImportedRecord& record : records)
+  HW_ASSIGN(std::vector<decoding::ImportedRecord> records, read_file(call, format));
+  for (const decoding::ImportedRecord& record : records)
     if (options.keeps_partitions && record.partition >= std::ssize(topic.partitions))
       return refuse(400, fmt::format("Line {}: topic '{}' has no partition {}. Assign the partitions by record key "
                                      "instead of keeping the original partitions.",
@@ -136,8 +136,9 @@ Reply import_records(Registries& registries, Call& call) {
 
   const auto registry = registries.of(call.caller);
   serde::Registry* const schemas = uses_schemas ? registry.get() : nullptr;
-  HW_ASSIGN(const std::size_t keys, apply_schema(schemas, name + "-key", &ImportedRecord::key, records));
-  HW_ASSIGN(const std::size_t values, apply_schema(schemas, name + "-value", &ImportedRecord::value, records));
+  HW_ASSIGN(const std::size_t keys, apply_schema(schemas, name + "-key", &decoding::ImportedRecord::key, records));
+  HW_ASSIGN(const std::size_t values,
+            apply_schema(schemas, name + "-value", &decoding::ImportedRecord::value, records));
   if (only_checks)
     return Json::object({{"records", records.size()},
                          {"encoded", keys + values},
@@ -145,7 +146,7 @@ Reply import_records(Registries& registries, Call& call) {
                          {"preview", preview_of(records, name, {registry, "auto", "auto"})}});
 
   std::vector<kafka::Header> headers;
-  for (const ImportedRecord& record : records)
+  for (const decoding::ImportedRecord& record : records)
     if (!writer.write(view_of(record, headers), {.number = static_cast<std::int64_t>(record.line)})) break;
   return writer.finish();
 }

@@ -8,8 +8,8 @@
 #include "console/browse.h"
 #include "console/record_routes.h"
 #include "console/record_writer.h"
-#include "console/records/record_text.h"
 #include "console/records/schema_sample.h"
+#include "toolkit/records/record_text.h"
 
 namespace highwater::console {
 namespace {
@@ -23,7 +23,7 @@ using HeaderBytes = std::vector<std::pair<std::string, OptionalBytes>>;
 struct RecordDraft {
   struct Part {
     OptionalBytes bytes = {};
-    std::optional<RecordDecoder::Writer> writer = {};
+    std::optional<decoding::RecordDecoder::Writer> writer = {};
   };
 
   Part key = {};
@@ -47,29 +47,29 @@ Outcome<serde::RegisteredSchema> latest_schema(Registries& registries, const Cal
 // By the latest version of the subject that the field names, or else by the original's schema, or else by the latest
 // version of TOPIC-key or TOPIC-value.
 Outcome<OptionalBytes> encode_by_subject(Registries& registries, Call& call, const Json& field, std::string_view part,
-                                         const std::optional<RecordDecoder::Writer>& writer) {
+                                         const std::optional<decoding::RecordDecoder::Writer>& writer) {
   const auto named = call.input.optional_text(field, "subject");
   if (writer && !named) {
-    auto bytes = encode_by_schema(writer->schema, field["text"].text(), writer->message);
+    auto bytes = decoding::encode_by_schema(writer->schema, field["text"].text(), writer->message);
     if (!bytes) return refuse(400, fmt::format("Schema {}: {}", writer->schema.id, bytes.error().text));
     return std::move(*bytes);
   }
   const std::string subject = named.value_or(fmt::format("{}-{}", call.request.parameter("name"), part));
   HW_ASSIGN(const serde::RegisteredSchema schema, latest_schema(registries, call, subject));
-  auto bytes = encode_by_schema(schema, field["text"].text());
+  auto bytes = decoding::encode_by_schema(schema, field["text"].text());
   if (!bytes) return refuse_for_subject(subject, bytes.error());
   return std::move(*bytes);
 }
 
 // A field is null, a string, or {"format": ..., "text": ...}.
 Outcome<OptionalBytes> encode_field(Registries& registries, Call& call, const Json& field, std::string_view part,
-                                    const std::optional<RecordDecoder::Writer>& writer = {}) {
+                                    const std::optional<decoding::RecordDecoder::Writer>& writer = {}) {
   if (field.is_null()) return std::nullopt;
   if (field.is_string()) return field.text();
   if (!field["text"].is_string() || !field["format"].is_string())
     return refuse(400, fmt::format("The {} must be null, a string, or an object with \"format\" and \"text\".", part));
   if (field["format"].text() == "schema") return encode_by_subject(registries, call, field, part, writer);
-  auto bytes = encode_plain(field["format"].text(), field["text"].text());
+  auto bytes = decoding::encode_plain(field["format"].text(), field["text"].text());
   if (!bytes) return refuse(400, fmt::format("Invalid {}: {}.", part, bytes.error().text));
   return std::move(*bytes);
 }
@@ -174,7 +174,7 @@ Reply get_sample(Registries& registries, Call& call) {
   HW_ASSIGN(const kafka::TopicFacts topic, call.topic(call.request.parameter("name")));
   HW_ASSIGN(const auto schema, latest_schema(registries, call, fmt::format("{}-{}", topic.name, part)));
   const std::string text = sample_of(*schema.schema, io::read_wall().ms);
-  const auto bytes = encode_by_schema(schema, text);
+  const auto bytes = decoding::encode_by_schema(schema, text);
   return Json::object({{"text", text}, {"problem", bytes ? Json() : Json(bytes.error().text)}});
 }
 

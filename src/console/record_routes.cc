@@ -8,8 +8,8 @@
 #include "common/io/linux/clock.h"
 #include "console/browse.h"
 #include "console/record_search.h"
-#include "console/records/record_export.h"
 #include "console/token_renewal.h"
+#include "toolkit/records/record_export.h"
 
 namespace highwater::console {
 namespace {
@@ -114,7 +114,7 @@ Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& cal
   for (auto& [index, range] : browse->ranges)
     range = {cursor.contains(index) ? std::min(cursor.at(index).end, range.end) : range.end, INT64_MAX};
 
-  std::deque<RecordText> newest;
+  std::deque<decoding::RecordText> newest;
   std::size_t skipped = 0;
   const auto keep = [&](const kafka::Received& record) {
     if (browse->matches(record)) newest.push_back(browse->row(record));
@@ -133,7 +133,7 @@ Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& cal
     sent_at = sent_at + silence;
     Json line = Json::object({{"skipped", std::exchange(skipped, 0)}, {"filter", browse->filter.report()}});
     Json& records = line.add("records", Json::array());
-    for (const RecordText& record : std::exchange(newest, {})) records.push(record.to_json(preview_bytes));
+    for (const decoding::RecordText& record : std::exchange(newest, {})) records.push(record.to_json(preview_bytes));
     OffsetRanges positions;
     for (const auto& [index, range] : browse->ranges) positions[index] = {range.first, range.first};
     line.add("cursor", cursor_json(positions));
@@ -196,7 +196,7 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
   http::Response head{
       200,
       is_csv ? "text/csv; charset=utf-8" : "application/x-ndjson",
-      is_csv ? fmt::format("\xEF\xBB\xBF{}", export_csv_header) : "",
+      is_csv ? fmt::format("\xEF\xBB\xBF{}", decoding::export_csv_header) : "",
       {{"Content-Disposition", fmt::format("attachment; filename=\"{}.{}\"", call.request.parameter("name"), format)}}};
   const std::size_t counted = browse->filter.unevaluated();
   if (counts_first) head.headers.push_back({"Highwater-Unevaluated-Records", std::to_string(counted)});
@@ -206,7 +206,8 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
   const auto omits_too_many = [&] { return browse->filter.unevaluated() - counted > tolerated; };
   const auto write = [&](const kafka::Received& record) {
     if (exchange.wait_writable())
-      exchange.write((is_csv ? export_csv_line : export_json_line)(record, browse->decoder.decode(record)));
+      exchange.write(
+          (is_csv ? decoding::export_csv_line : decoding::export_json_line)(record, browse->decoder.decode(record)));
   };
   if (read_all_matches(*browse, write, [&] { return has_left() || omits_too_many(); }) && !omits_too_many()) {
     exchange.finish();

@@ -1,6 +1,7 @@
 highwater_component(toolkit USES common client serde)
 
 highwater_compile_together(toolkit_base toolkit/framework toolkit/queries)
+highwater_compile_together(toolkit_decoding toolkit/decoders toolkit/records)
 highwater_compile_together(toolkit_output toolkit/command toolkit/comparison toolkit/formats)
 highwater_compile_together(toolkit_service_calls toolkit/activity toolkit/service_client toolkit/usage toolkit/usage/admin)
 
@@ -10,6 +11,10 @@ highwater_module(toolkit/formats NO_EXCEPTIONS
   DEPS toolkit/framework common/foundation/crypto common/foundation/wire common/machines/configs common/protocol/api common/protocol/messages
     common/protocol/records
   GENERATED ${SCHEMA_SHAPE_SOURCES})
+highwater_module(toolkit/decoders PARSER DEPS common/foundation/json serde/plain serde/protobuf)
+highwater_module(toolkit/records PARSER
+  DEPS common/foundation/crypto common/foundation/json common/protocol/api serde/avro serde/plain serde/registry toolkit/decoders toolkit/formats
+    toolkit/framework)
 highwater_module(toolkit/queries COLD NO_EXCEPTIONS DEPS toolkit/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
 highwater_module(toolkit/service_client ADMIN
   DEPS toolkit/framework client/admin client/health common/auth/bearer common/foundation/crypto common/foundation/json common/http

@@ -22,7 +22,7 @@ interface TableProps<Row> {
   pageSize?: number;
 }
 
-const collator = new Intl.Collator("en", { numeric: true });
+export const collator = new Intl.Collator("en", { numeric: true });
 
 function sorted<Row>(rows: Row[], value: NonNullable<Column<Row>["value"]>, direction: number): Row[] {
   return [...rows].sort((left, right) => {

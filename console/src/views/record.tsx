@@ -22,6 +22,8 @@ function hexDump(hex: string): string {
 
 function Part({ title, field }: { title: string; field: FieldText | null }) {
   const [isCopied, setCopied] = useState(false);
+  const [showsEscapes, setShowsEscapes] = useState(false);
+  const text = (showsEscapes ? undefined : field?.unescaped) ?? field?.text ?? "";
   return (
     <section aria-label={title}>
       <div className="section-title">
@@ -34,17 +36,19 @@ function Part({ title, field }: { title: string; field: FieldText | null }) {
           </Badge>
         )}
         <span className="muted">{field ? bytes(field.bytes) : "null"}</span>
+        {field?.unescaped && (
+          <button className="quiet" aria-pressed={showsEscapes} onClick={() => setShowsEscapes(!showsEscapes)}>
+            Show escapes
+          </button>
+        )}
         {field && navigator.clipboard && (
-          <button
-            className="quiet"
-            onClick={() => navigator.clipboard.writeText(field.text).then(() => setCopied(true))}
-          >
+          <button className="quiet" onClick={() => navigator.clipboard.writeText(text).then(() => setCopied(true))}>
             {isCopied ? "Copied" : "Copy"}
           </button>
         )}
       </div>
       {field?.problem && <Notice tone="plain">Shown as bytes. {field.problem}</Notice>}
-      {field?.text && <Code text={field.format === "hex" ? hexDump(field.text) : field.text} />}
+      {field?.text && <Code text={field.format === "hex" ? hexDump(text) : text} />}
     </section>
   );
 }
@@ -93,7 +97,10 @@ export function RecordDetails({
                   </div>
                   <Code
                     text={record.headers
-                      .map(({ key, value }) => `${key}: ${value?.format === "hex" ? "0x" : ""}${value?.text ?? "null"}`)
+                      .map(
+                        ({ key, value }) =>
+                          `${key}: ${value?.format === "hex" ? "0x" : ""}${value?.unescaped ?? value?.text ?? "null"}`,
+                      )
                       .join("\n")}
                   />
                 </section>

@@ -5,6 +5,8 @@ import { ApiError, asError, lines, send } from "../api";
 export interface FieldText {
   format: string;
   text: string;
+  /** JSON without the escapes of visible characters, if `text` has any. */
+  unescaped?: string;
   bytes: number;
   truncated?: boolean;
   schema_id?: number;

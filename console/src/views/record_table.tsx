@@ -1,9 +1,11 @@
 // Records as rows, with the beginning of each key and value.
 import { Badge } from "../components/page";
 import { moveBetweenRows } from "../components/table";
-import { bytes, timestamp } from "../format";
+import { bytes, plural, timestamp } from "../format";
+import { useParam } from "../router";
 import { deadLetterOf } from "./dead_letters";
 import { columnTitle, FieldPath } from "./record_columns";
+import { sortRecords, SortValue } from "./record_order";
 import { FieldText, KafkaRecord } from "./record_source";
 
 const UNMARKED_FORMATS = ["text", "integer", "double", "internal"];
@@ -13,7 +15,7 @@ export function Preview({ field }: { field: FieldText | null }) {
   return (
     <>
       {!UNMARKED_FORMATS.includes(field.format) && <Badge>{field.format.toLowerCase()}</Badge>}{" "}
-      <code>{field.format === "hex" ? field.text.replace(/../g, "$& ") : field.text}</code>
+      <code>{field.format === "hex" ? field.text.replace(/../g, "$& ") : (field.unescaped ?? field.text)}</code>
     </>
   );
 }
@@ -49,24 +51,70 @@ function Content({ record, columns }: { record: KafkaRecord; columns: FieldPath[
   );
 }
 
-export function RecordTable(props: { records: KafkaRecord[]; columns: FieldPath[]; onOpen: (id: string) => void }) {
-  const { records, columns, onOpen } = props;
+interface Heading {
+  /** In the query parameter `sort`, where "-" before it means descending. */
+  id: string;
+  title: string;
+  kind?: "number" | "wide" | "column";
+  value: (record: KafkaRecord) => SortValue;
+}
+
+const sizeOf = ({ key, value }: KafkaRecord) => (key?.bytes ?? 0) + (value?.bytes ?? 0);
+
+function headingsOf(columns: FieldPath[]): Heading[] {
+  const fields = columns.map((path, i): Heading => ({
+    id: JSON.stringify(path),
+    title: columnTitle(path),
+    kind: "column",
+    value: (record) => record.columns?.[i],
+  }));
+  const value: Heading = { id: "value", title: "Value", kind: "wide", value: (record) => record.value };
+  return [
+    { id: "timestamp", title: "Timestamp", value: (record) => (record.timestamp < 0 ? null : record.timestamp) },
+    { id: "partition", title: "Partition", kind: "number", value: (record) => record.partition },
+    { id: "offset", title: "Offset", kind: "number", value: (record) => record.offset },
+    { id: "key", title: "Key", value: (record) => record.key },
+    ...(fields.length ? fields : [value]),
+    { id: "size", title: "Size", kind: "number", value: sizeOf },
+  ];
+}
+
+interface RecordTableProps {
+  records: KafkaRecord[];
+  columns: FieldPath[];
+  /** Whether the selection may have records that are not among these. */
+  isPartial: boolean;
+  onOpen: (id: string) => void;
+}
+
+export function RecordTable({ columns, isPartial, onOpen, ...props }: RecordTableProps) {
+  const [order, setOrder] = useParam("sort");
+  const headings = headingsOf(columns);
+  const direction = order.startsWith("-") ? -1 : 1;
+  const sorter = headings.find(({ id }) => id === order.replace(/^-/, ""));
+  const records = sorter ? sortRecords(props.records, sorter.value, direction) : props.records;
+  // The third click restores the order in which the records were read.
+  const sortBy = ({ id }: Heading) => setOrder(order === id ? `-${id}` : order === `-${id}` ? "" : id);
   return (
     <div className="scroll">
+      {sorter && isPartial && (
+        <p className="muted sort-note">
+          Sorted among the {plural(records.length, "record")} in this list, not in the whole topic.
+        </p>
+      )}
       <table className="records fold">
         <thead>
           <tr>
-            <th>Timestamp</th>
-            <th className="number">Partition</th>
-            <th className="number">Offset</th>
-            <th>Key</th>
-            {columns.length === 0 && <th className="wide">Value</th>}
-            {columns.map((path, i) => (
-              <th key={i} className="column" title={columnTitle(path)}>
-                {columnTitle(path)}
+            {headings.map((heading, i) => (
+              <th
+                key={i}
+                className={heading.kind}
+                title={heading.kind === "column" ? heading.title : undefined}
+                aria-sort={heading !== sorter ? undefined : direction > 0 ? "ascending" : "descending"}
+              >
+                <button onClick={() => sortBy(heading)}>{heading.title}</button>
               </th>
             ))}
-            <th className="number">Size</th>
           </tr>
         </thead>
         <tbody onKeyDown={moveBetweenRows}>
@@ -89,7 +137,7 @@ export function RecordTable(props: { records: KafkaRecord[]; columns: FieldPath[
                   <Preview field={record.key} />
                 </td>
                 <Content record={record} columns={columns} />
-                <td className="number muted size">{bytes((record.key?.bytes ?? 0) + (record.value?.bytes ?? 0))}</td>
+                <td className="number muted size">{bytes(sizeOf(record))}</td>
               </tr>
             );
           })}

@@ -11,7 +11,7 @@ import { ProduceAgain } from "./produce";
 import { RecordDetails } from "./record";
 import { ChooseColumns, parseColumns } from "./record_columns";
 import { Condition, FilterNotices } from "./record_filter";
-import { KafkaRecord, useRecords } from "./record_source";
+import { KafkaRecord, RECORDS_MAX, useRecords } from "./record_source";
 import { RecordTable } from "./record_table";
 import { Copy, Export, Import } from "./record_transfer";
 import { partitionOptions, TopicSummary } from "./topics";
@@ -144,7 +144,12 @@ export function Records({ topic }: { topic: TopicSummary }) {
         </div>
         {source.isLoading && isFiltered && !isLive && <Progress source={source} />}
         {source.records.length > 0 ? (
-          <RecordTable records={source.records} columns={columns} onOpen={setOpened} />
+          <RecordTable
+            records={source.records}
+            columns={columns}
+            isPartial={source.hasMore || isLive || source.records.length >= RECORDS_MAX}
+            onOpen={setOpened}
+          />
         ) : source.isLoading ? (
           <div className="loading" role="status" aria-label="Loading" />
         ) : (

@@ -51,6 +51,12 @@ constexpr std::array option_rules = {
     ArgumentRule{"--committed", "", Takes::nothing, Need::none,
                  "Leave out aborted records, and stop before an open transaction."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none, "Print records that have a registered schema as JSON."},
+    ArgumentRule{
+        "--decode", "-d", Takes::nothing, Need::none,
+        "Print keys and values as the console shows them: by their schemas and with readable dates, or as JSON, "
+        "MessagePack, Protobuf, text or hex."},
+    ArgumentRule{"--find", "", Takes::text, Need::none,
+                 "Print only records that have this text in the key, the value or a header, raw or decoded."},
     registry_rule,
     server_rule,
     config_rule,
@@ -59,7 +65,8 @@ constexpr std::array option_rules = {
 };
 constexpr ProgramRule program_rule{"highwater consume",
                                    "Prints the records of a topic, from its beginning until ^C.\n"
-                                   "highwater consume orders --last 10 --end",
+                                   "highwater consume orders --last 10 --end\n"
+                                   "highwater consume orders --find Köln --decode --end",
                                    option_rules,
                                    {}};
 
@@ -71,11 +78,6 @@ std::string bytes_member(std::string_view name, const records::Nullable& data) {
   const std::string text = text_of(data.bytes);
   if (is_utf8(text)) return fmt::format(R"("{}":{})", name, json_line(Json(text)));
   return fmt::format(R"("{0}":"{1}","{0}_encoding":"base64")", name, crypto::encode_base64(text));
-}
-
-// Confluent's framing: a zero byte, then the id in four bytes. Ids are small in practice.
-bool has_schema_id(const records::Nullable& value) {
-  return value.present && value.bytes.size() > 5 && text_of(value.bytes).starts_with(std::string_view("\0\0", 2));
 }
 
 // With --end: how long a partition may be without a leader before it is left out. Elections take less.
@@ -92,25 +94,11 @@ struct Plan {
   client::GroupPartitions partitions;  // with --end: those whose end has yet to be found
   Offsets starts;                      // empty without --offset, --since or --last
   Output output = Output::table;
-  RecordCodec* codec = nullptr;  // with --schema
+  OutputCodec* codec = nullptr;  // with --schema, --decode or --find
+  bool decodes = false;
 };
 
-// The JSON of the parts of a record that have a schema.
-struct Decoded {
-  std::optional<std::string> key;
-  std::optional<std::string> value;
-};
-
-Outcome<std::optional<std::string>> decode_part(RecordCodec& codec, RecordCodec::Part part,
-                                                const records::Record& record) {
-  const records::Nullable& data = part == RecordCodec::Part::key ? record.key : record.value;
-  if (!data.present) return std::nullopt;
-  std::string schema_header;
-  records::HeaderReader reader(record);
-  while (const auto header = reader.next())
-    if (text_of(header->key) == codec.header_name(part)) schema_header = text_of(header->value.bytes);
-  return codec.decode(part, text_of(data.bytes), schema_header);
-}
+using Decoded = OutputCodec::Decoded;
 
 class Reader final : private client::RecordSink {
  public:
@@ -136,23 +124,23 @@ class Reader final : private client::RecordSink {
       if (!found) co_return found;
       const Outcome<void> checked = co_await check_group_progress();
       if (!checked) co_return std::unexpected(session_->explain(checked.error(), "fetch"));
-      const std::int64_t before = printed_;
+      const std::int64_t before = read_;
       const auto polled = co_await consumer_.poll(*this);
       if (!polled) co_return std::unexpected(polled.error());
       if (polled->kind == client::ConsumerEvent::Kind::topic) on_topic_event(polled->topic);
-      progress_.tell(static_cast<std::uint64_t>(printed_));
+      progress_.tell(static_cast<std::uint64_t>(read_));
       if (!flush_out()) {
         if (errno == EPIPE) co_return Outcome<void>{};  // its reader has seen enough
         co_return terse(fmt::format("The output could not be written: {}", std::strerror(errno)));
       }
       if (refusal_) co_return std::unexpected(*refusal_);
       // It visits every partition, so it waits until the buffered records are printed.
-      if (std::cmp_less(printed_ - before, plan_.consumer.poll_records_max)) drop_finished();
+      if (std::cmp_less(read_ - before, plan_.consumer.poll_records_max)) drop_finished();
     }
     if (!left_out_.empty())
       co_return terse(fmt::format("The output is incomplete: no leader for {}", fmt::join(left_out_, ", ")));
     if (has_missed_records_) co_return terse("The output is incomplete: records were removed before they were read");
-    co_return Outcome<void>{};
+    co_return plan_.codec == nullptr ? Outcome<void>{} : plan_.codec->check_complete();
   }
   void finish() { consumer_.close(); }
 
@@ -261,36 +249,23 @@ class Reader final : private client::RecordSink {
   bool accept(const client::FetchedBatches& source, const client::FetchedRecord& fetched) override {
     if (has_count()) return false;
     if (fetched.record.offset >= source_end_) return true;
-    Outcome<Decoded> decoded = decode(fetched.record);
+    ++read_;
+    const records::Record& record = fetched.record;
+    const Outcome<std::optional<Decoded>> decoded = plan_.codec == nullptr
+                                                        ? std::optional(Decoded{})
+                                                        : plan_.codec->decode({source.topic, source.partition}, record);
     if (!decoded) {
       refusal_ = terse(fmt::format("Cannot decode {}-{} at offset {}: {}", source.topic, source.partition,
-                                   fetched.record.offset, decoded.error().text))
+                                   record.offset, decoded.error().text))
                      .error();
       return false;
     }
-    if (plan_.codec != nullptr && fetched.record.value.present && !decoded->value &&
-        !std::exchange(has_warned_of_no_schema_, true))
-      complain("Warning: the value in {}-{} at offset {} has no schema. Such values are printed unchanged.\n",
-               source.topic, source.partition, fetched.record.offset);
-    if (plan_.codec != nullptr && prints_keys() && fetched.record.key.present && !decoded->key &&
-        plan_.codec->has_key_schema() && !std::exchange(has_warned_of_bare_key_, true))
-      complain("Warning: the key in {}-{} at offset {} has no schema. Such keys are printed unchanged.\n", source.topic,
-               source.partition, fetched.record.offset);
-    if (++printed_ == 1 && plan_.codec == nullptr && has_schema_id(fetched.record.value) && isatty(STDOUT_FILENO) == 1)
-      complain("These values seem to have a schema: --schema prints them as JSON.\n");
-    write_out(plan_.output == Output::json ? json({source.topic, source.partition}, fetched.record, *decoded)
-                                           : line(fetched.record, *decoded));
+    if (!*decoded) return true;
+    if (++printed_ == 1 && !plan_.decodes && has_schema_id(as_text(record.value.bytes)) && isatty(STDOUT_FILENO) == 1)
+      complain("These values seem to have a schema: --schema prints them as JSON, and --decode with readable dates.\n");
+    write_out(plan_.output == Output::json ? json({source.topic, source.partition}, record, **decoded)
+                                           : line(record, **decoded));
     return true;
-  }
-  bool prints_keys() const { return plan_.separator || plan_.output == Output::json; }
-  Outcome<Decoded> decode(const records::Record& record) const {
-    if (plan_.codec == nullptr) return Decoded{};
-    auto value = decode_part(*plan_.codec, RecordCodec::Part::value, record);
-    if (!value) return std::unexpected(value.error());
-    if (!prints_keys()) return Decoded{{}, std::move(*value)};
-    auto key = decode_part(*plan_.codec, RecordCodec::Part::key, record);
-    if (!key) return std::unexpected(key.error());
-    return Decoded{std::move(*key), std::move(*value)};
   }
   static std::string bare(const records::Nullable& data, const std::optional<std::string>& decoded) {
     return decoded ? *decoded : data.present ? text_of(data.bytes) : "null";
@@ -321,12 +296,11 @@ class Reader final : private client::RecordSink {
   Session* session_;
   client::Cluster* cluster_;
   Plan plan_;
+  std::int64_t read_ = 0;
   std::int64_t printed_ = 0;
   std::map<client::GroupPartition, Unfinished> unfinished_;  // with --end
   std::vector<std::string> left_out_;
   bool has_missed_records_ = false;
-  bool has_warned_of_no_schema_ = false;
-  bool has_warned_of_bare_key_ = false;
   Instant next_lookup_;
   Instant next_group_check_;
   Offset source_end_ = INT64_MAX;
@@ -387,16 +361,28 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   return plan;
 }
 
-Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
+bool needs_output_codec(const Arguments& arguments) {
+  return arguments.has("--schema") || arguments.has("--decode") || arguments.has("--find");
+}
+
+Outcome<std::unique_ptr<OutputCodec>> output_codec_for(const Arguments& arguments, OpenCodec<OutputCodec> open_codec) {
+  if (arguments.text("--find") == "") return terse("--find is empty: it takes the text to search for");
+  if (needs_output_codec(arguments)) return open_codec(arguments);
+  if (arguments.has("--registry")) return terse("--registry needs --schema, --decode or --find");
+  return nullptr;
+}
+
+Outcome<int> work(const Arguments& arguments, OpenCodec<OutputCodec> open_codec) {
   if (const auto count = arguments.long_integer("--count"); count && *count < 0)
     return terse(fmt::format("--count/-c takes the number of records to read, not {}", *count));
-  const auto codec = codec_for(arguments, open_codec);
+  const auto codec = output_codec_for(arguments, open_codec);
   if (!codec) return std::unexpected(codec.error());
   Outcome<Target> target = open_target(arguments);
   if (!target) return std::unexpected(target.error());
   Outcome<Plan> plan = read_plan(arguments, *target);
   if (!plan) return std::unexpected(plan.error());
   plan->codec = codec->get();
+  plan->decodes = arguments.has("--schema") || arguments.has("--decode");
   Session& session = *target->session;
   Interruption interruption(session.reactor());
   Reader reader(session, std::move(*plan));
@@ -410,10 +396,10 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec) {
 
 int run_consume(std::span<const std::string> words) { return run_consume_with(words, nullptr); }
 
-int run_consume_with(std::span<const std::string> words, OpenCodec open_codec) {
+int run_consume_with(std::span<const std::string> words, OpenCodec<OutputCodec> open_codec) {
   const auto arguments = Arguments::read(program_rule, words);
   if (!arguments) return tell_person(program_rule, arguments.error());
-  if (arguments->has("--schema") && open_codec == nullptr) return program::exec_services("consume", words);
+  if (needs_output_codec(*arguments) && open_codec == nullptr) return program::exec_services("consume", words);
   const Outcome<int> status = work(*arguments, open_codec);
   return status ? *status : tell_person(status.error());
 }

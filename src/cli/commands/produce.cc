@@ -5,9 +5,11 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/cli.h"
-#include "cli/commands/key_separator.h"
+#include "cli/commands/input_lines.h"
 #include "cli/commands/record_codec.h"
+#include "cli/commands/schema_notice.h"
 #include "cli/commands/segment_messages.h"
+#include "cli/record_io/input_text.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
@@ -27,6 +29,13 @@ namespace {
 
 constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to write to."},
+    ArgumentRule{
+        "--input", "", Takes::text, Need::none,
+        "What a line is: text, a value in UTF-8 or UTF-16; json, a whole record as `consume --json` prints it; "
+        "or bytes, a value that is never converted (default: text)."},
+    ArgumentRule{"--ignore", "", Takes::text, Need::none,
+                 "With --input json: partition places the records by their keys, and timestamp gives them the current "
+                 "time. May be repeated."},
     ArgumentRule{"--keys", "-k", Takes::text, Need::none,
                  "Separator between key and value, such as ':' in 'key:value'; '\\t' is a tab."},
     ArgumentRule{"--header", "-H", Takes::text, Need::none,
@@ -56,41 +65,51 @@ constexpr ProgramRule program_rule{"highwater produce",
                                    {}};
 
 constexpr std::size_t line_bytes_max = 256 << 20;
-constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
 constexpr Duration making_max = Duration::from_seconds(10);  // of a topic
 
-struct LineFormat {
-  std::optional<std::string> separator;
-  bool has_tombstones = false;
-  std::vector<client::MessageHeader> headers = {};
-};
+class Placement {
+ public:
+  // `chosen` is that of --partition.
+  Placement(std::string topic, std::int32_t partitions, std::optional<std::int32_t> chosen,
+            std::optional<admin::KeyPlacement> keys)
+      : topic_(std::move(topic)), partitions_(partitions), chosen_(chosen), keys_(std::move(keys)) {}
 
-Outcome<LineFormat> read_line_format(const Arguments& arguments) {
-  LineFormat format{arguments.text("--keys").transform(unescape_separator), arguments.has("--tombstones")};
-  if (format.separator == "") return terse("--keys/-k is empty: it takes the text between key and value, such as ':'");
-  if (format.has_tombstones && !format.separator) return terse("--tombstones needs --keys: a tombstone deletes a key");
-  for (const std::string& header : arguments.values("--header")) {
-    const auto pair = split_setting(header);
-    if (!pair) return terse(fmt::format("A header must be NAME=VALUE, not '{}'.", shown(header)));
-    format.headers.push_back({pair->first, pair->second});
+  Outcome<std::int32_t> partition_of(const InputRecord& record) {
+    if (chosen_) return *chosen_;
+    if (record.partition) return keep(*record.partition);
+    if (!keys_ || !record.message.key) return client::any_partition;
+    if (!std::exchange(has_warned_, true) && !keys_->warning().empty()) complain("{}\n", keys_->warning());
+    return keys_->partition_of(*record.message.key).value_or(client::any_partition);
   }
-  return format;
-}
 
-struct Placement {
-  std::int32_t partition = client::any_partition;  // of --partition
-  std::optional<admin::KeyPlacement> keys = {};
-
-  std::int32_t partition_of(const client::Message& message) const {
-    return keys && message.key ? keys->partition_of(*message.key).value_or(partition) : partition;
+ private:
+  Outcome<std::int32_t> keep(std::int32_t partition) {
+    if (partition < partitions_) return partition;
+    // The records before it have kept their partitions, so placing this one by its key could separate equal keys.
+    if (partitions_ > 1)
+      return terse(
+          fmt::format("topic '{}' has no partition {}. Add partitions, or place the records by their keys with "
+                      "--ignore partition.",
+                      shown(topic_), partition));
+    if (!std::exchange(has_warned_, true))
+      complain("Warning: topic '{}' has one partition, which gets the records of all partitions.\n", shown(topic_));
+    return 0;
   }
+
+  std::string topic_;
+  std::int32_t partitions_;
+  std::optional<std::int32_t> chosen_;
+  std::optional<admin::KeyPlacement> keys_;
+  bool has_warned_ = false;
 };
 
 class Writer final : private Outbox::Listener {
  public:
-  Writer(Session& session, std::string topic, LineFormat format, const ProducerSettings& settings, RecordCodec* codec)
-      : format_(std::move(format)),
-        codec_(codec),
+  Writer(Session& session, std::string topic, const ProducerSettings& settings, InputLines reader, Placement placement,
+         SchemaNotice notice)
+      : reader_(std::move(reader)),
+        placement_(std::move(placement)),
+        notice_(std::move(notice)),
         uncommitted_(!settings.transactions.id.empty()),
         input_(session.reactor()),
         progress_(session.reactor(), "written", STDIN_FILENO),
@@ -98,33 +117,30 @@ class Writer final : private Outbox::Listener {
 
   // With a transactional.id the whole input is one transaction.
   // `segment` replaces the standard input unless it is null.
-  io::Task<bool> run(SegmentMessages* segment, const Placement& placement) {
+  io::Task<bool> run(SegmentMessages* segment) {
     const Outcome<void> begun = co_await outbox_.need_transaction();
     if (!begun) refusal_ = begun.error();
     while (segment != nullptr && !refusal_) {
       std::optional<client::Message> message = segment->next();
       if (!message) break;
-      const std::int32_t partition = placement.partition_of(*message);
-      co_await outbox_.send(std::move(*message), partition);
+      InputRecord record{std::move(*message)};
+      const std::int32_t partition = placement_.partition_of(record).value_or(client::any_partition);
+      co_await outbox_.send(std::move(record.message), partition);
       progress_.tell(written_);
     }
     for (bool ended = segment != nullptr; !ended && !refusal_;) {
       const std::string chunk = co_await input_.next();
       ended = chunk.empty();
+      add_input(chunk);
       if (ended) lines_.end();
-      lines_.add(chunk);
       std::string line;
       while (!refusal_ && lines_.next(line)) {
-        if (++line_number_ == 1 && line.starts_with(utf8_mark)) line.erase(0, utf8_mark.size());
-        if (format_.has_tombstones && !line.contains(*format_.separator)) {
-          refusal_ =
-              terse(fmt::format("Line {} has no '{}' after its key.", line_number_, shown(*format_.separator))).error();
-          break;
-        }
-        std::optional<client::Message> message = codec_ == nullptr ? message_of(line) : encode(line);
-        if (!message) continue;
-        const std::int32_t partition = placement.partition_of(*message);
-        co_await outbox_.send(std::move(*message), partition);
+        Outcome<std::optional<InputRecord>> read = read_placed(std::exchange(line, {}));
+        if (!read) refusal_ = read.error();
+        if (!read || !*read) continue;
+        InputRecord& record = **read;
+        const auto zero = record.timestamp ? Outbox::ZeroTime::kept : Outbox::ZeroTime::now;
+        co_await outbox_.send(std::move(record.message), record.partition.value_or(client::any_partition), zero);
       }
       progress_.tell(written_);
       if (lines_.waiting() > line_bytes_max) refusal_ = terse("A line is longer than 256 MiB.").error();
@@ -150,45 +166,28 @@ class Writer final : private Outbox::Listener {
   const std::optional<Refusal>& refusal() const { return refusal_; }
 
  private:
-  client::Message message_of(const std::string& line) {
-    client::Message message;
-    message.headers = format_.headers;
-    const std::size_t end = format_.separator ? line.find(*format_.separator) : std::string::npos;
-    if (end == std::string::npos) {
-      if (format_.separator && !std::exchange(has_warned_of_separator_, true))
-        complain("Warning: line {} has no '{}'. Such lines are written without a key.\n", line_number_,
-                 shown(*format_.separator));
-      message.value = line;
-    } else {
-      message.key = line.substr(0, end);
-      message.value = line.substr(end + format_.separator->size());
-      if (format_.has_tombstones && message.value->empty()) message.value.reset();
-    }
-    return message;
-  }
-  // Returns nothing for a blank line, and after setting refusal_.
-  std::optional<client::Message> encode(const std::string& line) {
-    if (line_number_ == 1 && (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF"))) {
-      refusal_ = terse("The input is UTF-16: save it as UTF-8.").error();
-      return std::nullopt;
-    }
-    if (line.find_first_not_of(" \t") == std::string::npos) return std::nullopt;
-    client::Message message = message_of(line);
-    if (!encode_part(RecordCodec::Part::key, message.key) || !encode_part(RecordCodec::Part::value, message.value))
-      return std::nullopt;
-    return message;
-  }
-  bool encode_part(RecordCodec::Part part, std::optional<std::string>& text) {
-    if (!text) return true;
-    auto bytes = codec_->encode(part, *text);
-    if (bytes) {
-      text = std::move(*bytes);
-    } else {
-      refusal_ = terse(fmt::format("Line {}{}: {}", line_number_, part == RecordCodec::Part::key ? ", key" : "",
-                                   bytes.error().text))
+  void add_input(std::string_view chunk) {
+    if (reader_.format().kind == LineFormat::Kind::bytes) return lines_.add(chunk);
+    const bool was_utf16 = text_.is_utf16();
+    const Result<std::string> text = text_.convert(chunk);
+    if (!text) {
+      refusal_ = terse(fmt::format("The input cannot be read after line {}: {}. If it is binary, add --input bytes.",
+                                   reader_.number(), text.error().text))
                      .error();
+      return;
     }
-    return bytes.has_value();
+    if (!was_utf16 && text_.is_utf16()) complain("The input is UTF-16, and is written as UTF-8.\n");
+    lines_.add(*text);
+  }
+  Outcome<std::optional<InputRecord>> read_placed(std::string line) {
+    HW_ASSIGN(std::optional<InputRecord> record, reader_.read(std::move(line)));
+    if (!record) return std::nullopt;
+    const Outcome<std::int32_t> partition = placement_.partition_of(*record);
+    if (!partition) return terse(fmt::format("Line {}: {}", reader_.number(), partition.error().text));
+    record->partition = *partition;
+    record->message.timestamp = record->timestamp.value_or(0);
+    notice_.check(record->message);
+    return record;
   }
   void ended(const Outbox::Sent& /*sent*/, const Outcome<Offset>& offset) override {
     if (offset) {
@@ -198,12 +197,12 @@ class Writer final : private Outbox::Listener {
     }
   }
 
-  LineFormat format_;
-  bool has_warned_of_separator_ = false;
-  RecordCodec* codec_;  // null without --schema
-  std::uint64_t line_number_ = 0;
+  InputLines reader_;
+  Placement placement_;
+  SchemaNotice notice_;
   bool uncommitted_;
   StandardInput input_;
+  InputText text_;
   LineSplitter lines_;
   Progress progress_;
   std::uint64_t written_ = 0;
@@ -239,33 +238,40 @@ Outcome<void> find_topic(Session& session, const std::string& topic) {
   return reach_leaders(session, topic);
 }
 
-Outcome<std::int32_t> partition_of(const Arguments& arguments, Session& session, const std::string& topic) {
-  const std::optional<std::int32_t> partition = arguments.integer("--partition");
-  if (!partition) return client::any_partition;
-  const Outcome<Catalog> catalog = ask_catalog(session, {topic});
-  if (!catalog) return std::unexpected(catalog.error());
-  const auto facts = catalog->topics.find(topic);
-  if (facts == catalog->topics.end() || !facts->second.leaders.contains(*partition))
-    return terse(fmt::format("Topic '{}' has no partition {}", shown(topic), *partition));
-  return *partition;
-}
-
 // Keys go where the topic's other producers put them, unless the user has chosen a partition or a partitioner.
 Outcome<Placement> find_placement(const Arguments& arguments, const Target& target, const std::string& topic) {
   Session& session = *target.session;
-  HW_ASSIGN(const std::int32_t partition, partition_of(arguments, session, topic));
-  const bool is_chosen = arguments.has("--partition") || target.properties.contains("partitioner.class") ||
+  const std::optional<std::int32_t> partition = arguments.integer("--partition");
+  const bool is_json = arguments.text("--input") == "json";
+  std::int32_t partitions = 0;
+  if (partition || is_json) {
+    HW_ASSIGN(const Catalog catalog, ask_catalog(session, {topic}));
+    if (const auto facts = catalog.topics.find(topic); facts != catalog.topics.end())
+      partitions = static_cast<std::int32_t>(facts->second.leaders.size());
+    if (const std::int32_t index = partition.value_or(0); index < 0 || index >= partitions)
+      return terse(fmt::format("Topic '{}' has no partition {}", shown(topic), index));
+  }
+  const bool is_chosen = partition || target.properties.contains("partitioner.class") ||
                          target.properties.contains("partitioner.ignore.keys");
-  if (is_chosen || (!arguments.has("--keys") && !arguments.has("--segment"))) return Placement{partition};
-  Placement placement{partition, session.wait(admin::sample_key_placement(session.admin(), topic))};
-  if (const std::string_view warning = placement.keys->warning(); !warning.empty()) complain("{}\n", warning);
-  return placement;
+  if (is_chosen || (!is_json && !arguments.has("--keys") && !arguments.has("--segment")))
+    return Placement(topic, partitions, partition, std::nullopt);
+  return Placement(topic, partitions, partition, session.wait(admin::sample_key_placement(session.admin(), topic)));
 }
 
-Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessages* segment) {
+bool needs_input_codec(const Arguments& arguments) {
+  return arguments.has("--schema") || arguments.text("--input") == "json";
+}
+
+Outcome<std::unique_ptr<InputCodec>> input_codec_for(const Arguments& arguments, OpenCodec<InputCodec> open_codec) {
+  for (const std::string_view option : {"--schema-version", "--message"})
+    if (arguments.has(option) && !arguments.has("--schema")) return terse(fmt::format("{} needs --schema", option));
+  if (!needs_input_codec(arguments)) return nullptr;
+  return open_codec(arguments);
+}
+
+Outcome<int> work(const Arguments& arguments, OpenCodec<InputCodec> open_codec, SegmentMessages* segment) {
   HW_ASSIGN(LineFormat format, read_line_format(arguments));
-  const auto codec = codec_for(arguments, open_codec);
-  if (!codec) return std::unexpected(codec.error());
+  HW_ASSIGN(const std::unique_ptr<InputCodec> codec, input_codec_for(arguments, open_codec));
   const Outcome<Target> target = open_target(arguments, MissingTopics::made);
   if (!target) return std::unexpected(target.error());
   const Outcome<ProducerSettings> settings = read_producer_settings(target->properties);
@@ -273,14 +279,20 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
   const std::string topic = *arguments.text("topic");
   if (api::is_internal_topic(topic))
     return terse(fmt::format("'{}' is an internal topic: only brokers write to it", topic));
+  const bool is_plain_on_purpose = format.kind == LineFormat::Kind::text || format.kind == LineFormat::Kind::bytes;
+  SchemaNotice notice;
+  if (!arguments.has("--schema") && (!is_plain_on_purpose || arguments.has("--registry"))) {
+    HW_ASSIGN(notice, SchemaNotice::open(arguments, target->servers));
+  }
   if (const Outcome<void> found = find_topic(*target->session, topic); !found) return std::unexpected(found.error());
-  HW_ASSIGN(const Placement placement, find_placement(arguments, *target, topic));
+  HW_ASSIGN(Placement placement, find_placement(arguments, *target, topic));
   if (segment == nullptr && isatty(STDIN_FILENO) == 1)
     complain("Each line becomes a record of '{}'; press ^D to finish.\n", shown(topic));
   Session& session = *target->session;
   Interruption interruption(session.reactor());
-  Writer writer(session, topic, std::move(format), *settings, codec->get());
-  const bool done = session.wait_unless_stopped(writer.run(segment, placement)).has_value();
+  Writer writer(session, topic, *settings, InputLines(std::move(format), codec.get()), std::move(placement),
+                std::move(notice));
+  const bool done = session.wait_unless_stopped(writer.run(segment)).has_value();
   if (!done) session.wait(writer.finish());
   if (target->output == Output::json)
     write_out(json_line({{"topic", topic}, {"written", writer.written()}}) + '\n');
@@ -297,6 +309,8 @@ Outcome<int> work(const Arguments& arguments, OpenCodec open_codec, SegmentMessa
 Outcome<int> work_from_segment(const Arguments& arguments, const std::string& path) {
   if (arguments.has("--keys") || arguments.has("--schema") || arguments.has("--header"))
     return terse("--segment writes records unchanged, and cannot be combined with --keys, --header and --schema");
+  if (arguments.has("--input") || arguments.has("--registry"))
+    return terse("--segment replaces the standard input, and cannot be combined with --input and --registry");
   const Outcome<MappedFile> file = MappedFile::open(path);
   if (!file) return terse(fmt::format("Cannot read '{}'", shown(path)));
   Outcome<SegmentMessages> segment = SegmentMessages::open(file->bytes());
@@ -310,10 +324,10 @@ Outcome<int> work_from_segment(const Arguments& arguments, const std::string& pa
 
 int run_produce(std::span<const std::string> words) { return run_produce_with(words, nullptr); }
 
-int run_produce_with(std::span<const std::string> words, OpenCodec open_codec) {
+int run_produce_with(std::span<const std::string> words, OpenCodec<InputCodec> open_codec) {
   const auto arguments = Arguments::read(program_rule, words);
   if (!arguments) return tell_person(program_rule, arguments.error());
-  if (arguments->has("--schema") && open_codec == nullptr) return program::exec_services("produce", words);
+  if (needs_input_codec(*arguments) && open_codec == nullptr) return program::exec_services("produce", words);
   const std::optional<std::string> segment = arguments->text("--segment");
   const Outcome<int> status = segment ? work_from_segment(*arguments, *segment) : work(*arguments, open_codec, nullptr);
   return status ? *status : tell_person(status.error());

@@ -63,7 +63,7 @@ io::Task<Outcome<void>> Outbox::find_topic() {
       fmt::format("Topic {} not present in metadata after {} ms.", topic_, producer_.options().block_max.ms()));
 }
 
-io::Task<void> Outbox::send(client::Message message, std::int32_t partition) {
+io::Task<void> Outbox::send(client::Message message, std::int32_t partition, ZeroTime zero) {
   const std::size_t bytes = client::serialized_size(message);
   tell_ready();
   while (!waiting_.empty() && (waiting_.size() >= waiting_max || !producer_.has_memory(bytes))) co_await tell_oldest();
@@ -80,7 +80,7 @@ io::Task<void> Outbox::send(client::Message message, std::int32_t partition) {
   }
   message.topic = topic_;
   message.partition = partition;
-  if (message.timestamp == 0) message.timestamp = cluster_->reactor().wall_now().ms;
+  if (message.timestamp == 0 && zero == ZeroTime::now) message.timestamp = cluster_->reactor().wall_now().ms;
   io::Future<client::DeliveryReport> report = producer_.send(message);
   // A refused message is reported at once, as in Java.
   if (report.is_ready()) {

@@ -35,8 +35,11 @@ class Outbox {
 
   Outbox(Session& session, std::string topic, const ProducerSettings& settings, Listener& listener);
 
+  // What a message's timestamp of 0 means.
+  enum class ZeroTime : std::uint8_t { now, kept };
   // Waits for the topic and for memory. By default the producer chooses the partition.
-  io::Task<void> send(client::Message message, std::int32_t partition = client::any_partition);
+  io::Task<void> send(client::Message message, std::int32_t partition = client::any_partition,
+                      ZeroTime zero = ZeroTime::now);
   // Until every message had its end told.
   io::Task<void> drain();
   std::size_t waiting() const { return waiting_.size(); }

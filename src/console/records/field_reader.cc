@@ -132,7 +132,8 @@ FieldReader::Document FieldReader::plan_document(Root root) const {
   return document;
 }
 
-std::span<const Value> FieldReader::read(const kafka::Received& record, RecordDecoder& decoder, std::string& problem) {
+std::span<const Value> FieldReader::read(const kafka::Received& record, decoding::RecordDecoder& decoder,
+                                         std::string& problem) {
   Value headers;
   for (std::size_t i = 0; i < paths_.size(); ++i) {
     const Root root = paths_[i].root;
@@ -149,11 +150,11 @@ std::span<const Value> FieldReader::read(const kafka::Received& record, RecordDe
   return values_;
 }
 
-void FieldReader::read_document(Root root, const kafka::Received& record, RecordDecoder& decoder,
+void FieldReader::read_document(Root root, const kafka::Received& record, decoding::RecordDecoder& decoder,
                                 std::string& problem) {
   const Document& document = documents_[std::to_underlying(root)];
   const auto part = root == Root::key ? serde::RecordPart::key : serde::RecordPart::value;
-  const OptionalField field = document.is_named ? decoder.decode(record, part) : std::nullopt;
+  const decoding::OptionalField field = document.is_named ? decoder.decode(record, part) : std::nullopt;
   if (!field) return;
   Value content;
   bool is_projected = true;
@@ -177,7 +178,7 @@ void FieldReader::read_document(Root root, const kafka::Received& record, Record
     if (paths_[i].root != root) continue;
     const std::span<const Value> steps = paths_[i].steps;
     if (steps.empty()) {
-      texts_[i] = whole_field(*field, bytes_of(record, part).value_or(""), decoder.format(part));
+      texts_[i] = whole_field(*field, decoding::bytes_of(record, part).value_or(""), decoder.format(part));
     } else {
       texts_[i] = is_projected ? follow_projected(content, document.members, steps) : follow(content, steps);
     }
@@ -186,7 +187,8 @@ void FieldReader::read_document(Root root, const kafka::Received& record, Record
 }
 
 // The text that the page shows. A decoded number or string is that value, and bytes are digits only on request.
-Value FieldReader::whole_field(const FieldText& field, std::string_view bytes, std::string_view wanted_format) const {
+Value FieldReader::whole_field(const decoding::FieldText& field, std::string_view bytes,
+                               std::string_view wanted_format) const {
   if (field.format == "hex" && wanted_format != "hex") return string_or_bytes(bytes);
   if (field.format == "text" || field.format == "hex" || field.text.starts_with('{') || field.text.starts_with('['))
     return Value::string(field.text);

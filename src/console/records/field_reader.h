@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "console/records/record_text.h"
 #include "sql/syntax/expression.h"
+#include "toolkit/records/record_text.h"
 
 namespace highwater::console {
 
@@ -40,7 +40,8 @@ class FieldReader {
 
   // One value for each path, valid until the next call. What the record lacks is null. Sets `problem` if a key or value
   // cannot be decoded.
-  std::span<const serde::Value> read(const kafka::Received& record, RecordDecoder& decoder, std::string& problem);
+  std::span<const serde::Value> read(const kafka::Received& record, decoding::RecordDecoder& decoder,
+                                     std::string& problem);
   // The values of the last read(), with dates and times as the text that the page shows.
   std::span<const serde::Value> texts() const { return texts_; }
 
@@ -53,8 +54,10 @@ class FieldReader {
   };
 
   Document plan_document(FieldPath::Root root) const;
-  void read_document(FieldPath::Root root, const kafka::Received& record, RecordDecoder& decoder, std::string& problem);
-  serde::Value whole_field(const FieldText& field, std::string_view bytes, std::string_view wanted_format) const;
+  void read_document(FieldPath::Root root, const kafka::Received& record, decoding::RecordDecoder& decoder,
+                     std::string& problem);
+  serde::Value whole_field(const decoding::FieldText& field, std::string_view bytes,
+                           std::string_view wanted_format) const;
 
   std::vector<FieldPath> paths_;
   std::vector<serde::Value> values_;  // by path

@@ -20,12 +20,12 @@ std::optional<FieldPath> column_path(const Json& names) {
   return path;
 }
 
-OptionalField cell_of(const serde::Value& value) {
+decoding::OptionalField cell_of(const serde::Value& value) {
   if (value.is_null()) return std::nullopt;
-  if (value.type() == serde::Type::bytes) return text_or_hex(value.as_string());
+  if (value.type() == serde::Type::bytes) return decoding::text_or_hex(value.as_string());
   std::string text = value.type() == serde::Type::string ? std::string(value.as_string()) : serde::to_json(value);
   const std::size_t bytes = text.size();
-  return FieldText{"text", std::move(text), bytes};
+  return decoding::FieldText{"text", std::move(text), bytes};
 }
 
 }  // namespace
@@ -48,8 +48,9 @@ Result<RecordColumns> RecordColumns::parse(std::string_view paths) {
   return columns;
 }
 
-std::vector<OptionalField> RecordColumns::cells(const kafka::Received& record, RecordDecoder& decoder) {
-  std::vector<OptionalField> cells;
+std::vector<decoding::OptionalField> RecordColumns::cells(const kafka::Received& record,
+                                                          decoding::RecordDecoder& decoder) {
+  std::vector<decoding::OptionalField> cells;
   if (!reader_) return cells;
   std::string problem;  // the list shows such a record's value instead
   reader_->read(record, decoder, problem);

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "console/records/field_reader.h"
-#include "console/records/record_text.h"
+#include "toolkit/records/record_text.h"
 
 namespace highwater::console {
 
@@ -21,7 +21,7 @@ class RecordColumns {
   static Result<RecordColumns> parse(std::string_view paths);
 
   // One for each column. Nothing stands for null, and for a field that the record lacks.
-  std::vector<OptionalField> cells(const kafka::Received& record, RecordDecoder& decoder);
+  std::vector<decoding::OptionalField> cells(const kafka::Received& record, decoding::RecordDecoder& decoder);
 
  private:
   std::optional<FieldReader> reader_;

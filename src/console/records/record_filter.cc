@@ -13,11 +13,6 @@
 namespace highwater::console {
 namespace {
 
-void assign_lower_case(std::string& out, std::string_view text) {
-  out.assign(text);
-  for (char& c : out) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
-}
-
 // Splits a condition into the operands of its logical operators, and rejects what is wrong for any record.
 struct ConditionParts {
   sql::SqlResult<void> add_operands(const sql::ExprPtr& expr) {
@@ -78,7 +73,7 @@ struct ConditionParts {
 
 Result<RecordFilter> RecordFilter::compile(std::string_view text, std::string_view condition) {
   RecordFilter filter;
-  assign_lower_case(filter.text_, text);
+  filter.search_ = decoding::TextSearch(text);
   if (condition.find_first_not_of(" \t\r\n") == std::string_view::npos) return filter;
   if (condition.size() > condition_bytes_max)
     return failure(fmt::format("A condition may have at most {} bytes.", condition_bytes_max));
@@ -93,11 +88,11 @@ Result<RecordFilter> RecordFilter::compile(std::string_view text, std::string_vi
   return filter;
 }
 
-bool RecordFilter::matches(const kafka::Received& record, RecordDecoder& decoder) {
-  return (text_.empty() || contains_text(record, decoder)) && (!logic_ || satisfies_condition(record, decoder));
+bool RecordFilter::matches(const kafka::Received& record, decoding::RecordDecoder& decoder) {
+  return search_.matches(record, decoder) && (!logic_ || satisfies_condition(record, decoder));
 }
 
-bool RecordFilter::satisfies_condition(const kafka::Received& record, RecordDecoder& decoder) {
+bool RecordFilter::satisfies_condition(const kafka::Received& record, decoding::RecordDecoder& decoder) {
   ++evaluated_;
   std::string problem;
   const auto values = reader_->read(record, decoder, problem);
@@ -109,19 +104,6 @@ bool RecordFilter::satisfies_condition(const kafka::Received& record, RecordDeco
   if (!problem.empty() && unevaluated_++ == 0)
     first_problem_ = fmt::format("Partition {}, offset {}: {}", record.partition, record.offset, problem);
   return false;
-}
-
-bool RecordFilter::contains_text(const kafka::Received& record, RecordDecoder& decoder) {
-  const auto has = [this](std::string_view bytes) {
-    assign_lower_case(lowered_, bytes);
-    return lowered_.contains(text_);
-  };
-  const auto shows = [&](const OptionalField& field) { return field && field->format != "text" && has(field->text); };
-  for (const auto part : {serde::RecordPart::value, serde::RecordPart::key})
-    if (has(bytes_of(record, part).value_or("")) || shows(decoder.decode(record, part))) return true;
-  return std::ranges::any_of(record.headers, [&](const kafka::Header& header) {
-    return has(header.key) || has(header.value.value_or("")) || shows(header.value.transform(text_or_hex));
-  });
 }
 
 Json RecordFilter::report() const {

@@ -12,8 +12,9 @@
 
 #include "common/foundation/json/json.h"
 #include "console/records/field_reader.h"
-#include "console/records/record_text.h"
 #include "console/records/untyped_condition.h"
+#include "toolkit/records/record_text.h"
+#include "toolkit/records/text_search.h"
 
 namespace highwater::console {
 
@@ -22,12 +23,11 @@ inline constexpr std::size_t condition_fields_max = 100;
 
 class RecordFilter {
  public:
-  // Either may be empty. The text is searched in the bytes of key, value and headers, and in what they decode to,
-  // ignoring the case of ASCII letters.
+  // Either may be empty. The text is that of a TextSearch.
   static Result<RecordFilter> compile(std::string_view text, std::string_view condition);
 
-  bool empty() const { return text_.empty() && !logic_; }
-  bool matches(const kafka::Received& record, RecordDecoder& decoder);
+  bool empty() const { return search_.empty() && !logic_; }
+  bool matches(const kafka::Received& record, decoding::RecordDecoder& decoder);
 
   // What may explain a missing match, for all records so far. `unevaluated` counts those that were left out while the
   // condition failed on them, `problem` is the first cause, and `absent` has the fields that were null in every record.
@@ -40,11 +40,9 @@ class RecordFilter {
     bool was_seen = false;
   };
 
-  bool satisfies_condition(const kafka::Received& record, RecordDecoder& decoder);
-  bool contains_text(const kafka::Received& record, RecordDecoder& decoder);
+  bool satisfies_condition(const kafka::Received& record, decoding::RecordDecoder& decoder);
 
-  std::string text_;  // in lower case
-  std::string lowered_;
+  decoding::TextSearch search_;
   // The operands of AND, OR and NOT are bound separately, so that a field of the wrong type fails only its own.
   sql::BoundExpr logic_;
   std::vector<UntypedCondition> operands_;

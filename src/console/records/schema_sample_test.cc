@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 #include <fmt/core.h>
 
-#include "console/records/record_text.h"
+#include "toolkit/records/record_text.h"
 
 namespace highwater::console {
 namespace {
@@ -12,7 +12,7 @@ namespace {
 Json accepted_sample(serde::Format format, std::string_view text) {
   const serde::ParsedSchemaPtr schema = serde::ParsedSchema::parse(format, text).value();
   const std::string sample = sample_of(*schema, 1'709'294'400'000);
-  const auto bytes = encode_by_schema({.id = 1, .schema = schema}, sample);
+  const auto bytes = decoding::encode_by_schema({.id = 1, .schema = schema}, sample);
   INFO(sample, " ", bytes ? "" : bytes.error().text);
   REQUIRE(bytes.has_value());
   return Json::parse(sample).value();

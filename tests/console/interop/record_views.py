@@ -91,6 +91,36 @@ class RecordViews(BrowserTest):
         self.main.get_by_role("searchbox").fill("disk full")
         expect(self.rows).to_have_count(1)
 
+    def test_escaped_json_is_found_and_shown_as_text(self) -> None:
+        self.create("cities", [{"value": json.dumps({"city": city})} for city in ("Köln", "Bonn")])
+        self.page.goto("/topics/cities")
+        expect(self.rows).to_have_count(2)
+        self.main.get_by_role("searchbox").fill("Köln")
+        expect(self.rows).to_have_count(1)
+        self.row('{"city": "Köln"}').click()
+        expect(self.dialog).to_contain_text('"city": "Köln"')
+        self.shot("records-unescaped")
+        self.click("Show escapes")
+        expect(self.dialog).to_contain_text(r'"city": "K\u00f6ln"')
+
+    def test_the_listed_records_are_sorted_by_a_column(self) -> None:
+        totals = {"a": 2**53 + 1, "b": -5, "c": 1.5, "d": None, "e": 1.25, "f": 2**53, "g": "none", "h": 10}
+        self.create("totals", [{"key": key, "value": {"total": total}} for key, total in totals.items()])
+        self.page.goto('/topics/totals?columns=[["value","total"]]')
+        keys = self.main.locator("td.key")
+        for title, order in ("total", "bechfagd"), ("total", "gafhcebd"), ("total", "hgfedcba"), ("Key", "abcdefgh"), ("Size", "hbcedgfa"):
+            self.main.get_by_role("columnheader").get_by_text(title, exact=True).click()
+            expect(keys).to_have_text(list(order))
+        self.page.reload()
+        expect(keys).to_have_text(list("hbcedgfa"))
+        expect(self.main.get_by_role("columnheader", name="Size")).to_have_attribute("aria-sort", "ascending")
+        expect(self.main).not_to_contain_text("Sorted among")
+        self.create_orders("paged", 300)
+        self.page.goto("/topics/paged")
+        self.click("Offset")
+        self.sees(re.compile(r"Sorted among the \d+ records in this list"))
+        self.shot("records-sorted")
+
     def test_produce_chooses_the_schema_and_warns_of_text(self) -> None:
         self.create("visits")
         schema = {"type": "record", "name": "Visit", "fields": [{"name": "day", "type": {"type": "int", "logicalType": "date"}}]}

@@ -37,7 +37,6 @@ class RestPage(PageTest):
         self.refused(self.tool("produce", "orders", "-s", "--message", "Order", text='{"id":1}'), 1, "needs a Protobuf schema")
         self.assertIn("one whole JSON value", self.tool("produce", "orders", "-s", text='{\n"id":1\n}').stderr)
         server = f"-b localhost:{self.node.port}"
-        self.assertIn("is UTF-16", self.shell(f"echo '{{}}' | iconv -t UTF-16 | highwater produce orders -s {server} --registry {self.urls[8081]} 2>&1 || true"))
         self.assertIn("--schema prints", self.shell(f"script -qec 'highwater consume orders -c 1 {server}' /dev/null < /dev/null | tr -cd ' -~'"))
         self.refused(self.tool("consume", "clicks"), 1, "--registry needs --schema")
         self.shell(f"printf '\\0\\0\\0\\1\\1x' | highwater produce broken -b localhost:{self.node.port}")

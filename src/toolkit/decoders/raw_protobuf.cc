@@ -1,4 +1,4 @@
-#include "console/decoders/raw_protobuf.h"
+#include "toolkit/decoders/raw_protobuf.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -13,7 +13,7 @@
 #include "serde/protobuf/stable_order.h"
 #include "serde/protobuf/wire.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 using serde::Value;
@@ -111,4 +111,4 @@ bool is_readable_text(std::string_view bytes) {
   return controls == 0 && (high_bits == 0 || is_utf8(bytes));
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

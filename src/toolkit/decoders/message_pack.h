@@ -7,7 +7,7 @@
 
 #include "common/foundation/base/result.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 // The bytes must be exactly one value, nested at most serde::max_depth deep.
 Result<std::string> message_pack_json(std::string_view bytes);
@@ -16,4 +16,4 @@ Result<std::string> message_pack_json(std::string_view bytes);
 // scalar.
 bool starts_like_message_pack(std::string_view bytes);
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

@@ -1,4 +1,4 @@
-#include "console/records/record_import.h"
+#include "toolkit/records/record_import.h"
 
 #include <fmt/format.h>
 
@@ -14,13 +14,13 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
 #include "common/foundation/json/line.h"
-#include "console/records/record_export.h"
-#include "console/records/record_text.h"
 #include "serde/plain/iso_time.h"
 #include "toolkit/framework/csv.h"
 #include "toolkit/framework/words.h"
+#include "toolkit/records/record_export.h"
+#include "toolkit/records/record_text.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 using Kind = ImportedField::Kind;
@@ -33,7 +33,7 @@ constexpr auto csv_columns =
 constexpr auto record_members = std::to_array<std::string_view>(
     {"key", "value", "headers", "timestamp", "partition", "offset", "topic", "key_encoding", "value_encoding"});
 constexpr auto field_members = std::to_array<std::string_view>(
-    {"format", "text", "bytes", "schema_id", "problem", "truncated", "base64", "text_crc32c"});
+    {"format", "text", "bytes", "schema_id", "problem", "truncated", "base64", "text_crc32c", "unescaped"});
 constexpr auto field_formats = std::to_array<std::string_view>(
     {"text", "hex", "integer", "double", "msgpack", "protobuf", "internal", "schema", "AVRO", "PROTOBUF", "JSON"});
 constexpr auto header_members =
@@ -84,6 +84,10 @@ Result<ImportedField> read_formatted_field(const Json& field, std::string_view n
   return ImportedField{Kind::bytes, std::move(*bytes)};
 }
 
+ImportedField read_plain_field(const Json& field) {
+  return {Kind::text, field.is_string() ? field.text() : field.dump(), !field.is_string()};
+}
+
 Result<OptionalImport> read_field(const Json& field, std::string_view name) {
   if (field.is_null()) return std::nullopt;
   if (field["format"].is_string() && field["text"].is_string() && unknown_member(field, field_members) == nullptr)
@@ -95,13 +99,16 @@ Result<OptionalImport> read_field(const Json& field, std::string_view name) {
         fmt::format("the {} has \"format\", so it is read as an exported field, which must have a string \"text\" and "
                     "no unknown members. To import it as JSON, write it as a string",
                     name));
-  return ImportedField{Kind::text, field.is_string() ? field.text() : field.dump()};
+  return read_plain_field(field);
 }
 
 // The key or the value of a record or a header. `highwater consume` marks binary data with NAME_encoding.
 Result<OptionalImport> read_member(const Json& object, const std::string& name) {
   const Json& encoding = object[name + "_encoding"];
-  if (encoding.is_null()) return read_field(object[name], name);
+  // A value that `consume` has decoded may have any members. Only its lines name a topic, and only an export has sizes.
+  const bool is_decoded = object[name].is_object() && object.contains("topic") && object.contains("offset") &&
+                          !object[name].contains("bytes");
+  if (encoding.is_null()) return is_decoded ? read_plain_field(object[name]) : read_field(object[name], name);
   if (encoding.text() != "base64") return failure(fmt::format(R"("{}_encoding" must be "base64")", name));
   HW_ASSIGN(std::string bytes, from_base64(object[name]));
   return ImportedField{Kind::bytes, std::move(bytes)};
@@ -152,28 +159,6 @@ Result<void> read_place(std::string_view partition, std::string_view timestamp, 
       quoted_excerpt(timestamp));
 }
 
-Result<void> read_json_record(std::string_view line, ImportedRecord& record) {
-  constexpr std::string_view other_format =
-      "If each line is a record value, import the file as lines (\"One value per line\")";
-  const auto json = parse_json_line(line, line_limits);
-  if (!json) return failure(json.error().text + ". Each line must be one JSON object");
-  if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
-  if (const Json::Member* member = unknown_member(*json, record_members))
-    return failure(
-        fmt::format("the field {} is not allowed in a record. {}", quoted_excerpt(member->key), other_format));
-  if (!json->contains("value"))
-    return failure(fmt::format("\"value\" is missing; null is a tombstone. {}", other_format));
-  const auto scalar = [&](std::string_view name) {
-    const Json& member = (*json)[name];
-    return member.is_array() || member.is_object() ? member.dump() : member.text();
-  };
-  record.has_offset = json->contains("offset");
-  HW_TRY(read_place(scalar("partition"), scalar("timestamp"), record));
-  HW_ASSIGN(record.key, read_member(*json, "key"));
-  HW_ASSIGN(record.value, read_member(*json, "value"));
-  return read_headers((*json)["headers"], record);
-}
-
 Result<void> check_text(std::string_view text) {
   if (is_utf8(text)) return {};
   return failure("the text is not UTF-8. Save the file as UTF-8");
@@ -185,7 +170,14 @@ Result<ImportedRecord*> add_record(std::vector<ImportedRecord>& records, std::si
   return &records.emplace_back(ImportedRecord{.line = line});
 }
 
+Result<ImportedRecord> read_value(std::string_view line) {
+  HW_TRY(check_text(line));
+  return ImportedRecord{.value = ImportedField{Kind::text, std::string(line)}};
+}
+
 Result<std::vector<ImportedRecord>> read_lines(std::string_view text, ImportFormat format) {
+  constexpr std::string_view other_format =
+      "If each line is a record value, import the file as lines (\"One value per line\")";
   std::vector<ImportedRecord> records;
   const char line_end = text.contains('\n') ? '\n' : '\r';
   for (std::size_t number = 1; !text.empty(); ++number) {
@@ -194,10 +186,10 @@ Result<std::vector<ImportedRecord>> read_lines(std::string_view text, ImportForm
     while (line.ends_with('\r')) line.remove_suffix(1);
     if (line.find_first_not_of(" \t") == std::string_view::npos) continue;
     HW_ASSIGN(ImportedRecord* const record, add_record(records, number));
-    auto done = check_text(line);
-    if (format == ImportFormat::lines) record->value = ImportedField{Kind::text, std::string(line)};
-    if (done && format == ImportFormat::jsonl) done = read_json_record(line, *record);
-    if (!done) return at_line(number, done.error().text);
+    auto read = format == ImportFormat::jsonl ? read_json_record(line, other_format) : read_value(line);
+    if (!read) return at_line(number, read.error().text);
+    *record = std::move(*read);
+    record->line = number;
   }
   return records;
 }
@@ -307,6 +299,32 @@ Result<std::vector<ImportedRecord>> read_csv(std::string_view file) {
 
 }  // namespace
 
+Result<ImportedRecord> read_json_record(std::string_view line, std::string_view other_format) {
+  HW_TRY(check_text(line));
+  const auto json = parse_json_line(line, line_limits);
+  if (!json) return failure(json.error().text + ". Each line must be one JSON object");
+  if (!json->is_object()) return failure(fmt::format("expected one JSON object per line. {}", other_format));
+  if (const Json::Member* member = unknown_member(*json, record_members))
+    return failure(
+        fmt::format("the field {} is not allowed in a record. {}", quoted_excerpt(member->key), other_format));
+  if (!json->contains("value"))
+    return failure(fmt::format("\"value\" is missing; null is a tombstone. {}", other_format));
+  const auto scalar = [&](std::string_view name) {
+    const Json& member = (*json)[name];
+    return member.is_array() || member.is_object() ? member.dump() : member.text();
+  };
+  ImportedRecord record{.has_offset = json->contains("offset")};
+  HW_TRY(read_place(scalar("partition"), scalar("timestamp"), record));
+  HW_ASSIGN(record.key, read_member(*json, "key"));
+  HW_ASSIGN(record.value, read_member(*json, "value"));
+  HW_TRY(read_headers((*json)["headers"], record));
+  return record;
+}
+
+bool has_time_in_seconds(const ImportedRecord& record) {
+  return !record.has_offset && record.timestamp >= 100'000'000 && record.timestamp < 100'000'000'000;
+}
+
 std::size_t import_memory_bytes(std::string_view file, ImportFormat format) {
   const auto count = [&](std::string_view marks) {
     return static_cast<std::size_t>(std::ranges::count_if(file, [&](char c) { return marks.contains(c); }));
@@ -328,4 +346,4 @@ Result<std::vector<ImportedRecord>> read_records(std::string_view file, ImportFo
   return read_lines(saved->text, format);
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

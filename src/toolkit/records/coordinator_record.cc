@@ -1,4 +1,4 @@
-#include "console/records/coordinator_record.h"
+#include "toolkit/records/coordinator_record.h"
 
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/try.h"
@@ -6,7 +6,7 @@
 #include "common/protocol/api/internal_topics.h"
 #include "toolkit/formats/record_json.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 Result<std::string> coordinator_member(std::string_view topic, std::string_view key, records::Nullable value) {
@@ -31,4 +31,4 @@ Result<std::string> coordinator_value_json(std::string_view topic, std::string_v
   return coordinator_member(topic, key, records::Nullable::of(as_bytes(value)));
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

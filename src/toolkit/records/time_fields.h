@@ -5,7 +5,7 @@
 
 #include <span>
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 // The part of a schema that describes a value. An empty one knows no time.
 class TimeFields {
@@ -22,4 +22,4 @@ class TimeFields {
   serde::Schema model_;          // of the other formats
 };
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "common/foundation/json/json.h"
-#include "console/decoders/message_pack.h"
-#include "console/decoders/raw_protobuf.h"
+#include "toolkit/decoders/message_pack.h"
+#include "toolkit/decoders/raw_protobuf.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 std::string unhex(std::string_view digits) {
@@ -90,4 +90,4 @@ TEST_CASE("random identifiers are rarely taken for MessagePack or Protobuf") {
   CHECK(mistaken < 60);
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

@@ -11,7 +11,7 @@
 
 #include "common/foundation/base/result.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 inline constexpr std::size_t import_records_max = 1'000'000;
 
@@ -26,6 +26,7 @@ struct ImportedField {
 
   Kind kind = Kind::bytes;
   std::string content;
+  bool is_nested = false;  // it was a JSON value other than a string
 };
 
 struct ImportedRecord {
@@ -38,10 +39,16 @@ struct ImportedRecord {
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
 };
 
+// One line of JSON Lines. `other_format` is the advice for a line that is no record. An error has no final period.
+Result<ImportedRecord> read_json_record(std::string_view line, std::string_view other_format);
+
+// Whether a timestamp that a person wrote is in the years 1970 to 1973 as milliseconds.
+bool has_time_in_seconds(const ImportedRecord& record);
+
 // An estimate of the memory for read_records().
 std::size_t import_memory_bytes(std::string_view file, ImportFormat format);
 
 // All records or none. An error names the line.
 Result<std::vector<ImportedRecord>> read_records(std::string_view file, ImportFormat format);
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

@@ -1,4 +1,4 @@
-// Converts keys, values and headers to text and back.
+// Converts keys, values and headers to text and back, for the console and for `consume` and `produce`.
 #pragma once
 
 #include <highwater/client.h>
@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "common/foundation/json/json.h"
-#include "console/records/time_fields.h"
+#include "toolkit/records/time_fields.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 struct FieldText {
   // text, hex, integer or double. The text is JSON for the others: msgpack, protobuf (without a schema), internal, and
@@ -38,8 +38,11 @@ struct RecordText {
   std::vector<std::pair<std::string, OptionalField>> headers;
   std::vector<OptionalField> columns = {};  // the fields that a list has asked for
 
-  // Shortens each field to about `text_bytes`, and then marks it as truncated.
+  // Shortens each field to about `text_bytes`, and then marks it as truncated. JSON that escapes visible characters
+  // also has the member "unescaped".
   Json to_json(std::size_t text_bytes = std::string::npos) const;
+  // Whole, and without that member.
+  Json to_exported_json() const;
 };
 
 // For one thread.
@@ -85,6 +88,11 @@ inline std::optional<std::string_view> bytes_of(const kafka::Received& record, s
   return part == serde::RecordPart::key ? record.key : record.value;
 }
 
+// The value of the header that names the part's schema. Empty if the record has none.
+std::string_view schema_header_of(const kafka::Received& record, serde::RecordPart part);
+// By that header, or by what looks like an id in its first bytes.
+bool names_schema(const kafka::Received& record, serde::RecordPart part);
+
 // Text if it is readable, and hex otherwise.
 FieldText text_or_hex(std::string_view bytes);
 
@@ -94,4 +102,4 @@ Result<std::string> encode_plain(std::string_view format, std::string_view text)
 serde::Result<std::string> encode_by_schema(const serde::RegisteredSchema& schema, std::string_view text,
                                             std::string_view message = {});
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

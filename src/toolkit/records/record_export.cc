@@ -1,4 +1,4 @@
-#include "console/records/record_export.h"
+#include "toolkit/records/record_export.h"
 
 #include <fmt/core.h>
 
@@ -11,7 +11,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/crc32c.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 bool needs_apostrophe(std::string_view text) {
@@ -55,7 +55,7 @@ std::string headers_cell(const kafka::Received& record, const RecordText& text, 
   }
   const std::string cell = pairs.dump();
   if (!is_exact) {
-    Json list = RecordText{.headers = text.headers}.to_json()["headers"];
+    Json list = RecordText{.headers = text.headers}.to_exported_json()["headers"];
     add_exact_header_keys(list, record);
     exact.add("headers", Json::object({{"list", list}, {"text_crc32c", text_checksum(cell)}}));
   }
@@ -73,7 +73,7 @@ std::string csv_cell(std::string_view text) {
 }
 
 std::string export_json_line(const kafka::Received& record, const RecordText& text) {
-  Json json = text.to_json();
+  Json json = text.to_exported_json();
   const auto complete = [&](std::string_view name, const OptionalField& field, std::optional<std::string_view> bytes) {
     if (field && bytes && field->format != "text" && field->format != "hex")
       add_exact_bytes(*json.find(name), *bytes, field->text);
@@ -93,4 +93,4 @@ std::string export_csv_line(const kafka::Received& record, const RecordText& tex
                      exact.size() == 0 ? "" : csv_cell(exact.dump()));
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

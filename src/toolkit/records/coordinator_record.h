@@ -7,10 +7,10 @@
 
 #include "common/foundation/base/result.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 // Both require api::is_internal_topic(). The key names the type of the value.
 Result<std::string> coordinator_key_json(std::string_view topic, std::string_view key);
 Result<std::string> coordinator_value_json(std::string_view topic, std::string_view key, std::string_view value);
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

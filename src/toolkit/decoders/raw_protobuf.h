@@ -8,7 +8,7 @@
 
 #include "common/foundation/base/result.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 // Skips Confluent's prefix, if there is one. A message may have up to 1,000,000 fields.
 Result<std::string> raw_protobuf_json(std::string_view bytes);
@@ -19,4 +19,4 @@ bool looks_like_protobuf(std::string_view bytes);
 // UTF-8 without control characters other than tabs and line ends.
 bool is_readable_text(std::string_view bytes);
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

@@ -1,4 +1,4 @@
-#include "console/records/time_fields.h"
+#include "toolkit/records/time_fields.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "serde/plain/field_index.h"
 #include "serde/plain/iso_time.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 using serde::Type;
@@ -87,4 +87,4 @@ Value TimeFields::typed(const Value& value, std::span<const Value> steps) const 
   return with_times(value, &static_cast<const serde::avro::AvroSchema&>(*avro_).root(), steps);
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

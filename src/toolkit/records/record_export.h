@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "console/records/record_text.h"
+#include "toolkit/records/record_text.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 
 inline constexpr std::string_view export_csv_header = "partition,offset,timestamp,key,value,headers,exact\r\n";
 
@@ -23,4 +23,4 @@ std::string csv_cell(std::string_view text);
 // Stored with exact bytes, so that an import notices when somebody has edited only the text beside them.
 std::string text_checksum(std::string_view text);
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

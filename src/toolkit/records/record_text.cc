@@ -1,4 +1,4 @@
-#include "console/records/record_text.h"
+#include "toolkit/records/record_text.h"
 
 #include <fmt/core.h>
 
@@ -10,13 +10,14 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/internal_topics.h"
-#include "console/decoders/message_pack.h"
-#include "console/decoders/raw_protobuf.h"
-#include "console/records/coordinator_record.h"
 #include "serde/avro/readable_json.h"
 #include "serde/registry/framing.h"
+#include "toolkit/decoders/message_pack.h"
+#include "toolkit/decoders/raw_protobuf.h"
+#include "toolkit/records/coordinator_record.h"
+#include "toolkit/records/json_escapes.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 constexpr std::ptrdiff_t unknown_schemas_max = 20;  // of keys, and again of values
@@ -90,44 +91,61 @@ std::string_view shortened(std::string_view text, std::size_t bytes) {
   return text.substr(0, bytes);
 }
 
-Json field_json(const OptionalField& field, std::size_t text_bytes) {
+enum class Audience : std::uint8_t { person, file };
+
+Json field_json(const OptionalField& field, std::size_t text_bytes, Audience audience) {
   if (!field) return {};
   Json json = Json::object({{"format", field->format}, {"bytes", field->bytes}});
   json.add("text", shortened(field->text, text_bytes));
+  if (const auto unescaped =
+          audience == Audience::person ? unescape_json(field->text, Escapes::of_visible) : std::nullopt)
+    json.add("unescaped", shortened(*unescaped, text_bytes));
   if (field->text.size() > text_bytes) json.add("truncated", true);
   if (field->schema_id) json.add("schema_id", *field->schema_id);
   if (!field->problem.empty()) json.add("problem", field->problem);
   return json;
 }
 
+Json record_json(const RecordText& record, std::size_t text_bytes, Audience audience) {
+  const auto json_of = [&](const OptionalField& field) { return field_json(field, text_bytes, audience); };
+  Json json =
+      Json::object({{"partition", record.partition}, {"offset", record.offset}, {"timestamp", record.timestamp}});
+  json.add("key", json_of(record.key));
+  json.add("value", json_of(record.value));
+  Json& list = json.add("headers", Json::array());
+  for (const auto& [name, field] : record.headers) {
+    if (text_bytes != std::string::npos && list.size() == preview_headers_max) break;
+    list.push(Json::object({{"key", shortened(name, text_bytes)}, {"value", json_of(field)}}));
+  }
+  if (record.columns.empty()) return json;
+  Json& cells = json.add("columns", Json::array());
+  for (const OptionalField& cell : record.columns) cells.push(json_of(cell));
+  return json;
+}
+
+}  // namespace
+
 // The last one counts, as for deserializers.
-std::string_view header_value(const kafka::Received& record, std::string_view key) {
+std::string_view schema_header_of(const kafka::Received& record, serde::RecordPart part) {
+  const std::string_view key = part == serde::RecordPart::key ? serde::key_schema_header : serde::value_schema_header;
   std::string_view value;
   for (const kafka::Header& header : record.headers)
     if (header.key == key) value = header.value.value_or("");
   return value;
 }
 
-}  // namespace
+bool names_schema(const kafka::Received& record, serde::RecordPart part) {
+  const auto bytes = bytes_of(record, part);
+  return bytes && (!schema_header_of(record, part).empty() || serde::schema_id_of(*bytes).value_or(0) > 0);
+}
 
 FieldText text_or_hex(std::string_view bytes) {
   return is_readable_text(bytes) ? FieldText{"text", std::string(bytes), bytes.size()} : hex_field(bytes);
 }
 
-Json RecordText::to_json(std::size_t text_bytes) const {
-  Json json = Json::object({{"partition", partition}, {"offset", offset}, {"timestamp", timestamp}});
-  json.add("key", field_json(key, text_bytes));
-  json.add("value", field_json(value, text_bytes));
-  Json& list = json.add("headers", Json::array());
-  for (const auto& [name, field] : headers) {
-    if (text_bytes != std::string::npos && list.size() == preview_headers_max) break;
-    list.push(Json::object({{"key", shortened(name, text_bytes)}, {"value", field_json(field, text_bytes)}}));
-  }
-  if (columns.empty()) return json;
-  Json& cells = json.add("columns", Json::array());
-  for (const OptionalField& cell : columns) cells.push(field_json(cell, text_bytes));
-  return json;
-}
+Json RecordText::to_json(std::size_t text_bytes) const { return record_json(*this, text_bytes, Audience::person); }
+
+Json RecordText::to_exported_json() const { return record_json(*this, std::string::npos, Audience::file); }
 
 RecordDecoder::RecordDecoder(const std::shared_ptr<serde::Registry>& registry, std::string_view key_format,
                              std::string_view value_format)
@@ -162,9 +180,8 @@ FieldText RecordDecoder::detect(std::string_view bytes, const kafka::Received& r
     return json_field(
         bytes, "internal", "a coordinator's record",
         is_key ? coordinator_key_json(record.topic, bytes) : coordinator_value_json(record.topic, *record.key, bytes));
-  const std::string_view header = header_value(record, is_key ? serde::key_schema_header : serde::value_schema_header);
-  if (deserializer_ && (!header.empty() || serde::schema_id_of(bytes).value_or(0) > 0)) {
-    auto decoded = decode_by_schema(bytes, header, {record.topic, part});
+  if (deserializer_ && names_schema(record, part)) {
+    auto decoded = decode_by_schema(bytes, schema_header_of(record, part), {record.topic, part});
     return decoded ? std::move(*decoded) : hex_field(bytes, "Decoding by schema failed: " + decoded.error().text);
   }
   if (is_readable_text(bytes)) return {"text", std::string(bytes), bytes.size()};
@@ -222,9 +239,8 @@ Result<FieldText> RecordDecoder::decode_by_schema(std::string_view bytes, std::s
 
 std::optional<RecordDecoder::Writer> RecordDecoder::writer_of(const kafka::Received& record, serde::RecordPart part) {
   const auto bytes = bytes_of(record, part);
-  const std::string_view header =
-      header_value(record, part == serde::RecordPart::key ? serde::key_schema_header : serde::value_schema_header);
-  if (!deserializer_ || !bytes || (header.empty() && serde::schema_id_of(*bytes).value_or(0) <= 0)) return std::nullopt;
+  const std::string_view header = schema_header_of(record, part);
+  if (!deserializer_ || !bytes || !names_schema(record, part)) return std::nullopt;
   auto schema = find_schema(*bytes, header, {record.topic, part});
   if (!schema || schema->id <= 0) return std::nullopt;
   std::string_view indexes = header.empty() ? *bytes : header;
@@ -258,4 +274,4 @@ Result<std::string> encode_plain(std::string_view format, std::string_view text)
   return big_endian(std::bit_cast<std::uint64_t>(*number));
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding

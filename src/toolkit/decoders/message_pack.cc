@@ -1,4 +1,4 @@
-#include "console/decoders/message_pack.h"
+#include "toolkit/decoders/message_pack.h"
 
 #include <fmt/core.h>
 #include <highwater/serde/codec.h>
@@ -13,7 +13,7 @@
 #include "common/foundation/json/json.h"
 #include "serde/plain/iso_time.h"
 
-namespace highwater::console {
+namespace highwater::decoding {
 namespace {
 
 using serde::Value;
@@ -170,4 +170,4 @@ bool starts_like_message_pack(std::string_view bytes) {
   return is_map_marker(marker) || is_array_marker(marker);
 }
 
-}  // namespace highwater::console
+}  // namespace highwater::decoding
