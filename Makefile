@@ -179,7 +179,7 @@ dist: package-build ## an archive for any Linux in build/dist
 image: dist ## the container image, with Docker, Podman or Buildah: IMAGE=highwater BASE=debian:13-slim
 	@packaging/image.sh build/dist/highwater
 
-image-test: setup ## build the image with Buildah and run it; COMPOSE=FOLDER also runs those compose files (needs root)
+image-test: setup ## the image on a Docker engine of its own; COMPOSE=FOLDER also runs those compose files (needs root)
 	@tests/deployment/container/run.sh
 
 package-build:

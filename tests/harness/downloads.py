@@ -136,6 +136,11 @@ INSTALLERS = {
     "flyway": flyway,
     "avro": lambda folder: pip(folder, "avro==1.12.0"),
     "opensearch": lambda folder: conda(folder, "opensearch=3.5.0"),
+    "testcontainers-java": lambda folder: maven(folder, "org.testcontainers:testcontainers-kafka:2.0.5", "org.apache.kafka:kafka-clients:4.4.0"),
+    # It imports packaging without depending on it.
+    "testcontainers-python": lambda folder: pip(folder, "testcontainers==4.15.0", "packaging", "confluent-kafka==2.16.2"),
+    # Version 12.2 returns before the broker listens.
+    "testcontainers-node": lambda folder: npm(folder, "@testcontainers/kafka@11.14.0", "kafkajs@2.2.4"),
 }
 
 
@@ -160,6 +165,7 @@ def make_importable(name: str, first: bool = False) -> str:
 
 if __name__ == "__main__":
     not_for_connectors = ("azurite", "fake-gcs-server", "keycloak", "duckdb", "duckdb-tpch", "flink", "flink-1.20", "kafka-2.8", "kafka-3.9", "kafka-4.4", "kafkajs",
-                          "kafka-3.9-server", "kafka-node", "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres")
+                          "kafka-3.9-server", "kafka-node", "postgres-drivers", "postgres-tools", "sequelize", "pgjdbc", "node-postgres",
+                          "testcontainers-java", "testcontainers-python", "testcontainers-node")
     for package in sys.argv[1:] or [name for name in INSTALLERS if name not in not_for_connectors]:
         installed(package)

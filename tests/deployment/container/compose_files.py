@@ -1,24 +1,66 @@
 """compose_files.py FOLDER [NAME...]: runs the Kafka services of compose files with only the image changed, and fails unless 90 % of the
 files start and keep their data. FOLDER has a directory per project. If it has a files.txt, that lists the compose files.
 
-A file passes if all its brokers and services pass the image's health check and their own, and a record survives a stop and a start.
-A node whose data is on one of the file's volumes gets a new container for the second start. Services of other images are left out, and
-so are one-off commands that no server depends on."""
+A file passes if `up --wait` succeeds, Docker kills nothing at `stop`, and a record survives that. A node whose data is on one of the file's
+volumes gets a new container for the second start. Services of other images are left out, and so are one-off commands that no server
+depends on. The files are other people's, so they get no privileges, and every path that they mount is in a temporary folder."""
 
+import json
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 
-from tests.deployment.container.compose import Service, read_services
-from tests.deployment.container.containers import Container, Network
+from tests.deployment.container.docker import IMAGE, Container, Project, remove_everything
 from tests.harness.waiting import PATIENCE, until
 
+REPLACED = re.compile(r"(^|/)(highwater|apache/kafka(-native)?|bitnami(legacy)?/(kafka|schema-registry)|confluentinc/(confluent-local|ksqldb-server|"
+                      r"cp-(kafka|server|schema-registry|kafka-rest|(kafka|server)-connect(-base)?|ksqldb-server|enterprise-control-center"
+                      r"(-next-gen)?)))([:@]|$)")
+SERVER_SCRIPT = re.compile(r"docker/(run|launch)|run\.sh|-start(\.sh)? |connect-(distributed|standalone)")
+UNPRIVILEGED = {"cap_drop", "command", "configs", "container_name", "depends_on", "deploy", "domainname", "entrypoint", "environment", "expose",
+                "extra_hosts", "healthcheck", "hostname", "init", "links", "mem_limit", "network_mode", "networks", "ports", "read_only", "restart",
+                "secrets", "stdin_open", "stop_grace_period", "stop_signal", "tmpfs", "tty", "user", "volumes", "working_dir"}
 CONFIG = "/etc/kafka/kafka.properties"
 TOPIC = "compose-check"
+
+
+def is_server(service: dict[str, Any]) -> bool:
+    """Otherwise it runs a command, such as one that creates topics."""
+    words = " ".join([*(service.get("entrypoint") or []), *(service.get("command") or [])])
+    return not words or bool(SERVER_SCRIPT.search(words)) or any(name.endswith("PROCESS_ROLES") for name in service.get("environment", {}))
+
+
+def confined(source: str, scratch: Path) -> str:
+    path = Path(source).resolve()
+    if not path.is_relative_to(scratch):
+        path = scratch / "host" / path.relative_to("/")
+    if not path.exists():
+        path.mkdir(parents=True)
+        path.chmod(0o777)  # as users must for the other images too
+    return str(path)
+
+
+def with_our_image(given: dict[str, Any], scratch: Path) -> dict[str, Any]:
+    """`given` is what `docker compose config` prints."""
+    ours = {name: service for name, service in given["services"].items() if REPLACED.search(service.get("image", ""))}
+    needed = {other for service in ours.values() if is_server(service) for other in service.get("depends_on", {})}
+    services = {name: {key: value for key, value in service.items() if key in UNPRIVILEGED} | {"image": IMAGE}
+                for name, service in ours.items() if is_server(service) or name in needed}
+    assert services, "no service has one of the replaced images"
+    for service in services.values():
+        service["depends_on"] = {other: how for other, how in service.get("depends_on", {}).items() if other in services}
+        service["links"] = [link for link in service.get("links", []) if link.split(":")[0] in services]
+        for mount in service.get("volumes", []):
+            if mount["type"] == "bind":
+                mount["source"] = confined(mount["source"], scratch)
+    files = {kind: {name: {"file": confined(entry["file"], scratch)} if "file" in entry else entry for name, entry in given.get(kind, {}).items()}
+             for kind in ("configs", "secrets")}
+    return files | {"services": services, "volumes": {name: {} for name in given.get("volumes", {})},
+                    "networks": {name: {"ipam": network.get("ipam", {})} for name, network in given.get("networks", {}).items()}}
 
 
 def settings_of(container: Container) -> dict[str, str]:
@@ -40,7 +82,7 @@ def client_options(broker: Container, settings: dict[str, str]) -> list[str]:
         client["sasl.mechanism"] = mechanism = settings["sasl.mechanism.inter.broker.protocol"]
         login = own.get(f"{mechanism.lower()}.sasl.jaas.config")
         if not login:
-            file = re.findall(r"login\.config=(\S+)", broker.specification.environment["KAFKA_OPTS"])[0]
+            file = re.findall(r"login\.config=(\S+)", broker.check("printenv", "KAFKA_OPTS"))[0]
             login = " ".join(re.findall(r"(?s)KafkaServer\s*\{(.*?;)", broker.check("cat", file))[0].split())
         client["sasl.jaas.config"] = login
     broker.check("tee", "/tmp/check.properties", text="".join(f"{key}={value}\n" for key, value in client.items()))
@@ -48,76 +90,42 @@ def client_options(broker: Container, settings: dict[str, str]) -> list[str]:
     return ["--bootstrap-server", address, "--command-config", "/tmp/check.properties"]
 
 
-class Project:
-    def __init__(self, network: Network, services: list[Service]) -> None:
-        servers = [service for service in services if service.is_server]
-        needed = {name for service in servers for name in service.needs}
-        self.services = {service.name: service for service in services if service.is_server or service.name in needed}
-        self.containers = {name: Container(network, service.specification) for name, service in self.services.items()}
-        self.servers = [self.containers[service.name] for service in servers]
-        assert self.servers, "no service has one of the replaced images"
-
-    def start(self) -> None:
-        started: set[str] = set()
-
-        def start_after_needs(name: str) -> None:
-            if name in started or name not in self.services:
-                return
-            started.add(name)
-            for other in self.services[name].needs:
-                start_after_needs(other)
-            container = self.containers[name].start()
-            assert self.services[name].is_server or container.wait() == 0, f"{name} failed:\n{container.output[-1500:]}"
-
-        for name in sorted(self.services, key=lambda name: not self.services[name].is_server):
-            start_after_needs(name)
-        for name, service in self.services.items():
-            if service.is_server:
-                self.containers[name].wait_healthy()
-        self.nodes = {server: settings for server in self.servers if (settings := settings_of(server))}
-        self.brokers = [node for node, settings in self.nodes.items() if "broker" in settings["process.roles"]]
-        for name, service in self.services.items():
-            if service.is_server and service.health_check:
-                self.containers[name].wait_healthy(service.health_check)
-
-    def on_broker(self, *command: str, text: str = "") -> str:
-        assert self.brokers, "no broker was configured through the image's scripts"
-        broker = self.brokers[0]
-        options = client_options(broker, self.nodes[broker])
-        until(PATIENCE, "all brokers",
-              lambda: broker.check("kafka-broker-api-versions", *options).count("(id: ") == len(self.brokers))
-        return broker.check(*command, *options, text=text)
-
-    def stop(self) -> int:
-        """Returns how many nodes get a new container."""
-        others = [server for server in self.servers if server not in self.nodes]
-        for group in others, [node for node in self.brokers if "controller" not in self.nodes[node]["process.roles"]], self.servers:
-            for server in group:
-                server.send(signal.SIGTERM)
-            for server in group:
-                server.wait()
-        replaced = [node for node, settings in self.nodes.items()
-                    if any(Path(settings.get("log.dirs") or settings["log.dir"]).is_relative_to(mount.target)
-                           for mount in node.specification.mounts)]
-        for node in replaced:
-            node.create()
-        return len(replaced)
+def on_broker(brokers: dict[Container, dict[str, str]], *command: str, text: str = "") -> str:
+    broker, settings = next(iter(brokers.items()))
+    options = client_options(broker, settings)
+    until(PATIENCE, "all brokers", lambda: broker.check("kafka-broker-api-versions", *options).count("(id: ") == len(brokers))
+    return broker.check(*command, *options, text=text)
 
 
-def check(project: Path, file: Path) -> str:
-    with tempfile.TemporaryDirectory() as name, Network(Path(name)) as network:
-        copy = shutil.copytree(project, Path(name, "project"), symlinks=True)
+def check(folder: Path, file: Path) -> str:
+    with tempfile.TemporaryDirectory() as name:
+        scratch = Path(name).resolve()
+        copy = shutil.copytree(folder, scratch / "project", symlinks=True)
         subprocess.run(["chmod", "-R", "a+rwX", copy], check=True)
-        running = Project(network, read_services(copy / file, Path(name)))
-        running.start()
-        running.on_broker("kafka-topics", "--create", "--topic", TOPIC, "--partitions", "1")
-        running.on_broker("kafka-console-producer", "--topic", TOPIC, "--sync", text="kept\n")
-        replaced = running.stop()
-        running.start()
-        read = running.on_broker("kafka-console-consumer", "--topic", TOPIC, "--partition", "0", "--offset", "earliest",
-                                 "--max-messages", "1", "--timeout-ms", str(PATIENCE * 500))
+        Project((copy / file).parent, "--file", file.name).compose("config", "--format=json", f"--output={scratch}/given.json")
+        changed = with_our_image(json.loads((scratch / "given.json").read_text()), scratch)
+        (scratch / "compose.yml").write_text(json.dumps(changed))
+        project = Project(scratch, "--project-name=check")
+        project.up()
+        servers = {name: container for name, container in project.containers().items() if is_server(changed["services"][name])}
+        nodes = {name: settings for name, container in servers.items() if (settings := settings_of(container))}
+        # A new container has its predecessor's name.
+        brokers = {servers[name]: settings for name, settings in nodes.items() if "broker" in settings["process.roles"]}
+        assert brokers, "no broker was configured through the image's scripts"
+        on_broker(brokers, "kafka-topics", "--create", "--topic", TOPIC, "--partitions", "1")
+        on_broker(brokers, "kafka-console-producer", "--topic", TOPIC, "--sync", text="kept\n")
+        statuses = project.stop()
+        assert 137 not in statuses.values(), f"Docker had to kill a container: {statuses}"
+        replaced = [name for name, settings in nodes.items()
+                    if any(Path(settings.get("log.dirs") or settings["log.dir"]).is_relative_to(mount["target"])
+                           for mount in changed["services"][name].get("volumes", []) if mount.get("source"))]
+        for node in replaced:
+            servers[node].remove()
+        project.up()
+        read = on_broker(brokers, "kafka-console-consumer", "--topic", TOPIC, "--partition", "0", "--offset", "earliest", "--max-messages", "1",
+                         "--timeout-ms", str(PATIENCE * 500))
         assert "kept" in read.split(), f"the record is lost: {read}"
-        return f"{len(running.nodes)} nodes ({replaced} in new containers), {len(running.servers) - len(running.nodes)} services"
+        return f"{len(nodes)} nodes ({len(replaced)} in new containers), {len(servers) - len(nodes)} services"
 
 
 def main() -> None:
@@ -132,8 +140,9 @@ def main() -> None:
         try:
             print(f"ok     {file}: {check(folder / file.parts[0], Path(*file.parts[1:]))}", flush=True)
             passed += 1
-        except (AssertionError, RuntimeError, LookupError, OSError, subprocess.SubprocessError) as problem:
+        except (AssertionError, LookupError, OSError, subprocess.SubprocessError) as problem:
             print(f"FAILED {file}: {problem}".replace("\n", "\n    "), flush=True)
+        remove_everything()
     print(f"{passed} of {len(files)} compose files start and keep their data")
     sys.exit(0 if passed >= 0.9 * len(files) else 1)
 
