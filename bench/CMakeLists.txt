@@ -8,16 +8,10 @@ highwater_test_program(bare_replicas TOOL SOURCES broker/bare_replicas.cc)
 highwater_test_program(calibrate TOOL SOURCES broker/calibrate.cc DEPS common/foundation/crypto)
 add_custom_target(bench DEPENDS rawgen bare_loop bare_replicas calibrate)
 
-highwater_test_program(client_load TOOL SOURCES client/client_load.cc DEPS client/library)
-add_custom_target(clients_bench DEPENDS client_load)
+add_custom_target(clients_bench)
 # Loads through librdkafka, where Debian's librdkafka-dev is installed.
 pkg_check_modules(RDKAFKA QUIET IMPORTED_TARGET rdkafka)
 if(RDKAFKA_FOUND)
-  highwater_test_program(rdkafka_load TOOL SOURCES client/rdkafka_load.cc DEPS PkgConfig::RDKAFKA)
   highwater_test_program(rdkafka_clients TOOL SOURCES broker/rdkafka_clients.cc DEPS common/foundation/base PkgConfig::RDKAFKA)
-  add_dependencies(clients_bench rdkafka_load rdkafka_clients)
+  add_dependencies(clients_bench rdkafka_clients)
 endif()
-
-highwater_test_program(streams_jobs TOOL SOURCES streams/streams_jobs.cc DEPS streams/runtime)
-target_link_libraries(streams_jobs PRIVATE ${SIMDJSON})
-highwater_test_program(rest_load TOOL SOURCES rest/rest_load.cc DEPS client/library)

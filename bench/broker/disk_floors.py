@@ -31,12 +31,6 @@ def append_rate(file: int, block: mmap.mmap, seconds: float) -> float:
     return size / 1e6 / (time.monotonic() - began)
 
 
-def read_rate(file: int, block: mmap.mmap) -> float:
-    began = time.monotonic()
-    size = sum(os.preadv(file, [block], at) for at in range(0, os.fstat(file).st_size, len(block)))
-    return size / 1e6 / (time.monotonic() - began)
-
-
 def overwrite_ms(file: int, block: mmap.mmap) -> float:
     times = []
     for at in range(0, HUGE_PAGE_BYTES, SMALL_BYTES):
@@ -54,6 +48,4 @@ def direct_rate(folder: str) -> float:
 
 def measure_floors(folder: str, seconds: float) -> dict[str, float]:
     with direct_file(folder) as (file, block):
-        rate = append_rate(file, block, seconds)
-        return {"append_mb_per_s": rate, "six_mib_ms": (6 << 20) / rate / 1e3, "read_mb_per_s": read_rate(file, block),
-                "overwrite_ms": overwrite_ms(file, block)}
+        return {"append_mb_per_s": append_rate(file, block, seconds), "overwrite_ms": overwrite_ms(file, block)}

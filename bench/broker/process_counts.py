@@ -1,12 +1,9 @@
 """What the kernel counts for a set of processes."""
 
-import glob
 import shutil
 import signal
 import subprocess
 from collections.abc import Callable, Sequence
-from contextlib import suppress
-from pathlib import Path
 
 
 def field(path: str, name: str) -> int:
@@ -16,25 +13,6 @@ def field(path: str, name: str) -> int:
 
 def bytes_from_disk(pids: Sequence[int]) -> int:
     return sum(field(f"/proc/{pid}/io", "read_bytes") for pid in pids)
-
-
-def reset_peak_memory(pids: Sequence[int]) -> None:
-    for pid in pids:
-        Path(f"/proc/{pid}/clear_refs").write_text("5", encoding="ascii")
-
-
-def peak_mib(pids: Sequence[int]) -> float:
-    """Of the largest process."""
-    return max(field(f"/proc/{pid}/status", "VmHWM") for pid in pids) / 1024
-
-
-def wake_ups(pids: Sequence[int]) -> dict[str, int]:
-    """How often each thread has gone to sleep."""
-    counts = {}
-    for path in (path for pid in pids for path in glob.glob(f"/proc/{pid}/task/*/status")):
-        with suppress(OSError):  # the thread has ended
-            counts[path] = field(path, "voluntary_ctxt_switches")
-    return counts
 
 
 def system_calls(pids: Sequence[int], work: Callable[[], object]) -> float | None:

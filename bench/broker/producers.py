@@ -1,59 +1,15 @@
-"""Ordinary loads on a cluster: the Java client and librdkafka, with acks=all and otherwise their defaults, send keyed records of 1 KiB
-to a topic with a replica on every broker."""
+"""Topics with a replica on every broker of a cluster, and their offsets."""
 
 import glob
 import os
 import struct
-from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, closing, contextmanager
 
-from bench.broker.clients import VALUE_BYTES, Clients
 from bench.broker.loaded_cluster import LoadedCluster
 from tests.harness.clusters import placements_on
-from tests.harness.servers import Apache
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection, string
 
 LIST_OFFSETS, LATEST = 2, -1
-
-
-class Client:
-    """One producer, and a consumer while the rate is fixed. A load ends when all its records are acknowledged."""
-
-    def __init__(self, clients: Clients) -> None:
-        self.clients, self.topic, self.has_consumer = clients, "", False
-        self.address: dict[str, str] = {}
-
-    def open(self, cluster: LoadedCluster, topic: str) -> None:
-        self.topic, self.has_consumer = topic, False
-        self.address = {"bootstrap.servers": ",".join(node.bootstrap for node in cluster.brokers())}
-        self.clients.open_producers(topic, self.address)
-
-    def close_consumer(self) -> None:
-        self.clients.open_consumers(self.topic, self.address, count=0)
-        self.has_consumer = False
-
-    def close(self) -> None:
-        self.clients.reset()
-
-    def steady(self, records_per_second: float, seconds: float) -> dict[str, float]:
-        if not self.has_consumer:
-            self.clients.open_consumers(self.topic, self.address)
-            self.has_consumer = True
-        found = self.clients.steady(records_per_second, seconds)
-        return {"records": found["count"], "p50_ms": found["p50_ms"], "p99_ms": found["p99_ms"], "late_seconds": found["elapsed"] - seconds}
-
-    def flood(self, seconds: float) -> dict[str, float]:
-        self.close_consumer()
-        found = self.clients.flood(seconds)
-        return {"records": found["count"], "mb_per_s": found["count"] and found["count"] * VALUE_BYTES / found["elapsed"] / 1e6}
-
-
-@contextmanager
-def open_clients(binaries: str, apache: Apache | None, names: Iterable[str]) -> Iterator[dict[str, Client]]:
-    """By name: "java", which needs `apache`, and "librdkafka"."""
-    with ExitStack() as stack:
-        yield {name: Client(stack.enter_context(closing(Clients(name, binaries, apache)))) for name in names}
 
 
 def list_offsets(cluster: LoadedCluster, topic: str, timestamp: int) -> list[int]:

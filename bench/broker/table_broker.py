@@ -1,75 +1,40 @@
-"""The section of table.py on one broker: its start, its memory, and produce requests to one partition."""
+"""The section of table.py on the start and the memory of a new node, which is both broker and controller."""
 
 import os
-from collections import defaultdict
+import tempfile
 from collections.abc import Iterator
 from functools import partial
 
-from bench.broker.apache_settings import apply_settings
-from bench.broker.table_run import APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, Run, System, head, row
-from bench.broker.table_single import SINGLE, WithTls, observe_single, single, warm_single
-from bench.broker.windows import Window, cell, disturbed_sentence
+from bench.broker.brokers import Apache, Broker, Highwater
+from bench.broker.table_run import APACHE, Run, System, head, row
+from bench.broker.windows import Window, cell, disturbed_sentence, observe
 
 TITLE = "One broker"
-SHARES = (SINGLE,)
-CONNECTIONS, IN_FLIGHT = 8, 5
-SMALL, LARGE = 900, 65536
-WARM_SECONDS = 2
+SHARES = ()
+FIGURES = {"listens_ms": "start until the port listens, ms", "first_mib": "resident memory after the start, MiB", "highest_mib": "highest resident memory, MiB"}
 
 
-def produce(run: Run, broker: WithTls, size: int, seconds: float) -> Window:
-    broker.topics += 1
-    topic = f"bench-{broker.topics}"
-
-    def load(length: float) -> Window:
-        result = broker.load("produce", topic, length, bytes=size, window=IN_FLIGHT, connections=CONNECTIONS)
-        return {key: result[key] for key in ("requests", "bytes", "requests_per_s", "mb_per_s")}
-
-    load(0.1)  # creates the topic
-    os.sync()
-    found = observe_single(run, broker, partial(load, seconds))
-    broker.delete(topic)
-    return found | {"thousands_per_s": found["requests_per_s"] / 1e3, "cpu_us": found["cpu_seconds"] / found["requests"] * 1e6,
-                    "cpu_s_per_gb": found["cpu_seconds"] / found["bytes"] * 1e9, "listens_ms": broker.listens_after * 1e3,
-                    "first_mib": broker.mib_after_start, "highest_mib": broker.memory("VmHWM")}
+def start_and_write(run: Run, system: System) -> Window:
+    folder, rawgen = tempfile.mkdtemp(dir=run.folder), os.path.join(run.binaries, "rawgen")
+    broker: Broker = Apache(run.jars, folder, "page-cache", rawgen) if system.is_apache else Highwater(system.binaries, folder, "fsync", rawgen)
+    try:
+        found = {"listens_ms": broker.listens_after * 1e3, "first_mib": broker.memory("VmRSS")}
+        broker.load("produce", "bench", run.window_seconds, bytes=65536, window=5, connections=8)
+        return found | {"highest_mib": broker.memory("VmHWM")}
+    finally:
+        broker.node.kill()
 
 
-def turn(run: Run, system: System) -> list[Window]:
-    broker = single(run, system)
-
-    def load(settings: System, seconds: float) -> list[Window]:
-        if system.is_apache:
-            apply_settings(broker.node, settings.settings)
-        return [produce(run, broker, size, seconds) for size in (SMALL, LARGE)]
-
-    if broker.topics == 0 and system.is_apache:
-        warm_single(run, broker, [partial(load, variant, WARM_SECONDS) for variant in (APACHE, APACHE_FLUSHING, APACHE)])
-    elif broker.topics == 0:
-        produce(run, broker, SMALL, run.seconds(WARM_SECONDS))  # the journal grows to its size
-    found = load(system, run.window_seconds)
-    if system.is_apache:
-        apply_settings(broker.node, {})
-    return found
+def turn(run: Run, system: System) -> Window:
+    os.sync()  # the syncs of the start must not wait for earlier writes
+    return observe(partial(start_and_write, run, system), [])
 
 
 def measure(run: Run) -> Iterator[str]:
-    systems = run.available(run.highwater, *run.earlier, APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, run.page_cache)
-    small, large = defaultdict(list), defaultdict(list)
-    for number, system in run.turns(systems):
-        of_small, of_large = run.stored([system], ("one broker", run.window_seconds, number), partial(turn, run, system))
-        small[system.title].append(of_small)
-        large[system.title].append(of_large)
-
-    def once(figure: str) -> list[str]:
-        """Apache's variants share one process."""
-        return ["" if one.is_apache and one.is_variant else f"{max(window[figure] for window in large[one.title]):,.0f}" for one in systems]
-
-    yield f"The broker has one CPU, and a raw client the other. {CONNECTIONS} connections with {IN_FLIGHT} requests each write to one partition, with `acks=all`."
-    yield run.runs_sentence(systems)
+    systems = run.available(APACHE, run.highwater, *run.earlier)
+    found = run.repeat(systems, ("start and memory", run.window_seconds), partial(turn, run))
+    yield f"A new node starts on one CPU. Then 8 connections with 5 requests of 64 KiB each write to one partition for {run.window_seconds:g} s."
     yield head("", *(one.title for one in systems))
-    yield row("start until the port listens, ms", *once("listens_ms"))
-    yield row("resident memory after the start, MiB", *once("first_mib"))
-    yield row("highest resident memory, MiB", *once("highest_mib"))
-    yield row("900 B requests: thousands per second / CPU µs each", *(cell(small[one.title], "thousands_per_s", "cpu_us") for one in systems))
-    yield row("64 KiB requests: MB/s / CPU s per GB", *(cell(large[one.title], "mb_per_s", "cpu_s_per_gb") for one in systems))
-    yield disturbed_sentence([window for windows in (*small.values(), *large.values()) for window in windows])
+    for figure, title in FIGURES.items():
+        yield row(title, *(cell(found[one.name], figure) for one in systems))
+    yield disturbed_sentence([window for windows in found.values() for window in windows])

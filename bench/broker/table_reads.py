@@ -11,7 +11,7 @@ from bench.broker.brokers import BareLoop, Broker, Highwater
 from bench.broker.process_counts import bytes_from_disk
 from bench.broker.table_run import APACHE, Run, head, row
 from bench.broker.table_single import SINGLE, WithTls, observe_single, single, warm_single
-from bench.broker.windows import Window, cell, disturbed_sentence, fixed_rate_cell
+from bench.broker.windows import Window, cell, disturbed_sentence
 from tests.harness.faults.limited_disk import CLOUD_DISK, LimitedDisk, is_available
 from tests.harness.wire.kafka_wire import Connection, produce_when_led
 
@@ -144,7 +144,7 @@ def measure(run: Run) -> Iterator[str]:
     highwater, *peers = systems = run.available(run.highwater, APACHE)
     rows = run.stored(systems, ("reads", run.window_seconds, run.rounds), partial(cached_reads, run))
     yield "A raw client reads one partition, 1 MiB at a time. Highwater checks an old segment, here one from before a restart."
-    yield f"The others check nothing. {run.runs_sentence()} The broker's CPU seconds per GB:"
+    yield f"The others check nothing. The broker's CPU seconds per GB:"
     yield head("", "Highwater", "a bare `sendfile` loop", *["Apache"] * len(peers))
     for name, columns in rows.items():
         yield row(name, *(cell(windows, "cpu_s_per_gb") for windows in columns))
@@ -154,6 +154,6 @@ def measure(run: Run) -> Iterator[str]:
     alone, beside = run.stored([highwater], ("reads from a limited disk", run.window_seconds, run.rounds), partial(disk_reads, run))
     yield f"\nOne Highwater broker on a cloud disk takes {RECORDS_PER_SECOND:,} records of 1 KB a second."
     yield head("", "p50 / p99, ms")
-    yield row("alone", fixed_rate_cell(alone, "p50_ms", "p99_ms"))
-    yield row(f"beside a consumer that catches up from the disk at {cell(beside, 'mb_per_s')} MB/s", fixed_rate_cell(beside, "p50_ms", "p99_ms"))
+    yield row("alone", cell(alone, "p50_ms", "p99_ms"))
+    yield row(f"beside a consumer that catches up from the disk at {cell(beside, 'mb_per_s')} MB/s", cell(beside, "p50_ms", "p99_ms"))
     yield disturbed_sentence([window for columns in (*rows.values(), [alone, beside]) for windows in columns for window in windows])

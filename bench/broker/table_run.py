@@ -11,18 +11,18 @@ import json
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from typing import Any, TypeVar
 
 from bench.broker.apache_settings import FEWER_THREADS, FLUSHES
 from bench.broker.brokers import JIT_SHARE_MAX
-from bench.broker.windows import Window
+from bench.broker.windows import RUNS_MIN, Window, disturbances
 from tests.harness import servers
 
-SMOKE_SECONDS, WINDOW_SECONDS = 0.3, 30
+SMOKE_SECONDS, WINDOW_SECONDS = 0.3, 2
 SYSTEM_NAMES = ("highwater", "earlier", "apache", "bare-loop", "page-cache", "fewer-threads", "flushing", "highwater-no-cache", "flushing-no-cache")
 
 Value = TypeVar("Value")
@@ -36,7 +36,7 @@ class System:
     title: str
     binaries: str = ""  # the folder of highwater; empty for Apache
     settings: Mapping[str, Any] = field(default_factory=dict)
-    is_variant: bool = False  # it is measured in fewer rounds
+    is_variant: bool = False  # --variant-rounds and --skip apply
     has_cache: bool = True  # its limited disks, if it has any
 
     @property
@@ -44,7 +44,7 @@ class System:
         return not self.binaries
 
 
-APACHE = System("apache", "Apache, not synced")
+APACHE = System("apache", "Apache")
 APACHE_FEWER_THREADS = System("fewer-threads", "Apache, fewer threads", settings=FEWER_THREADS, is_variant=True)
 APACHE_FLUSHING = System("flushing", "Apache, flushing", settings=FLUSHES, is_variant=True)
 
@@ -61,6 +61,7 @@ class Run:
         self.binaries, self.jars, self.smoke = os.path.abspath(options.bin), options.jars, options.smoke
         self.rounds = 1 if self.smoke else options.rounds
         self.variant_rounds = min(self.rounds, options.variant_rounds or self.rounds)
+        self.repeat_seconds = 0.0  # what is left for this section
         self.window_seconds = self.seconds(options.seconds or WINDOW_SECONDS)
         self.loads: dict[str, float | None] = dict(options.loads)  # the selected ones, with their own seconds
         self.apache = servers.Apache(self.jars, ".") if self.jars else None  # for Java clients
@@ -68,6 +69,7 @@ class Run:
         self.page_cache = System("page-cache", "Highwater, `page-cache`", self.highwater.binaries, {"log.durability": "page-cache"}, is_variant=True)
         self.earlier = [System("earlier", "earlier Highwater", os.path.abspath(options.earlier))] if options.earlier else []
         self.folder = root  # table.py gives each section an empty one
+        self.charted: dict[str, dict[str, list[float]]] = {}  # rates, by the label of the load and the name of the system
         self.stacks: dict[str, ExitStack] = {}
         self.open: dict[str, dict[str, Any]] = {}
         self.results: dict[str, Any] = {}
@@ -83,17 +85,20 @@ class Run:
         selected = (one for one in systems if one.name in (self.options.systems or SYSTEM_NAMES))
         return [one for one in selected if (self.jars or not one.is_apache) and not (one.is_variant and one.title in self.options.skip)]
 
-    def turns(self, systems: Sequence[System]) -> Iterator[tuple[int, System]]:
-        """Each round reverses the order. Variants take part in the last rounds, when a JVM is warmest."""
-        for number in range(self.rounds):
-            for system in reversed(systems) if number % 2 else systems:
-                if not system.is_variant or number >= self.rounds - self.variant_rounds:
-                    yield number, system
+    def repeat(self, systems: Sequence[System], key: Sequence[object], measure: Callable[[System], Window]) -> dict[str, list[Window]]:
+        """The runs of each system, by its name. Each round reverses the order.
 
-    def runs_sentence(self, systems: Sequence[System] = ()) -> str:
-        variants = sum(one.is_variant for one in systems) * (self.variant_rounds < self.rounds)
-        others = f" ({self.variant_rounds} for the last {f'{variants} systems' if variants > 1 else 'system'})" if variants else ""
-        return f"Runs of {self.window_seconds:g} s, in alternating order: {self.rounds} per figure{others}."
+        Disturbed runs are repeated while enough undisturbed ones are possible in twice the rounds, and the section has time left."""
+        found: dict[str, list[Window]] = {system.name: [] for system in systems}
+        for number in range(2 * self.rounds):
+            for system in reversed(systems) if number % 2 else systems:
+                runs, wanted = found[system.name], self.variant_rounds if system.is_variant else self.rounds
+                missing = wanted - sum(not disturbances(window) for window in runs)
+                is_repeat = number >= wanted >= RUNS_MIN and 0 < missing <= 2 * wanted - number and self.repeat_seconds > 0
+                if number < wanted or is_repeat:
+                    runs.append(self.stored([system], (*key, number), partial(measure, system)))
+                    self.repeat_seconds -= runs[-1]["seconds"] if is_repeat else 0
+        return found
 
     def name_of(self, systems: Iterable[System], key: Iterable[object]) -> str:
         programs = (f"{one.title} {os.path.basename(self.jars) if one.is_apache else digest(one.binaries)}" for one in systems)
@@ -105,7 +110,7 @@ class Run:
         if name not in self.results:
             began = time.monotonic()
             self.results[name] = measure()
-            progress(f"{name}: {time.monotonic() - began:.0f} s")
+            progress(f"{name}: {time.monotonic() - began:.1f} s")
             if self.options.results:
                 with open(self.options.results, "a", encoding="utf-8") as file:
                     print(json.dumps([name, self.results[name]]), file=file)

@@ -3,13 +3,14 @@
 import contextlib
 import os
 import signal
-import statistics
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from bench.broker.brokers import process_cpu_ns
-from bench.broker.table_run import Run, head, row
-from bench.broker.windows import Window, disturbances, observe
+from bench.broker.process_counts import field
+from bench.broker.table_run import Run, System, head, row
+from bench.broker.windows import Window, cell, disturbed_sentence, observe
 from tests.harness.node import Node
 from tests.harness.waiting import until
 from tests.harness.wire.kafka_wire import Connection, record_batch
@@ -18,19 +19,20 @@ from tests.harness.wire.wide_topics import end_offsets, write_to_all
 TITLE = "Many partitions"
 SHARES = ()
 TOPICS, PARTITIONS = 100, 1000
-IDLE_SECONDS = 60  # the broker's longest round of checkpoints
-BUSY_SECONDS, REQUESTS_PER_SECOND = 10, 5
+BUSY_SECONDS, REQUESTS_PER_SECOND = 3, 5
 PATIENCE = 300
-SCRUB_BEGINS_SECONDS, SCRUB_SECONDS = 32, 5
+FIGURES = {"killed_s": "a start after a write to each and `kill -9`, s", "stop_s": "a clean stop, s", "start_s": "the next start, s",
+           "checked_s": "from that start until all logs are checked, s", "busy_percent": f"one topic takes {REQUESTS_PER_SECOND} records a second in each partition, % of a core",
+           "mib": "highest resident memory, MiB"}
 
 
 class WideBroker:
-    """One node with its default settings, and the end offset that each topic's partitions must have."""
+    """One node without the daily scrub, and the end offset that each topic's partitions must have."""
 
     def __init__(self, run: Run) -> None:
         topics, self.partitions = (3, 100) if run.smoke else (TOPICS, PARTITIONS)
         self.ends = {f"wide-{number}": 0 for number in range(topics)}
-        self.node = Node(run.folder, os.path.join(run.highwater.binaries, "highwater"))
+        self.node = Node(run.folder, os.path.join(run.highwater.binaries, "highwater"), {"highwater.scrub.bytes.per.second": 0})
         self.batch = record_batch([b"x" * 100], producer=(-1, -1, -1))
         self.pid = 0
 
@@ -68,6 +70,9 @@ class WideBroker:
         self.node.kill()
 
     def create(self) -> None:
+        self.node.format()
+        self.launch()
+        self.node.wait_listening()
         with self.connect() as connection:
             for topic in self.ends:
                 if error := connection.create_topic(topic, self.partitions):
@@ -99,15 +104,8 @@ class WideBroker:
 
         until(PATIENCE, "that all logs are open", is_done)
 
-    def mib(self, field: str) -> float:
-        with open(f"/proc/{self.pid}/status", encoding="ascii") as status:
-            return next(int(line.split()[1]) / 1024 for line in status if line.startswith(field))
-
-    def usage_during(self, action: Callable[[], object]) -> str:
-        began, before = time.monotonic(), process_cpu_ns(self.pid)
-        action()
-        share = (process_cpu_ns(self.pid) - before) / 1e9 / (time.monotonic() - began)
-        return f"{share * 100:.1f} % of a core, {self.mib('VmRSS'):,.0f} MiB, {len(os.listdir(f'/proc/{self.pid}/fd')):,} descriptors"
+    def peak_mib(self) -> float:
+        return field(f"/proc/{self.pid}/status", "VmHWM") / 1024
 
 
 def timed(action: Callable[[], object]) -> float:
@@ -116,67 +114,50 @@ def timed(action: Callable[[], object]) -> float:
     return time.monotonic() - began
 
 
-def write_steadily(broker: WideBroker, seconds: float, latencies: list[float]) -> None:
-    topic, began = next(iter(broker.ends)), time.monotonic()
+def busy_share(broker: WideBroker, seconds: float) -> float:
+    """Of a core."""
+    topic = next(iter(broker.ends))
+    broker.write(topic)  # opens the files
+    began, before = time.monotonic(), process_cpu_ns(broker.pid)
     for number in range(max(round(seconds * REQUESTS_PER_SECOND), 1)):
-        latencies.append(timed(lambda: broker.write(topic)))
+        broker.write(topic)
         time.sleep(max(began + (number + 1) / REQUESTS_PER_SECOND - time.monotonic(), 0))
+    return float(process_cpu_ns(broker.pid) - before) / 1e9 / (time.monotonic() - began)
 
 
-def lines(run: Run) -> Iterator[str]:
-    broker = WideBroker(run)
-    busy, idle_seconds = broker.partitions, run.seconds(IDLE_SECONDS)
-    yield f"One Highwater node with its defaults and {len(broker.ends) * busy:,} partitions, each with one replica and a few records of 100 B. One run."
-    yield "A start ends when every partition has answered with its right end offset."
-    yield head("", "")
-    broker.node.format()
-    try:
-        broker.launch()
-        broker.node.wait_listening()
-        yield row(f"creating them, as topics of {busy:,}", f"{timed(broker.create):.1f} s")
-        for topic in broker.ends:
-            broker.write(topic)
-        highest = broker.mib("VmHWM")
-        broker.node.kill()
-        seconds = timed(broker.start)
-        yield row("a start after a write to each and `kill -9`", f"{seconds:.1f} s")
-        if not run.smoke:
-            time.sleep(max(SCRUB_BEGINS_SECONDS - seconds, 0))
-            broker.wait_until_closed()
-            yield row("all idle, during the daily scrub", broker.usage_during(lambda: time.sleep(SCRUB_SECONDS)))
-        highest = max(highest, broker.mib("VmHWM"))
-        yield row("a clean stop", f"{timed(broker.stop):.1f} s")
-        broker.node.configure({"highwater.scrub.bytes.per.second": 0})  # its pass would cover both windows
-        began = time.monotonic()
-        yield row("the next start", f"{timed(broker.start):.1f} s")
-        yield row(f"then a first write to {busy:,} of them", f"{timed(lambda: broker.write(list(broker.ends)[-1])):.2f} s")
-        broker.wait_until_opened()
-        yield row("from that start until all logs are checked", f"{time.monotonic() - began:.1f} s")
-        broker.wait_until_closed()
-        yield row(f"all idle for {idle_seconds:g} s, without a scrub", broker.usage_during(lambda: time.sleep(idle_seconds)))
-        latencies: list[float] = []
-        usage = broker.usage_during(lambda: write_steadily(broker, run.seconds(BUSY_SECONDS), latencies))
-        if (count := broker.open_segments()) > busy:
-            raise RuntimeError(f"{count} files are open for {busy} busy logs")
-        yield row(f"{busy:,} are busy, each with {REQUESTS_PER_SECOND} records of 100 B per second", usage)
-        yield row("a request that writes to all busy ones, median", f"{statistics.median(latencies) * 1e3:.0f} ms")
-        broker.wait_until_served()
-        highest = max(highest, broker.mib("VmHWM"))
-        yield row("a clean stop after that", f"{timed(broker.stop):.1f} s")
-        yield row("highest resident memory", f"{highest:,.0f} MiB")
-    finally:
-        broker.node.kill()
+def cycle(run: Run, broker: WideBroker) -> Window:
+    for topic in broker.ends:
+        broker.write(topic)
+    peaks = [broker.peak_mib()]
+    broker.node.kill()
+    found = {"killed_s": timed(broker.start)}
+    peaks.append(broker.peak_mib())
+    found["stop_s"] = timed(broker.stop)
+    found["start_s"] = timed(broker.start)
+    found["checked_s"] = found["start_s"] + timed(broker.wait_until_opened)
+    broker.wait_until_closed()
+    found["busy_percent"] = busy_share(broker, run.seconds(BUSY_SECONDS)) * 100
+    if (count := broker.open_segments()) > broker.partitions:
+        raise RuntimeError(f"{count} files are open for {broker.partitions} busy logs")
+    broker.wait_until_served()
+    return found | {"mib": max(*peaks, broker.peak_mib())}
 
 
 def measure(run: Run) -> Iterator[str]:
-    def collect() -> list[str]:
-        found: list[str] = []
+    broker = WideBroker(run)
 
-        def load() -> Window:
-            found.extend(lines(run))
-            return {}
+    def turn(_: System) -> Window:
+        if not broker.pid:
+            broker.create()
+        return observe(partial(cycle, run, broker), [])
 
-        causes = disturbances(observe(load, []))
-        return found + [f"\nThis run was disturbed ({', '.join(causes)})."] * bool(causes)
-
-    yield from run.stored([run.highwater], ["many partitions"], collect)
+    try:
+        [windows] = run.repeat([run.highwater], ["many partitions"], turn).values()
+    finally:
+        broker.node.kill()
+    yield f"One Highwater node has {len(broker.ends)} topics of {broker.partitions:,} partitions, each with one replica and a few records of 100 B."
+    yield "A start ends when every partition has answered with its right end offset."
+    yield head("", "")
+    for figure, title in FIGURES.items():
+        yield row(title, cell(windows, figure))
+    yield disturbed_sentence(windows)

@@ -1,4 +1,4 @@
-"""The single brokers of the sections `broker` and `reads`. Each has one CPU, and the client has the other."""
+"""The single brokers of the section `reads`. Each has one CPU, and the client has the other."""
 
 import os
 from collections.abc import Callable, Iterator, Sequence
@@ -33,7 +33,6 @@ class WithTls(Broker):
 
     def start(self) -> None:
         super().start()
-        self.mib_after_start = float(self.memory("VmRSS"))
         servers.wait_for_port(self.tls_port, self.server.process, 60)
 
 

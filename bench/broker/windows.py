@@ -4,7 +4,6 @@ import glob
 import os
 import statistics
 import time
-from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 
@@ -20,15 +19,15 @@ Window = dict[str, float]
 
 DISTURBANCES = {"steal": ("steal", 0.02), "JIT": ("jit", JIT_SHARE_MAX), "other processes": ("others", 0.05),
                 "cache misses": ("misses", 0.01)}
-BUSY_MAX, LATE_SECONDS_MAX = 0.7, 0.5
-SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.1, 3, 0.1
+SETTLE_SECONDS, SETTLE_SECONDS_MAX, SETTLED_CPUS = 0.05, 1, 0.2
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 KERNEL_THREADS = 2  # their parent
+RUNS_MIN, NOISY = 3, "†"
 
-LEGEND = (f"A figure is the median of several runs, and ± is their largest deviation from it. A run is disturbed above {DISTURBANCES['steal'][1] * 100:.0f} % steal time,\n"
-          f"{DISTURBANCES['other processes'][1] * 100:.0f} % for other processes, or {JIT_SHARE_MAX * 100:.0f} % of a JVM's CPU time for its JIT compiler. Unless a table counts them, they are left out. If none remains, the\n"
-          "figure has the cause in parentheses, and is not to be compared. CPU times exclude the JIT compiler and the kernel's own threads.\n"
-          f"\"Overloaded\" means that the CPUs were more than {BUSY_MAX * 100:.0f} % busy, or that the system fell behind a fixed rate.")
+LEGEND = (f"A figure is the median of {RUNS_MIN} or more runs, with their range. A run is disturbed above {DISTURBANCES['steal'][1] * 100:.0f} % steal time, "
+          f"{DISTURBANCES['other processes'][1] * 100:.0f} % for other processes,\nor {JIT_SHARE_MAX * 100:.0f} % of a JVM's CPU time for its JIT compiler, and is then repeated. "
+          f"{NOISY} marks a figure for which fewer than {RUNS_MIN} runs were undisturbed,\nand which rests on all of them. "
+          "CPU times exclude the JIT compiler and the kernel's own threads.")
 
 
 def idle_and_steal_seconds() -> tuple[float, float]:
@@ -84,40 +83,30 @@ def disturbances(window: Window) -> list[str]:
     return [name for name, (figure, limit) in DISTURBANCES.items() if window.get(figure, 0) > limit]
 
 
-def is_overloaded(window: Window) -> bool:
-    """For a window at a fixed rate."""
-    return window["busy"] > BUSY_MAX or window.get("late_seconds", 0) > LATE_SECONDS_MAX
-
-
-def undisturbed(windows: list[Window]) -> list[Window]:
-    """All of them if there is none."""
-    return [window for window in windows if not disturbances(window)] or windows
+def counted(windows: list[Window]) -> list[Window]:
+    """The undisturbed ones, or all if those are too few."""
+    undisturbed = [window for window in windows if not disturbances(window)]
+    return undisturbed if len(undisturbed) >= RUNS_MIN else windows
 
 
 def spread(values: list[float]) -> str:
-    """With two or three significant digits."""
+    """The median and the range, with at least two significant digits."""
     median = statistics.median(values)
     digits = 0 if median >= 20 else 1 if median >= 2 else 2
-    deviation = max(abs(value - median) for value in values)
-    return f"{median:,.{digits}f}" + (f"±{deviation:,.{digits}f}" if len(values) > 1 else "")
+    middle, lowest, highest = (f"{value:,.{digits}f}" for value in (median, min(values), max(values)))
+    return middle if lowest == highest else f"{middle} ({lowest}–{highest})"
 
 
 def cell(windows: list[Window], *figures: str) -> str:
-    """Empty without windows."""
-    if not windows:
+    """Empty if no window has the figures."""
+    used = [window for window in counted(windows) if all(figure in window for figure in figures)]
+    if not used:
         return ""
-    used = undisturbed(windows)
-    causes = Counter(cause for window in used for cause in disturbances(window))
-    text = " / ".join(spread([window[figure] for window in used]) for figure in figures)
-    return f"{text} ({causes.most_common(1)[0][0]})" if causes else text
-
-
-def fixed_rate_cell(windows: list[Window], *figures: str) -> str:
-    """Leaving out single overloaded windows would hide the worst latencies, so they count unless they are half of all."""
-    used = undisturbed(windows)
-    return "overloaded" if used and 2 * sum(map(is_overloaded, used)) >= len(used) else cell(windows, *figures)
+    return " / ".join(spread([window[figure] for window in used]) for figure in figures) + NOISY * any(map(disturbances, used))
 
 
 def disturbed_sentence(windows: list[Window]) -> str:
-    count = sum(bool(disturbances(window)) for window in windows)
-    return f"\n{count} of these {len(windows)} runs were disturbed. The mean steal time was {statistics.mean(one['steal'] for one in windows) * 100:.1f} %."
+    causes = dict.fromkeys(cause for window in windows for cause in disturbances(window))
+    shares = {cause: [window[DISTURBANCES[cause][0]] for window in windows if cause in disturbances(window)] for cause in causes}
+    details = "; ".join(f"{cause} in {len(found)}, with a median of {statistics.median(found) * 100:.0f} %" for cause, found in shares.items())
+    return f"\n{sum(bool(disturbances(window)) for window in windows)} of these {len(windows)} runs were disturbed{': ' * bool(details)}{details}."

@@ -11,9 +11,11 @@ import statistics
 import sys
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
+from bench.broker.windows import spread
 from bench.sql.nexmark_flink import Flink
 from bench.sql.nexmark_fixture import Lab, start_query
 from bench.sql.nexmark_queries import QUERIES
@@ -32,6 +34,9 @@ class Cost(NamedTuple):
     seconds: float
     broker_seconds: float
     mebibytes: float
+
+    def total(self, has_broker: bool) -> float:
+        return self.seconds + self.broker_seconds * has_broker
 
 
 class Meter:
@@ -59,8 +64,8 @@ class Meter:
             assert time.monotonic() < deadline, fault
 
 
-def measure_highwater(lab: Lab, name: str, timeout: int) -> Cost:
-    output = f"out-highwater-{name}"
+def measure_highwater(lab: Lab, name: str, number: int, timeout: int) -> Cost:
+    output = f"out-highwater-{name}-{number}"
     server = lab.platform.start("sql-server", {"ksql.service.id": output, "ksql.streams.state.dir": lab.folder / "state"})
     lab.declare_sources(server)
     meter = Meter(lab, name, server.process.pid, lambda: cpu_seconds(server.process.pid))
@@ -71,8 +76,8 @@ def measure_highwater(lab: Lab, name: str, timeout: int) -> Cost:
         server.kill()
 
 
-def measure_flink(flink: Flink, warm_up: Lab, lab: Lab, name: str, timeout: int) -> Cost:
-    output, is_bounded = f"out-flink-{name}", not QUERIES[name].ends_by_clock
+def measure_flink(flink: Flink, warm_up: Lab, lab: Lab, name: str, number: int, timeout: int) -> Cost:
+    output, is_bounded = f"out-flink-{name}-{number}", not QUERIES[name].ends_by_clock
     for topic in (output, f"{output}-warm"):
         lab.create_topic(topic)
 
@@ -103,21 +108,30 @@ def delete_outputs(platform: Platform) -> None:
             connection.delete_topic(topic)
 
 
-def report(costs: dict[str, dict[str, Cost]]) -> None:
-    pairs = {name: (cost, costs["flink"][name]) for name, cost in costs["highwater"].items() if name in costs["flink"]}
+def report(costs: dict[str, dict[str, list[Cost]]]) -> None:
+    pairs = {name: (runs, costs["flink"][name]) for name, runs in costs["highwater"].items() if name in costs["flink"]}
     if not pairs:
         return
-    print("| query | Highwater, 1,000 events per CPU second | Flink | ratio | Highwater's MiB |\n|---|---|---|---|---|")
+    print("| query | Highwater, 1,000 events per CPU second | Flink | Highwater with the broker | Flink with the broker | Highwater's MiB |\n|---|---|---|---|---|---|")
     for name, (ours, theirs) in pairs.items():
-        assert ours.events == theirs.events, f"the runs of {name} had different inputs"
-        print(f"| {name} | {ours.events / ours.seconds / 1000:,.0f} | {theirs.events / theirs.seconds / 1000:,.0f} | "
-              f"{theirs.seconds / ours.seconds:.1f} | {ours.mebibytes:.0f} |")
-    ratio = statistics.geometric_mean(theirs.seconds / ours.seconds for ours, theirs in pairs.values())
-    with_broker = statistics.geometric_mean((theirs.seconds + theirs.broker_seconds) / (ours.seconds + ours.broker_seconds)
-                                            for ours, theirs in pairs.values())
-    own_peak, their_peak = (max(cost.mebibytes for cost in side) for side in zip(*pairs.values()))
-    print(f"geometric mean of {len(pairs)} queries: {ratio:.2f} times Flink's rate, {with_broker:.2f} with the broker's CPU time; "
+        assert len({cost.events for cost in ours + theirs}) == 1, f"the runs of {name} had different inputs"
+        rates = [spread([cost.events / cost.total(has_broker) / 1000 for cost in runs]) for has_broker in (False, True) for runs in (ours, theirs)]
+        print(f"| {name} | {' | '.join(rates)} | {spread([cost.mebibytes for cost in ours])} |")
+
+    def mean_ratio(has_broker: bool) -> float:
+        medians = ([statistics.median(cost.total(has_broker) for cost in runs) for runs in pair] for pair in pairs.values())
+        return statistics.geometric_mean(theirs / ours for ours, theirs in medians)
+
+    own_peak, their_peak = (max(cost.mebibytes for runs in side for cost in runs) for side in zip(*pairs.values()))
+    print(f"geometric mean of {len(pairs)} queries: {mean_ratio(False):.2f} times Flink's rate, {mean_ratio(True):.2f} with the broker's CPU time; "
           f"peak memory {own_peak:.0f} MiB, {own_peak / their_peak:.2f} of Flink's {their_peak:.0f}")
+
+
+def read_costs(path: Path | None) -> dict[str, dict[str, list[Cost]]]:
+    """Files of earlier releases have one run instead of a list."""
+    stored = json.loads(path.read_text()) if path and path.exists() else {"highwater": {}, "flink": {}}
+    return {engine: {name: [Cost(*run) for run in (runs if isinstance(runs[0], list) else [runs])] for name, runs in queries.items()}
+            for engine, queries in stored.items()}
 
 
 def main() -> int:
@@ -126,39 +140,41 @@ def main() -> int:
     parser.add_argument("--engines", nargs="+", choices=["highwater", "flink"], default=["highwater", "flink"])
     parser.add_argument("--queries", nargs="+", choices=QUERIES, default=list(QUERIES), metavar="QUERY")
     parser.add_argument("--events", type=int, default=500_000)
+    parser.add_argument("--rounds", type=int, default=3, help="the runs of each engine on each query")
     parser.add_argument("--flink-state", choices=["rocksdb", "hashmap"], default="rocksdb")
     parser.add_argument("--costs", type=Path, help="a file that collects the costs of several runs, such as one per engine, for the table")
     parser.add_argument("--timeout", type=int, default=900, help="seconds per query")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
-    stored = json.loads(options.costs.read_text()) if options.costs and options.costs.exists() else {"highwater": {}, "flink": {}}
-    costs = {engine: {name: Cost(*numbers) for name, numbers in queries.items()} for engine, queries in stored.items()}
-    failed = []
+    costs, failed = read_costs(options.costs), []
 
-    def run(engine: str, measure: Callable[[str], Cost]) -> None:
-        for name in options.queries:
+    def run(engine: str, name: str, number: int) -> None:
+        if number == 0:
             costs[engine].pop(name, None)
-            try:
-                cost = costs[engine][name] = measure(name)
-            except AssertionError as error:
-                print(f"{name:4}{engine:10}FAILED: {error}", flush=True)
-                failed.append(name)
-                continue
-            print(f"{name:4}{engine:10}{cost.events / cost.seconds:12,.0f} events/CPU s {cost.seconds:6.2f} s, broker {cost.broker_seconds:5.2f} s, "
-                  f"{cost.mebibytes:5.0f} MiB, results equal", flush=True)
-            if options.costs:
-                options.costs.write_text(json.dumps(costs))
-            delete_outputs(platform)
+        try:
+            cost = (measure_flink(flink, warm_up, lab, name, number, options.timeout) if engine == "flink"
+                    else measure_highwater(lab, name, number, options.timeout))
+        except AssertionError as error:
+            print(f"{name:4}{engine:10}FAILED: {error}", flush=True)
+            failed.append(name)
+            return
+        costs[engine].setdefault(name, []).append(cost)
+        print(f"{name:4}{engine:10}{cost.events / cost.seconds:12,.0f} events/CPU s {cost.seconds:6.2f} s, broker {cost.broker_seconds:5.2f} s, "
+              f"{cost.mebibytes:5.0f} MiB, results equal", flush=True)
+        if options.costs:
+            options.costs.write_text(json.dumps(costs))
+        delete_outputs(platform)
 
-    with Platform(options.binary) as platform:
+    with Platform(options.binary) as platform, ExitStack() as stack:
         lab = Lab(platform, options.events, PARTITIONS)
-        if "highwater" in options.engines:
-            run("highwater", lambda name: measure_highwater(lab, name, options.timeout))
         if "flink" in options.engines:
             warm_up = Lab(platform, options.events // 10, PARTITIONS, seed=2, prefix="warm-")
-            with Flink(lab, options.flink_state) as flink:
-                flink.start()
-                run("flink", lambda name: measure_flink(flink, warm_up, lab, name, options.timeout))
+            flink = stack.enter_context(Flink(lab, options.flink_state))
+            flink.start()
+        for name in options.queries:
+            for number in range(options.rounds):
+                for engine in reversed(options.engines) if number % 2 else options.engines:
+                    run(engine, name, number)
     report(costs)
     return 1 if failed else 0
 

@@ -16,6 +16,7 @@ from tests.harness.wire.group_client import Speaker
 
 SECONDS_MAX = 20  # bounds the disk space
 DRAIN_BYTES_PER_SECOND, DRAIN_PARTITIONS, BATCH_RECORDS = 250e6, 6, 15
+FROM_DISK_MIN = 0.8
 ALTER_PARTITION_REASSIGNMENTS = 45
 COMPACTED_RECORDS_PER_SECOND, COMPACTED_VALUE_BYTES, COMPACTED_SEGMENTS = 400_000, 200, 8
 
@@ -80,7 +81,10 @@ def drain(trial: Trial, is_cold: bool) -> Figures:
         found = trial.measure(read)
     if found["records"] != records:
         raise RuntimeError(f"{found['records']} of {records} records were read")
-    return found | beside | {"from_disk": (bytes_from_disk(pids) - before) / (records * VALUE_BYTES)}
+    from_disk = (bytes_from_disk(pids) - before) / (records * VALUE_BYTES)
+    if is_cold and from_disk < FROM_DISK_MIN:
+        raise RuntimeError(f"only {from_disk:.0%} of a cold backlog came from the disk")
+    return found | beside | {"misses": 0 if is_cold else from_disk}
 
 
 def cleaned_to(data: str, topic: str) -> int:

@@ -1,51 +1,35 @@
-"""Runs the selected loads of a section on all systems in turns, and prints a table for each."""
+"""Runs the selected loads of a section on all systems in turns, and prints their tables."""
 
 import os
-import statistics
 import traceback
-from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from functools import partial
 
 from bench.broker.brokers import compiler_threads
-from bench.broker.clients import CLIENT_NAMES, JAVA, Figures
-from bench.broker.disk_floors import measure_floors
+from bench.broker.chart import COMPARED
+from bench.broker.clients import CLIENT_NAMES, JAVA, RAW, Figures
 from bench.broker.durable_loop import durable_rate
-from bench.broker.loads.catalog import FIGURE_TITLES, Load
+from bench.broker.loads.catalog import FIGURE_TITLES, READS, Load
+from bench.broker.loads.closed_loop import produce
 from bench.broker.loads.paced import bare_loop
 from bench.broker.loads.testbed import Layout, Testbed
 from bench.broker.loads.trial import Trial
 from bench.broker.table_run import APACHE, APACHE_FEWER_THREADS, APACHE_FLUSHING, Run, System, head, progress, row
-from bench.broker.windows import DISTURBANCES, LATE_SECONDS_MAX, disturbances, spread, wait_until_idle
+from bench.broker.windows import cell, counted, disturbed_sentence, wait_until_idle
 
-WARM_SECONDS, WARM_SECONDS_MIN, FLOOR_SECONDS = 4, 1, 2
-DURABLE_LOOP = "bare durable loop"
+WARM_SECONDS, WARM_SECONDS_MIN = 4, 1
 
-
-def remarks(runs: list[Figures]) -> str:
-    causes = Counter(cause for one in runs for cause in disturbances(one))
-    found = [f"{cause} in {count} (up to {max(one.get(DISTURBANCES[cause][0], 0) for one in runs):.0%})" for cause, count in causes.items()]
-    if late := sum(one.get("late_seconds", 0) > LATE_SECONDS_MAX for one in runs):
-        found.append(f"fell behind in {late}")
-    return ", ".join([str(len(runs)), *found])
+Runs = dict[str, list[Figures]]  # by the name of the system
 
 
-def table(figures: Sequence[str], found: dict[str, list[Figures]]) -> Iterator[str]:
-    """`found` has the runs of each system, by title."""
-    yield head("", *(FIGURE_TITLES[name] for name in figures), "runs")
-    columns = {title: [[one[name] for one in runs if name in one] for name in figures] for title, runs in found.items()}
-    for title, runs in found.items():
-        yield row(title, *(spread(values) if values else "" for values in columns[title]), remarks(runs))
-    for other in (APACHE.title, DURABLE_LOOP, "earlier Highwater"):
-        if "Highwater" in found and other in found:
-            ours, theirs = ([statistics.median(values or [0]) for values in columns[title]] for title in ("Highwater", other))
-            yield row(f"Highwater / {other.partition(',')[0]}", *(f"{one / two:.2f}" if two else "" for one, two in zip(ours, theirs, strict=True)), "")
-
-
-def floors_sentence(floors: list[Figures]) -> str:
-    return ("\nBetween these runs, the disk appended {append_mb_per_s} MB/s durably (6 MiB in {six_mib_ms} ms) and read {read_mb_per_s} MB/s. "
-            "A durable overwrite of 8 KiB took {overwrite_ms} ms.").format_map({name: spread([one[name] for one in floors]) for name in floors[0]})
+def rows(load: Load, client: str, systems: Sequence[System], found: Runs) -> Iterator[str]:
+    name = f"`{load.name}`: {load.description} ({CLIENT_NAMES.get(client, RAW)})"
+    for figure in load.figures:
+        cells = [cell(found.get(system.name, []), figure) for system in systems]
+        if any(cells):
+            yield row(name, FIGURE_TITLES[figure], *cells)
+            name = ""
 
 
 @contextmanager
@@ -68,75 +52,92 @@ class Section:
     def __init__(self, run: Run, testbed: Testbed, loads: Sequence[Load]) -> None:
         self.run, self.testbed = run, testbed
         self.bare_loop = System("bare-loop", "bare loop", run.highwater.binaries, is_variant=True)
-        self.remaining = [(load, client) for load in loads if not run.loads or load.name in run.loads for client in self.clients(load)]
-        self.is_warm = False
+        selected = [load for load in loads if load.name in run.loads] if run.loads else [load for load in loads if load.table] or loads
+        self.cases = [(load, client) for load in selected for client in self.clients(load)]
+        self.found: dict[tuple[Load, str], Runs] = {}
+        self.warmed: set[str] = set()
 
     def clients(self, load: Load) -> list[str]:
-        possible = [name for name in load.clients if name != JAVA or self.run.jars]
+        possible = [name for name in load.clients if self.run.jars or not (name == JAVA or load.has_crowd)]
         return [name for name in possible if name in self.run.options.clients] if self.run.options.clients else possible[:1]
 
     def systems(self, load: Load) -> list[System]:
+        """Each stands beside the one with the same guarantee."""
         run = self.run
-        variants = [APACHE_FEWER_THREADS, APACHE_FLUSHING, run.page_cache, *[self.bare_loop] * (self.bare_loop.name in load.variants)]
-        return run.available(run.highwater, *run.earlier, APACHE, *(one for one in variants if run.options.systems or one.name in load.variants))
+        if run.options.systems:
+            has_loop = load.durable_loop or load.has_bare_replicas
+            return run.available(APACHE, APACHE_FEWER_THREADS, run.page_cache, APACHE_FLUSHING, run.highwater, *run.earlier, *[self.bare_loop] * bool(has_loop))
+        return run.available(APACHE, *[run.page_cache, APACHE_FLUSHING] * (load.table != READS), run.highwater, *run.earlier)
 
-    def warm(self) -> None:
-        """Apache and the Java client, once, on all loads that are still to come. The time should suffice for several passes."""
-        seconds = min(WARM_SECONDS, max(WARM_SECONDS_MIN, self.run.options.warm_seconds / len(self.remaining) / 6))
+    def warm_apache(self) -> None:
+        """And the Java clients, on the loads that are still to come. The time should suffice for several passes."""
+        coming = [case for case in self.cases if case not in self.found]
+        cases = [(load, client) for load, client in coming if load.warms] or coming
+        seconds = min(WARM_SECONDS, max(WARM_SECONDS_MIN, self.run.options.warm_seconds / len(cases) / 6))
 
-        def once(load: Load, client: str) -> list[Figures]:
-            return [Trial(self.testbed, APACHE, client, seconds, is_warm_up=True).run(load.run)]
+        def once(system: System, load: Load, client: str) -> list[Figures]:
+            return [Trial(self.testbed, system, client, seconds, is_warm_up=True).run(load.run)]
 
-        self.is_warm = True
         with compilers_preferred(self.testbed.cluster(APACHE).broker_pids()):
-            self.run.warm([partial(once, load, client) for load, client in self.remaining])
-        wait_until_idle(self.testbed.pids_apart_from(None))
+            self.run.warm([*(partial(once, APACHE, *case) for case in cases), *(partial(once, APACHE_FLUSHING, *case) for case in cases[::4])])
 
-    def key(self, load: Load, client: str, seconds: float) -> tuple[object, ...]:
-        return load.name, client, f"{seconds:g} s", self.run.options.records_per_second, *self.run.options.set
+    def warm(self, system: System) -> None:
+        if (name := APACHE.name if system.is_apache else system.name) in self.warmed:
+            return
+        self.warmed.add(name)
+        if system.is_apache:
+            self.warm_apache()
+        else:  # the journal grows to its size
+            Trial(self.testbed, system, RAW, self.run.seconds(WARM_SECONDS_MIN)).run(partial(produce, records=15, in_flight=5, partitions=6, batches=6))
 
-    def turn(self, load: Load, client: str, system: System, seconds: float) -> Figures:
-        if not self.is_warm and any(one.is_apache for one in self.systems(load)):
-            self.warm()
-        found = bare_loop(self.testbed, seconds) if system is self.bare_loop else Trial(self.testbed, system, client, seconds).run(load.run)
-        progress(", ".join(f"{name} {found[name]:,.2f}" for name in load.figures if name in found))
-        return found | {"load": load.name, "client": client, "system": system.title, "planned_seconds": seconds,
-                        "series": self.run.name_of([system], self.key(load, client, seconds))}
+    def turn(self, load: Load, client: str, seconds: float, system: System) -> Figures:
+        if system is not self.bare_loop:
+            self.warm(system)
+            wait_until_idle(self.testbed.pids_apart_from(None))
+            found = Trial(self.testbed, system, client, seconds).run(load.run)
+        elif load.durable_loop:
+            found = {"mb_per_s": durable_rate(load.durable_loop, self.run.folder, seconds)}
+        else:
+            found = bare_loop(self.testbed, seconds)
+        progress(", ".join(f"{name} {found[name]:,.2f}" for name in (*load.figures, "jit", "steal", "others") if name in found))
+        return found | {"load": load.name, "client": client, "system": system.title, "planned_seconds": seconds}
 
-    def measure(self, load: Load, client: str) -> Iterator[str]:
-        run, systems = self.run, self.systems(load)
+    def measure(self, load: Load, client: str) -> None:
+        run = self.run
         seconds = run.seconds(run.loads.get(load.name) or run.options.seconds or load.seconds)
-        key = self.key(load, client, seconds)
-        found, floors, loop_rates = defaultdict(list), {}, {}
-        for number, system in run.turns(systems):
-            found[system.title].append(run.stored([system], (*key, number), partial(self.turn, load, client, system, seconds)))
-            if load.durable_loop and (not run.options.systems or self.bare_loop.name in run.options.systems):
-                loop_rates[number] = run.stored([], ("durable loop", *key, number), partial(durable_rate, load.durable_loop, run.folder, seconds))
-            if load.has_floors:
-                floors[number] = run.stored([], ("floors", *key, number), partial(measure_floors, run.folder, min(seconds / 4, FLOOR_SECONDS)))
-        if loop_rates:
-            found[DURABLE_LOOP] = [{"mb_per_s": rate} for rate in loop_rates.values()]
-        yield f"\n**`{load.name}`**, {CLIENT_NAMES.get(client, 'raw client')}, {seconds:g} s: {load.description}."
-        yield from table(load.figures, found) if found else ["NOT RUN: none of the selected systems takes part"]
-        if floors:
-            yield floors_sentence(list(floors.values()))
+        key = load.name, client, f"{seconds:g} s", run.options.records_per_second, *run.options.set
+        self.found[load, client] = run.repeat(self.systems(load), key, partial(self.turn, load, client, seconds))
+
+    def report(self) -> Iterator[str]:
+        cases = [case for case in self.cases if any(self.found.get(case, {}).values())]
+        for table in dict.fromkeys(load.table for load, _ in cases):
+            members = [(load, client) for load, client in cases if load.table == table]
+            systems = list({system.name: system for load, _ in members for system in self.systems(load)}.values())
+            yield f"\n#### {table or 'Further loads'}"
+            yield head("load (client)", "figure", *(system.title for system in systems))
+            for load, client in members:
+                found = self.found[load, client]
+                yield from rows(load, client, systems, found)
+                if load.label and COMPARED <= set(found):
+                    self.run.charted[load.label] = {name: [one[load.figures[0]] for one in counted(found[name])] for name in COMPARED}
+        if cases:
+            yield disturbed_sentence([one for found in self.found.values() for runs in found.values() for one in runs])
+        else:
+            yield "\nNOT RUN: none of these loads has such a client or system"
 
 
 def measure_loads(run: Run, layout: Layout, loads: Sequence[Load]) -> Iterator[str]:
     """A load that fails does not cost the others their warm cluster."""
-    yield "Records have 1 KiB and `acks=all`, unless stated. These medians include disturbed runs, which the last column counts."
+    yield "Records have 1 KiB and `acks=all`, unless stated."
     failed = []
     with closing(Testbed(run, layout)) as testbed:
         section = Section(run, testbed, loads)
-        if not section.remaining:
-            yield "\nNOT RUN: none of these loads has such a client"
-        while section.remaining:
-            load, client = section.remaining[0]
+        for load, client in sorted(section.cases, key=lambda case: case[0].is_last):
             try:
-                yield from section.measure(load, client)
+                section.measure(load, client)
             except Exception as problem:
                 traceback.print_exception(problem)
                 failed.append(f"`{load.name}` with {client}")
-            del section.remaining[0]
+    yield from section.report()
     if failed:
         raise RuntimeError(", ".join(failed))

@@ -3,7 +3,6 @@
 import json
 import os
 import signal
-import statistics
 import struct
 import subprocess
 from collections.abc import Callable, Iterator, Sequence
@@ -13,7 +12,6 @@ from dataclasses import dataclass, field
 
 from bench.broker.clients import LIBRDKAFKA, VALUE_BYTES, Clients, Figures, Settings, values
 from bench.broker.loads.testbed import Testbed
-from bench.broker.process_counts import peak_mib, reset_peak_memory
 from bench.broker.producers import create_topic, high_watermarks, list_offsets
 from bench.broker.table_run import System
 from bench.broker.windows import observe
@@ -50,16 +48,13 @@ def raw_batch(records: int, codec: str) -> bytes:
 
 def measure_window(load: Callable[[], Figures], pids: Sequence[int], idle_pids: Sequence[int]) -> Figures:
     """Adds to the load's timeline what the servers used. Its `count` operations have `records` records, by default one each."""
-    reset_peak_memory(pids)
     found: Figures = observe(load, pids, idle_pids)
     records = found["records"] = found["records" if "records" in found else "count"]
-    found |= {"per_s": records / found["elapsed"], "mb_per_s": records * VALUE_BYTES / 1e6 / found["elapsed"], "mib": peak_mib(pids),
+    found |= {"per_s": records / found["elapsed"], "mb_per_s": records * VALUE_BYTES / 1e6 / found["elapsed"],
               "cores": found["cpu_seconds"] / found["seconds"], "cpu_us": found["cpu_seconds"] / records * 1e6}
     found["cpu_s_per_gb"] = found["cpu_us"] * 1e3 / VALUE_BYTES
-    if "counts" in found:
-        found |= {"max_ms": max(found["worst_ms"]), "second_worst_ms": statistics.median(filter(None, found["worst_ms"])) if found["p99_ms"] else 0}
-    if whole_seconds := found.get("counts", [])[:-1]:
-        found["worst_mb_per_s"] = min(whole_seconds) * records / found["count"] * VALUE_BYTES / 1e6
+    if "worst_ms" in found:
+        found["max_ms"] = max(found["worst_ms"])
     return found
 
 

@@ -15,6 +15,7 @@ from tests.harness.waiting import PATIENCE, until
 
 CROWD_RECORDS_PER_SECOND, FILLING_RECORDS = 2000, 12  # the latter for each partition, whose first write creates files
 EARLIER_PARTITIONS, EARLIER_REQUESTS = 100, 1000
+SMOKE_PARTITIONS = 10
 
 Work = Callable[[float], Figures]  # for so many seconds
 
@@ -40,7 +41,7 @@ def beside_crowd(trial: Trial, partitions: int, work: Work) -> Work:
         with ThreadPoolExecutor(1) as pool:
             running = pool.submit(clients.steady, CROWD_RECORDS_PER_SECOND, seconds)
             found, crowd = work(seconds), running.result()
-        return found | {"beside_p50_ms": crowd["p50_ms"], "beside_p99_ms": crowd["p99_ms"], "late_seconds": crowd["elapsed"] - seconds}
+        return found | {"crowd_p50_ms": crowd["p50_ms"], "crowd_p99_ms": crowd["p99_ms"]}
 
     topic = trial.kept_topic(partitions, fill)
     clients.open_producers(topic, settings)
@@ -51,8 +52,8 @@ def beside_crowd(trial: Trial, partitions: int, work: Work) -> Work:
 def repeat(trial: Trial, work: Work, crowd: int) -> tuple[Figures, int]:
     """`crowd` is its partitions, or 0. Also returns the operations including those of the lead-in."""
     if crowd:
-        work = beside_crowd(trial, crowd, work)
-    elif trial.testbed.layout.brokers == 1:
+        work = beside_crowd(trial, SMOKE_PARTITIONS if trial.testbed.run.smoke else crowd, work)
+    else:
         write_to_other_partitions(trial)
     lead_in = work(trial.lead_in_seconds)
     found = trial.measure(partial(work, trial.seconds))

@@ -1,19 +1,20 @@
 """The command behind `make bench-table`, with the one section that needs no benchmark program. That section fails unless idle
 logs close their files, and every partition has its records after a clean stop and after a kill."""
 
-import json
+import argparse
 import os
+import re
 import subprocess
 import sys
 import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from bench.broker.latency_plot import draw, read_rounds
+from bench.broker.chart import draw
 from bench.broker.loads.backlogs import survivors
-from bench.broker.loads.section import table
-from bench.broker.table_run import APACHE
-from bench.broker.windows import cell, fixed_rate_cell
+from bench.broker.loads.catalog import LOADS
+from bench.broker.table_run import Run, System
+from bench.broker.windows import cell
 from tests.harness.paths import BINARY, DOCS, ROOT
 
 
@@ -26,53 +27,66 @@ class Table(unittest.TestCase):
         self.assertEqual(resumed.stdout, done.stdout)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertIn("### Many partitions", done.stdout)
-        self.assertRegex(done.stdout, r"(?m)^\| all idle .* MiB, \d\d descriptors \|$")
-        self.assertRegex(done.stdout, r"(?m)^\| highest resident memory \| \d+ MiB \|$")
+        self.assertRegex(done.stdout, r"(?m)^\| highest resident memory, MiB \| [\d.]+†? \|$")
 
     def test_the_published_run_is_complete(self):
         with open(DOCS / "performance.md", encoding="utf-8") as page:
             self.assertEqual([line for line in page if "FAILED" in line or "NOT RUN" in line], [])
 
+    def test_the_page_has_each_published_load_with_a_figure_for_each_system(self):
+        lines = (DOCS / "performance.md").read_text(encoding="utf-8").splitlines()
+        for load in (load for loads in LOADS.values() for load in loads if load.table):
+            [line] = [line for line in lines if line.startswith(f"| `{load.name}`")]
+            self.assertRegex(line, r"(\| [\d,.]+( \(.*\))?†? ){%d}\|$" % (2 if load.table == "Reads" else 4))
+
 
 def window(value, **changes):
-    return {"value": value, "steal": 0, "jit": 0, "others": 0, "busy": 0.5} | changes
+    return {"value": value, "seconds": 2, "steal": 0, "jit": 0, "others": 0} | changes
 
 
 class Cells(unittest.TestCase):
-    def test_a_cell_has_the_median_and_the_largest_deviation_of_the_undisturbed_runs(self):
-        self.assertEqual(cell([window(100), window(110), window(96), window(10, steal=0.03)], "value"), "100±10")
+    def test_a_cell_has_the_median_and_the_range_of_three_undisturbed_runs(self):
+        self.assertEqual(cell([window(100), window(110), window(96), window(10, steal=0.03)], "value"), "100 (96–110)")
 
-    def test_a_cell_without_an_undisturbed_run_names_the_cause(self):
-        for cause, changes in (("steal", {"steal": 0.03}), ("JIT", {"jit": 0.04}), ("other processes", {"others": 0.06})):
-            self.assertEqual(cell([window(5, **changes)], "value"), f"5.0 ({cause})")
+    def test_with_fewer_undisturbed_runs_a_cell_has_all_and_a_mark(self):
+        for changes in ({"steal": 0.03}, {"jit": 0.04}, {"others": 0.06}):
+            self.assertEqual(cell([window(100), window(110), window(30, **changes)], "value"), "100 (30–110)†")
 
-    def test_an_overloaded_system_has_no_latency(self):
-        for changes in ({"busy": 0.71}, {"late_seconds": 1}):
-            self.assertEqual(fixed_rate_cell([window(641, **changes), window(641, **changes), window(5)], "value"), "overloaded")
 
-    def test_a_single_overloaded_run_still_shows_in_the_spread(self):
-        self.assertEqual(fixed_rate_cell([window(30), window(30), window(130, busy=0.9)], "value"), "30±100")
+class Repetition(unittest.TestCase):
+    def order(self, steal_of_b, repeat_seconds=100):
+        """Of the runs of an undisturbed system `a`, and of `b`."""
+        run = Run(argparse.Namespace(bin="", broker_bin="", earlier="", jars="", smoke=False, rounds=3, variant_rounds=None, seconds=None, loads=[], results=""), "")
+        run.repeat_seconds, steal, names = repeat_seconds, iter(steal_of_b), []
+
+        def measure(system):
+            names.append(system.name)
+            return window(1, steal=next(steal) if system.name == "b" else 0)
+
+        run.repeat([System("a", "A"), System("b", "B")], ["load"], measure)
+        return "".join(names)
+
+    def test_systems_alternate_until_three_runs_of_each_count(self):
+        self.assertEqual(self.order([0, 0, 0]), "abbaab")
+        self.assertEqual(self.order([1, 0, 1, 0, 0]), "abbaabbb")
+
+    def test_repetition_ends_when_three_are_out_of_reach_or_its_time_is_over(self):
+        self.assertEqual(self.order([1] * 6), "abbaabb")
+        self.assertEqual(self.order([1, 1, 1, 0, 0, 0], repeat_seconds=3), "abbaabbb")
+
+
+class Chart(unittest.TestCase):
+    def test_it_compares_equal_guarantees_and_claims_no_lead_within_the_spread(self):
+        rates = {"apache": [90, 100, 125], "page-cache": [120, 130, 140], "flushing": [9, 10, 11], "highwater": [35, 40, 45]}
+        texts = [one.text for one in ElementTree.fromstring("".join(draw({"a < b": rates}))).iterfind(".//{*}text")]
+        self.assertIn("a < b", texts)
+        self.assertEqual([text for text in texts if re.fullmatch(r"tie|[\d.]+×", text)], ["tie", "4.0×"])
 
 
 class Loads(unittest.TestCase):
-    def test_a_table_has_the_median_of_all_runs_and_counts_those_with_a_busy_compiler(self):
-        found = {"Highwater": [{"per_s": 300}], APACHE.title: [{"per_s": 90, "jit": 0.2}, {"per_s": 100, "jit": 0.1}, {"per_s": 130}]}
-        self.assertEqual(list(table(["per_s"], found))[2:], [f"| {APACHE.title} | 100±30 | 3, JIT in 2 (up to 20%) |", "| Highwater / Apache | 3.00 |  |"])
-
     def test_compaction_must_leave_the_latest_record_of_each_key_and_the_active_segment(self):
         latest = {number if number % 4 == 0 else number % 12: number for number in range(83)}
         self.assertEqual([number for part in survivors(100, 12, 83) for number in part], [*sorted(latest.values()), *range(83, 100)])
-
-    def test_the_plot_has_every_round_of_the_last_program_on_a_logarithmic_scale(self):
-        with tempfile.NamedTemporaryFile("w") as results:
-            for series, worst in (("old", [7, 7, 7]), ("new", [1, 10, 100]), ("new", [5, 0, 5])):
-                run = {"load": "light", "client": "java", "system": "A & B", "series": series, "planned_seconds": 3, "worst_ms": worst}
-                print(json.dumps(["name", run]), file=results, flush=True)
-            picture = ElementTree.fromstring("".join(draw({"light": read_rounds(results.name, "light", None)})))
-        first, second = ([int(point.split(",")[1]) for point in line.get("points").split()] for line in picture.iterfind(".//{*}polyline"))
-        self.assertGreater(first[0], first[1])
-        self.assertEqual(first[0] - first[1], first[1] - first[2])
-        self.assertEqual(len(second), 2)
 
 
 if __name__ == "__main__":
