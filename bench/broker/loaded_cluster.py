@@ -2,15 +2,13 @@
 Apache's nodes run with the JVM flags of its own start script."""
 
 import itertools
-import json
 import os
 import signal
 import subprocess
 import sys
 from collections.abc import Iterable
-from typing import Any
 
-from bench.broker.brokers import JVM_FLAGS, process_cpu_ns
+from bench.broker.brokers import JVM_FLAGS
 from tests.harness.clusters import CONTROLLER, Cluster
 from tests.harness.node import Node
 from tests.harness.servers import Apache
@@ -46,10 +44,6 @@ class LoadedCluster(Cluster):
     def broker_pids(self) -> list[int]:
         return [node.process.process.pid for node in self.brokers() if node.process is not None]
 
-    def cpu_seconds(self) -> float:
-        """Of all brokers so far."""
-        return float(sum(map(process_cpu_ns, self.broker_pids()))) / 1e9
-
     def new_topics(self, leaders: Iterable[int], partitions: int = 1) -> dict[int, str]:
         """One for each leader, with a replica on every broker."""
         number = next(self.numbers)
@@ -62,26 +56,12 @@ class LoadedCluster(Cluster):
         words = [f"{key}={value}" for key, value in {"port": self.nodes[leader].port, "topic": topic, **options}.items()]
         return subprocess.Popen([self.rawgen, mode, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
-    def load(self, mode: str, topics: dict[int, str], **options: object) -> list[dict[str, Any]]:
-        """What the clients report, which run at the same time."""
-        clients = [self.start_client(mode, leader, topic, **options) for leader, topic in topics.items()]
-        results = []
-        for client in clients:
-            out, problem = client.communicate(timeout=PATIENCE)
-            if client.returncode != 0:
-                raise RuntimeError(f"{self.name}: {problem.strip()}")
-            results.append(json.loads(out))
-        return results
-
-    def delete(self, topics: dict[int, str], wait_for_files: bool = True) -> None:
-        """Apache's broker that has come back may keep the files of its replicas for minutes."""
+    def delete(self, topics: dict[int, str]) -> None:
         with Connection(self.nodes[CONTROLLER].port) as connection:
             for topic in topics.values():
                 error = connection.delete_topic(topic)
                 if error:
                     raise RuntimeError(f"{self.name}: deleting {topic} answered {error}")
-        if not wait_for_files:
-            return
         until(PATIENCE, f"{self.name}: the files of {list(topics.values())} going",
               lambda: not any(holds_files(node, topic) for node in self.brokers() for topic in topics.values()))
 

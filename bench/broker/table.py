@@ -151,7 +151,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--xfs", type=int, metavar="GIB", help="put the logs on XFS without `discard`, in an image of that size in the folder; needs root")
     parser.add_argument("--earlier", help="the folder of an earlier highwater, which is measured too")
     parser.add_argument("--rounds", type=int, default=3, help="the undisturbed runs of each system on each load")
-    parser.add_argument("--repeat-seconds", type=float, default=100, help="the most time of each section in runs that replace disturbed ones")
+    parser.add_argument("--repeat-seconds", type=float, default=60, help="the most time of each section in runs that replace disturbed ones")
     parser.add_argument("--variant-rounds", type=int, help="fewer runs for the variants: other settings, disks without a cache, Apache on cloud disks")
     parser.add_argument("--skip", nargs="+", default=[], metavar="TITLE", help="variants that are not measured")
     parser.add_argument("--seconds", type=float, help="of a run; by default the load's own, or 2")

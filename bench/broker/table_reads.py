@@ -144,7 +144,7 @@ def measure(run: Run) -> Iterator[str]:
     highwater, *peers = systems = run.available(run.highwater, APACHE)
     rows = run.stored(systems, ("reads", run.window_seconds, run.rounds), partial(cached_reads, run))
     yield "A raw client reads one partition, 1 MiB at a time. Highwater checks an old segment, here one from before a restart."
-    yield f"The others check nothing. The broker's CPU seconds per GB:"
+    yield "The others check nothing. The broker's CPU seconds per GB:"
     yield head("", "Highwater", "a bare `sendfile` loop", *["Apache"] * len(peers))
     for name, columns in rows.items():
         yield row(name, *(cell(windows, "cpu_s_per_gb") for windows in columns))

@@ -146,7 +146,7 @@ def main() -> int:
     parser.add_argument("--timeout", type=int, default=900, help="seconds per query")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the servers are stopped
-    costs, failed = read_costs(options.costs), []
+    costs, failed = read_costs(options.costs), list[str]()
 
     def run(engine: str, name: str, number: int) -> None:
         if number == 0:

@@ -1,5 +1,4 @@
-"""A broker that cannot write gives way and returns; and what a leader that is cut off serves. The times are
-measured by bench/broker/unhealthy_nodes.py."""
+"""A broker that cannot write gives way and returns; and what a leader that is cut off serves."""
 
 import unittest
 
