@@ -3,7 +3,7 @@
 # highwater:8.0.0. Both are in new namespaces without a route out, so nothing is pulled, ports are free, and every process ends with the
 # command. Where no engine can start, it prints NOT RUN. Optional variables:
 #   DIST    the folder of `make dist` (default: made from build/release)
-#   DEBIAN  a root file system for the base image (default: made by base_image.sh)
+#   DEBIAN  a root file system for the base image, with the Dockerfile's packages (default: made by base_image.sh)
 #   BEFORE  a command to run first, while there is still a network
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -27,8 +27,9 @@ start_engine() {
   unshare --mount sh -ec 'for folder in /etc/docker /opt; do mount -t tmpfs engine $folder; done; exec dockerd "$@"' - \
     --host "$DOCKER_HOST" --data-root "$work/data" --exec-root /run/engine --pidfile /run/engine.pid --bip 172.17.0.1/16 --dns 172.17.0.1 \
     --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "${work##*/}" > "$work/engine.log" 2>&1 &
-  until docker version &> /dev/null; do
+  until docker version &> "$work/step.log"; do
     kill -0 $! 2> /dev/null || not_run "the engine does not start: $(tail -n 1 "$work/engine.log")"
+    [ $SECONDS -lt 120 ] || not_run "the engine does not answer: $(tail -n 1 "$work/step.log")"
     sleep 0.1
   done
 }
