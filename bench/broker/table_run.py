@@ -19,6 +19,7 @@ from typing import Any, TypeVar
 
 from bench.broker.apache_settings import FEWER_THREADS, FLUSHES
 from bench.broker.brokers import JIT_SHARE_MAX
+from bench.broker.chart import Rates
 from bench.broker.windows import RUNS_MIN, Window, disturbances
 from tests.harness import servers
 
@@ -69,7 +70,7 @@ class Run:
         self.page_cache = System("page-cache", "Highwater, `page-cache`", self.highwater.binaries, {"log.durability": "page-cache"}, is_variant=True)
         self.earlier = [System("earlier", "earlier Highwater", os.path.abspath(options.earlier))] if options.earlier else []
         self.folder = root  # table.py gives each section an empty one
-        self.charted: dict[str, dict[str, list[float]]] = {}  # rates, by the label of the load and the name of the system
+        self.charted: dict[str, dict[str, Rates]] = {}  # by heading and label
         self.stacks: dict[str, ExitStack] = {}
         self.open: dict[str, dict[str, Any]] = {}
         self.results: dict[str, Any] = {}

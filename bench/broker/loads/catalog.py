@@ -18,6 +18,7 @@ JAVA_FIRST, LIBRDKAFKA_FIRST, RAW_FIRST = (JAVA, LIBRDKAFKA), (LIBRDKAFKA, JAVA)
 MB = 1e6 / VALUE_BYTES  # in records
 CROWD_PARTITIONS = 500
 WAITING, CROWDED, WRITES, FIXED_RATE, READS = "Waiting clients", "Beside the crowd", "Write rates", "A fixed rate", "Reads"
+CHART_HEADINGS = {WAITING: "Waiting for each response", CROWDED: f"Beside writes to {CROWD_PARTITIONS} partitions", WRITES: "Writing flat out"}
 
 FIGURE_TITLES = {
     "per_s": "per s", "mb_per_s": "MB/s", "mean_ms": "mean, ms", "p50_ms": "p50, ms", "p99_ms": "p99, ms", "p999_ms": "p99.9, ms", "max_ms": "max, ms",
@@ -57,20 +58,19 @@ def waiting(name: str, description: str, run: Callable[..., Figures], clients: t
 
 
 def beside_crowd(load: Load) -> Load:
-    return replace(load, name=f"{load.name}-crowd", run=partial(load.run, crowd=CROWD_PARTITIONS), figures=BESIDE_CROWD[:2], table=CROWDED,
-                   label=f"{load.label}, beside the crowd", has_crowd=True)
+    return replace(load, name=f"{load.name}-crowd", run=partial(load.run, crowd=CROWD_PARTITIONS), figures=BESIDE_CROWD[:2], table=CROWDED, has_crowd=True)
 
 
 def crowd(name: str, partitions: int) -> Load:
     is_wide = partitions > CROWD_PARTITIONS
     return Load(name, f"4 consumers commit; the crowd has {partitions:,} partitions", partial(offset_commits, consumers=4, crowd=partitions), LIBRDKAFKA_FIRST,
-                (*BESIDE_CROWD, "cores"), 3, CROWDED, f"4 consumers commit, beside {f'one on {partitions:,} partitions' if is_wide else 'the crowd'}",
+                (*BESIDE_CROWD, "cores"), 3, CROWDED, f"the same with {partitions:,} partitions" if is_wide else "4 consumers commit",
                 has_crowd=True, warms=not is_wide, is_last=is_wide)
 
 
-def flat_out(name: str, replicas: int, label: str) -> Load:
+def flat_out(name: str, replicas: int) -> Load:
     return Load(name, "4 connections with 5 batches of 256 KiB each", partial(produce, records=256, in_flight=5, partitions=6, connections=4), RAW_FIRST,
-                RATE, 2, WRITES, label, durable_loop=loop_for(6, 4 * 5 * 256, replicas))
+                RATE, 2, WRITES, "256 KiB batches", durable_loop=loop_for(6, 4 * 5 * 256, replicas))
 
 
 def default_batches(partitions: int) -> Load:
@@ -96,8 +96,8 @@ def compressed(codec: str) -> Load:
 
 
 REPLICAS = (
-    Load("serial", "one record at a time", partial(produce, records=1, in_flight=1), (*JAVA_FIRST, RAW), REQUESTS[:2], 2, WAITING, "one record at a time, three replicas"),
-    flat_out("flat-out-3", 3, "256 KiB batches, three replicas"),
+    Load("serial", "one record at a time", partial(produce, records=1, in_flight=1), (*JAVA_FIRST, RAW), REQUESTS[:2], 2, WAITING, "one record at a time"),
+    flat_out("flat-out-3", replicas=3),
     Load("light", "1,000 records a second to one partition", light, JAVA_FIRST, LATENCY, 4, FIXED_RATE, has_bare_replicas=True),
     Load("new-replica", "a second replica copies 6 partitions from the leader's disk, 250 MB for each second of the run", new_replica, (RAW,), RATE, 10),
     producer_perf_test("producer-tool-3", replicas=3),
@@ -125,7 +125,7 @@ NODE = (
          RATE, 2, WRITES, "batches of one record", durable_loop=loop_for(6, 50 * 5)),
     default_batches(6),
     default_batches(32),
-    flat_out("flat-out", 1, "256 KiB batches"),
+    flat_out("flat-out", replicas=1),
     producer_perf_test("producer-tool", 1, WRITES, "kafka-producer-perf-test"),
     Load("drain-recent", "a backlog that was just written", partial(drain, is_cold=False), RAW_FIRST, RATE, 3, READS),
     Load("drain-cold", "a backlog that has left the page cache", partial(drain, is_cold=True), RAW_FIRST, RATE, 3, READS, warms=False),

@@ -10,7 +10,7 @@ from bench.broker.brokers import compiler_threads
 from bench.broker.chart import COMPARED
 from bench.broker.clients import CLIENT_NAMES, JAVA, RAW, Figures
 from bench.broker.durable_loop import durable_rate
-from bench.broker.loads.catalog import FIGURE_TITLES, READS, Load
+from bench.broker.loads.catalog import CHART_HEADINGS, FIGURE_TITLES, READS, Load
 from bench.broker.loads.closed_loop import produce
 from bench.broker.loads.paced import bare_loop
 from bench.broker.loads.testbed import Layout, Testbed
@@ -119,7 +119,8 @@ class Section:
                 found = self.found[load, client]
                 yield from rows(load, client, systems, found)
                 if load.label and COMPARED <= set(found):
-                    self.run.charted[load.label] = {name: [one[load.figures[0]] for one in counted(found[name])] for name in COMPARED}
+                    rates = {name: [one[load.figures[0]] for one in counted(found[name])] for name in COMPARED}
+                    self.run.charted.setdefault(CHART_HEADINGS[table] if self.testbed.layout.brokers == 1 else "Three replicas", {})[load.label] = rates
         if cases:
             yield disturbed_sentence([one for found in self.found.values() for runs in found.values() for one in runs])
         else:

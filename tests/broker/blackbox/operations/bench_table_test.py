@@ -71,7 +71,7 @@ class Repetition(unittest.TestCase):
 class Chart(unittest.TestCase):
     def test_it_compares_equal_guarantees_and_claims_no_lead_within_the_spread(self):
         rates = {"apache": [90, 100, 125], "page-cache": [120, 130, 140], "flushing": [9, 10, 11], "highwater": [35, 40, 45]}
-        texts = [one.text for one in ElementTree.fromstring("".join(draw({"a < b": rates}))).iterfind(".//{*}text")]
+        texts = [one.text for one in ElementTree.fromstring("".join(draw({"heading": {"a < b": rates}}))).iterfind(".//{*}text")]
         self.assertIn("a < b", texts)
         self.assertEqual([text for text in texts if re.fullmatch(r"tie|[\d.]+×", text)], ["tie", "4.0×"])
 
