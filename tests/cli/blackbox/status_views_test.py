@@ -4,6 +4,7 @@ import json
 import shlex
 import unittest
 from contextlib import closing
+from pathlib import Path
 
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.clusters import Cluster, placement_of
@@ -90,6 +91,35 @@ class StatusViews(NodeTest):
         until(PATIENCE, "the reason", lambda: f"Another broker is registered with node.id {real.number}" in get(http, "/readyz")[1])
         duplicate.stop()
         self.wait_for(real.bootstrap)
+
+    def test_two_brokers_with_one_id_degrade_the_cluster(self) -> None:
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater"}))
+        real, duplicate = cluster.nodes[1], cluster.new_node(1, "highwater", "broker", "duplicate")
+        self.addCleanup(duplicate.kill)
+        cluster.configure(duplicate, {})
+        duplicate.format(cluster.cluster_id)
+        duplicate.launch()
+        report = self.wait_for(real.bootstrap, "broker_kept_out")
+        self.assertEqual(report["by_code"]["broker_kept_out"]["examples"], [f"1 (registered at {real.bootstrap})"])
+        duplicate.stop()
+        self.wait_for(real.bootstrap)
+
+    def test_a_user_without_rights_learns_no_release_and_gets_no_error(self) -> None:
+        cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, {1: "highwater"}, roles=BOTH)))
+        node, users = cluster.nodes[1], f"127.0.0.1:{free_port()}"
+        module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+        node.add_settings({
+            "listeners": f"PLAINTEXT://{node.bootstrap},USERS://{users},CONTROLLER://{node.controller}",
+            "advertised.listeners": f"PLAINTEXT://{node.bootstrap},USERS://{users}",
+            "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms": "PLAIN", "listener.name.users.plain.sasl.jaas.config": f'{module} user_ann="secret";',
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"})
+        cluster.start()
+        login = Path(self.folder, "ann.properties")
+        login.write_text(f'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={module} username="ann" password="secret";\n')
+        done = run("status", "-b", users, "--command-config", str(login), "-o", "json")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertEqual([(one["state"], one["release"]) for one in json.loads(done.stdout)["brokers"]], [("up", None)])
 
     def test_the_release_of_each_node_is_shown(self) -> None:
         cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, {1: "highwater"})))

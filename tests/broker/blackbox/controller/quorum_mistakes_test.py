@@ -75,10 +75,15 @@ class QuorumMistakes(NodeTest):
         done = run("status", "-b", self.servers)
         self.assertEqual(done.returncode, 2, done.stdout)
         self.assertIn(f"another cluster: {second.bootstrap} (cluster {other_id})", done.stdout)
+        for node in self.nodes[1:]:
+            self.format_again(node, "--no-initial-controllers")
+        self.cluster.start([2, 3])
+        self.grow_until_healthy()
 
     def test_nodes_that_know_no_voter_say_so(self) -> None:
         self.format_all("--no-initial-controllers")
-        for node in self.nodes:
+        self.first.launch().wait_for(f"knows no voter yet, and waits for the controllers at {self.nodes[1].controller}")
+        for node in self.nodes[1:]:
             node.launch()
         for node in self.nodes:
             self.wait_for_log(node, "No quorum can form: this node knows no voter")
