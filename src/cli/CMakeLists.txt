@@ -47,7 +47,7 @@ highwater_module(cli/kafka/verifiable_producer COLD NO_EXCEPTIONS DEPS toolkit/f
 highwater_module(cli/kafka/verifiable_share_consumer COLD NO_EXCEPTIONS DEPS toolkit/framework toolkit/queries cli/record_io client/share)
 highwater_module(cli/commands NO_EXCEPTIONS
   DEPS toolkit/command toolkit/formats toolkit/framework cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics toolkit/queries cli/record_io toolkit/usage toolkit/usage/map
-    client/admin client/cluster client/consumer client/health client/producer client/rights common/foundation/crypto common/foundation/json
+    client/admin client/cluster client/consumer client/health client/lag client/producer client/rights common/foundation/crypto common/foundation/json
     common/http common/http/client common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
     common/protocol/records toolkit/service_client
   ADMIN_FILES acl acl_changes blocked_readers group group_reset profile tool_address topic topic_use user_overview)
@@ -58,7 +58,8 @@ highwater_module(cli/grow ADMIN NO_EXCEPTIONS
 highwater_module(cli/dispatch)
 highwater_module(cli/status ADMIN NO_EXCEPTIONS
   DEPS toolkit/activity cli/commands toolkit/command toolkit/framework toolkit/usage toolkit/usage/map client/admin client/health common/http common/io)
-highwater_module(cli/top ADMIN NO_EXCEPTIONS DEPS toolkit/activity toolkit/command toolkit/framework common/foundation/json common/protocol/activity)
+highwater_module(cli/top ADMIN NO_EXCEPTIONS
+  DEPS client/lag toolkit/activity toolkit/command toolkit/framework common/foundation/json common/protocol/activity)
 highwater_module(cli/debug ADMIN NO_EXCEPTIONS
   DEPS toolkit/activity toolkit/command toolkit/framework client/admin client/health common/foundation/compress common/foundation/json
     common/machines/configs common/program/daemon

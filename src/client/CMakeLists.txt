@@ -31,11 +31,13 @@ highwater_module(client/balance COLD NO_EXCEPTIONS
   DEPS client/admin common/foundation/json common/machines/balance common/protocol/messages)
 highwater_module(client/health COLD NO_EXCEPTIONS DEPS client/admin common/foundation/json common/io common/machines/configs
   common/machines/metadata common/protocol/api common/protocol/activity)
+highwater_module(client/lag COLD NO_EXCEPTIONS
+  DEPS client/admin client/consumer common/foundation/json common/link common/protocol/api common/protocol/messages common/protocol/records)
 highwater_module(client/library
   DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
     common/io common/io/linux common/machines/sasl common/protocol/api common/protocol/messages)
 highwater_module(client/rights COLD NO_EXCEPTIONS DEPS client/admin common/machines/access common/machines/metadata common/protocol/api)
-highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/library client/producer client/rights
+highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/lag client/library client/producer client/rights
   common/protocol/api)
 
 highwater_shared_library(client library/exports.map)

@@ -1,48 +1,42 @@
 #include "console/group_lags.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
-#include "common/foundation/base/try.h"
+#include "client/internal/admin.h"
+#include "console/api.h"
 
 namespace highwater::console {
 
-std::optional<std::int64_t> lag_of(const kafka::Offsets& committed, const kafka::Offsets& ends,
-                                   const kafka::Partition& partition) {
-  if (!committed.contains(partition) || !ends.contains(partition)) return std::nullopt;
-  return std::max<std::int64_t>(ends.at(partition) - committed.at(partition), 0);
-}
-
-TopicLags sum_by_topic(const PartitionLags& partitions) {
-  TopicLags lags;
-  for (const auto& [partition, lag] : partitions) {
-    auto& sum = lags.try_emplace(partition.topic, 0).first->second;
-    sum = sum && lag ? std::optional(*sum + *lag) : std::nullopt;
+std::map<std::string, kafka::Result<lag::GroupLag>> read_group_lags(const kafka::Admin& admin,
+                                                                    const std::vector<kafka::GroupName>& groups,
+                                                                    LagDepth depth) {
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  std::vector<client::admin::ListedGroup> listed;
+  listed.reserve(groups.size());
+  for (const kafka::GroupName& group : groups) listed.push_back({group.id, group.type, group.protocol, group.state});
+  // One retry, because a pooled connection may have been closed. A page can do without a leader that is down.
+  const lag::LagOptions options{.depth = depth, .leader_retries = 1};
+  std::map<std::string, kafka::Result<lag::GroupLag>> lags;
+  for (auto& [id, found] : body.wait(lag::read_lags(body.handle(), std::move(listed), options))) {
+    auto converted = body.convert(fmt::format("Fetching the offsets of group '{}'", id), std::move(found));
+    lags.emplace(id, body.denials().explain(std::move(converted), {.on_group = "DESCRIBE", .group = id}));
   }
   return lags;
 }
 
-kafka::Result<PartitionLags> share_lags(kafka::Admin admin, const std::string& group) {
-  HW_ASSIGN(const auto offsets, admin.share_group_offsets(group));
-  PartitionLags lags;
-  for (const auto& [partition, offset] : offsets)
-    if (offset.start) lags[partition] = offset.lag;
-  return lags;
+kafka::Result<lag::GroupLag> read_group_lag(const kafka::Admin& admin, const kafka::GroupName& group, LagDepth depth) {
+  return std::move(read_group_lags(admin, {group}, depth).at(group.id));
 }
 
-kafka::Result<PartitionLags> read_lags(kafka::Admin& admin, const std::string& group) {
-  const auto committed = admin.group_offsets(group, kafka::Admin::Pending::ignore);
-  if (committed ? committed->empty() : committed.error().kind == kafka::Error::Kind::refused)
-    if (auto shared = share_lags(admin.with({}), group)) return shared;
-  if (!committed) return std::unexpected(committed.error());
-  kafka::Partitions partitions;
-  for (const auto& [partition, offset] : *committed) partitions.insert(partition);
-  kafka::Offsets ends;
-  for (const auto& [partition, end] : admin.list_offsets(partitions, kafka::latest))
-    if (end) ends[partition] = *end;
-  PartitionLags lags;
-  for (const kafka::Partition& partition : partitions) lags[partition] = lag_of(*committed, ends, partition);
-  return lags;
+Json position_json(const lag::Partition& name, const lag::PartitionLag& partition, std::string_view offset_key) {
+  return Json::object({{"topic", name.topic},
+                       {"partition", name.index},
+                       {std::string(offset_key), json_or_null(partition.offset)},
+                       {"high_watermark", json_or_null(partition.end)},
+                       {"lag", partition.lag ? Json(std::max<std::int64_t>(*partition.lag, 0)) : Json()}});
 }
 
 }  // namespace highwater::console

@@ -1,25 +1,27 @@
-// How far a group is behind. A sum of which a part is unknown is unknown.
+// Reads the lag of groups with a caller's client, and words its errors.
 #pragma once
 
 #include <highwater/admin.h>
 
-#include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/internal/lag.h"
 
 namespace highwater::console {
 
-using PartitionLags = std::map<kafka::Partition, std::optional<std::int64_t>>;
-using TopicLags = std::map<std::string, std::optional<std::int64_t>>;
+namespace lag = client::lag;
+using LagDepth = lag::LagOptions::Depth;
 
-std::optional<std::int64_t> lag_of(const kafka::Offsets& committed, const kafka::Offsets& ends,
-                                   const kafka::Partition& partition);
-TopicLags sum_by_topic(const PartitionLags& partitions);
+// A group needs only its id.
+std::map<std::string, kafka::Result<lag::GroupLag>> read_group_lags(const kafka::Admin& admin,
+                                                                    const std::vector<kafka::GroupName>& groups,
+                                                                    LagDepth depth);
+kafka::Result<lag::GroupLag> read_group_lag(const kafka::Admin& admin, const kafka::GroupName& group, LagDepth depth);
 
-// The broker computes these, because records above the start offset may be acknowledged already.
-kafka::Result<PartitionLags> share_lags(kafka::Admin admin, const std::string& group);
-// For a group of any type.
-kafka::Result<PartitionLags> read_lags(kafka::Admin& admin, const std::string& group);
+// A row of a group's `offsets`, which has Apache Kafka's figures. `offset_key` names the group's offset.
+Json position_json(const lag::Partition& name, const lag::PartitionLag& partition, std::string_view offset_key);
 
 }  // namespace highwater::console

@@ -11,14 +11,6 @@ namespace {
 
 constexpr std::size_t groups_with_lag_max = 500;
 
-Outcome<kafka::Offsets> committed_offsets(kafka::Admin admin, const std::string& group) {
-  return checked(admin.group_offsets(group, kafka::Admin::Pending::ignore));
-}
-
-void add_keys(const kafka::Offsets& offsets, kafka::Partitions& partitions) {
-  for (const auto& [partition, offset] : offsets) partitions.insert(partition);
-}
-
 Reply get_groups(Call& call) {
   const auto groups = checked(call.admin().list_groups());
   if (!groups) return std::unexpected(groups.error());
@@ -29,96 +21,72 @@ Reply get_groups(Call& call) {
   return list;
 }
 
-Json lag_summary(const std::string& group, const PartitionLags& partitions) {
+// `lag` is Apache Kafka's figure. A topic has `unread` and `complete` only if that figure is not all there is to read.
+Json lag_summary(const std::string& id, const lag::GroupLag& group) {
   Json topics = Json::array();
-  for (const auto& [topic, lag] : sum_by_topic(partitions))
-    topics.push(Json::object({{"name", topic}, {"lag", json_or_null(lag)}}));
-  return Json::object({{"id", group}, {"topics", topics}});
+  for (const auto& [name, total] : lag::totals_by_topic(group)) {
+    Json& topic = topics.push(Json::object({{"name", name}, {"lag", json_or_null(total.committed_lag)}}));
+    if (total.is_complete && total.committed_lag == total.unread) continue;
+    topic.add("unread", total.unread);
+    topic.add("complete", total.is_complete);
+  }
+  return Json::object({{"id", id}, {"topics", topics}});
 }
 
-// Each group costs a request, so this covers only the first groups that match the search.
+// Covers only the first groups that match the search.
 Reply get_group_lags(Call& call) {
   const std::string search = http::to_lower(call.input.query("search"));
-  const auto groups = checked(call.admin().list_groups());
-  if (!groups) return std::unexpected(groups.error());
-  std::map<std::string, kafka::Offsets> committed;
-  kafka::Partitions partitions;
-  std::map<std::string, PartitionLags> lags;
-  std::size_t matches = 0, unanswered = 0;
-  for (const auto& group : *groups) {
-    if (!http::to_lower(group.id).contains(search) || ++matches > groups_with_lag_max) continue;
-    if (http::to_lower(group.type) == "share") {
-      auto found = checked(share_lags(call.admin_without_retries(), group.id));
-      if (!found && found.error().status == 504) return std::unexpected(found.error());
-      if (!found && found.error().status >= 500) ++unanswered;
-      if (found) lags[group.id] = std::move(*found);
-      continue;
-    }
-    auto offsets = committed_offsets(call.admin_without_retries(), group.id);
-    if (!offsets && offsets.error().status == 504) return std::unexpected(offsets.error());
-    if (!offsets && offsets.error().status >= 500) ++unanswered;
-    if (!offsets) continue;
-    add_keys(*offsets, partitions);
-    committed[group.id] = std::move(*offsets);
-  }
-  const kafka::Offsets ends = call.offsets(partitions, kafka::latest);
-  for (const auto& [group, offsets] : committed) {
-    PartitionLags& group_lags = lags[group];
-    for (const auto& [partition, offset] : offsets) group_lags[partition] = lag_of(offsets, ends, partition);
-  }
+  HW_ASSIGN(auto groups, checked(call.admin().list_groups()));
+  std::erase_if(groups, [&](const kafka::GroupName& group) { return !http::to_lower(group.id).contains(search); });
+  const bool is_complete = groups.size() <= groups_with_lag_max;
+  if (!is_complete) groups.resize(groups_with_lag_max);
   Json list = Json::array();
-  for (const auto& [group, group_lags] : lags) list.push(lag_summary(group, group_lags));
-  return Json::object({{"groups", list}, {"complete", matches <= groups_with_lag_max}, {"unanswered", unanswered}});
+  std::size_t unanswered = 0;
+  for (auto& [id, found] : read_group_lags(call.admin_without_retries(), groups, LagDepth::counts)) {
+    const auto group = checked(std::move(found));
+    if (!group && group.error().status == 504) return std::unexpected(group.error());
+    if (!group && group.error().status >= 500) ++unanswered;
+    if (group) list.push(lag_summary(id, *group));
+  }
+  return Json::object({{"groups", list}, {"complete", is_complete}, {"unanswered", unanswered}});
 }
 
 Reply get_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
-  const auto group = checked(call.admin().describe_group(id));
-  if (!group) return std::unexpected(group.error());
-  const auto committed = committed_offsets(call.admin(), id);
-  if (!committed) return std::unexpected(committed.error());
-
-  kafka::Partitions partitions;
-  add_keys(*committed, partitions);
-  std::map<kafka::Partition, std::string> owners;
-  Json members = Json::array();
-  for (const auto& member : group->members) {
-    for (const auto& partition : member.partitions) owners[*partitions.insert(partition).first] = member.id;
+  HW_ASSIGN(const auto group, checked(call.admin().describe_group(id)));
+  HW_ASSIGN(const auto behind,
+            checked(read_group_lag(call.admin(), {id, group.type, group.state, group.protocol}, LagDepth::ages)));
+  Json members = Json::array(), offsets = Json::array();
+  for (const auto& member : group.members)
     members.push(Json::object({{"id", member.id},
                                {"instance_id", text_or_null(member.instance_id)},
                                {"client_id", member.client_id},
                                {"host", member.host},
                                {"partitions", member.partitions.size()}}));
-  }
-  const kafka::Offsets ends = call.offsets(partitions, kafka::latest);
-  Json offsets = Json::array();
-  for (const auto& partition : partitions)
-    offsets.push(Json::object({{"topic", partition.topic},
-                               {"partition", partition.index},
-                               {"committed", offset_json(*committed, partition)},
-                               {"high_watermark", offset_json(ends, partition)},
-                               {"lag", json_or_null(lag_of(*committed, ends, partition))},
-                               {"member", owners.contains(partition) ? Json(owners.at(partition)) : Json()}}));
+  for (const auto& [name, partition] : behind.partitions)
+    if (partition.is_stored_or_assigned())
+      offsets.push(position_json(name, partition, "committed"))
+          .add("member", partition.owners.empty() ? Json() : Json(partition.owners.back().member_id));
   return Json::object({{"id", id},
-                       {"type", http::to_lower(group->type)},
-                       {"state", group->state},
-                       {"assignor", group->assignor},
-                       {"coordinator", group->coordinator},
+                       {"type", http::to_lower(group.type)},
+                       {"state", group.state},
+                       {"assignor", group.assignor},
+                       {"coordinator", group.coordinator},
                        {"members", members},
-                       {"offsets", offsets}});
+                       {"offsets", offsets},
+                       {"lag", lag::to_json(behind)}});
 }
 
-// Without a topic: the partitions that have a committed offset.
-Outcome<kafka::Partitions> reset_scope(const Call& call, const kafka::Offsets& committed,
+Outcome<kafka::Partitions> reset_scope(const Call& call, const lag::GroupLag& group,
                                        const std::optional<std::string>& name, std::optional<std::int64_t> index) {
   kafka::Partitions partitions;
   if (name) {
-    const auto topic = call.topic(*name);
-    if (!topic) return std::unexpected(topic.error());
-    partitions = partitions_of(*topic);
+    HW_ASSIGN(const auto topic, call.topic(*name));
+    partitions = partitions_of(topic);
   } else {
-    add_keys(committed, partitions);
+    for (const lag::Partition& partition : lag::partitions_to_reset(group))
+      partitions.insert({partition.topic, partition.index});
   }
   if (index) std::erase_if(partitions, [&](const auto& partition) { return partition.index != *index; });
   if (partitions.empty()) return refuse(400, "No partition matches.");
@@ -140,30 +108,36 @@ Reply preview_reset(Call& call) {
   const auto index = input.optional_integer(body, "partition");
   if (input.failed()) return input.error();
 
-  const auto committed = committed_offsets(call.admin(), id);
-  if (!committed) return std::unexpected(committed.error());
-  const auto partitions = reset_scope(call, *committed, topic, index);
+  HW_ASSIGN(const auto group, checked(read_group_lag(call.admin(), {.id = id}, LagDepth::positions)));
+  kafka::Offsets committed;
+  for (const auto& [name, partition] : group.partitions)
+    if (partition.offset) committed[{name.topic, name.index}] = *partition.offset;
+  const auto partitions = reset_scope(call, group, topic, index);
   if (!partitions) return std::unexpected(partitions.error());
   const kafka::Offsets starts = call.offsets(*partitions, kafka::earliest);
   const kafka::Offsets found = to == "time" ? call.offsets(*partitions, value) : starts;
   const kafka::Offsets ends = call.offsets(*partitions, kafka::latest);
-  Json offsets = Json::array();
+  Json offsets = Json::array(), left_out = Json::array();
   for (const auto& partition : *partitions) {
+    if (to == "shift" && !committed.contains(partition)) {
+      left_out.push(name_of(partition));
+      continue;
+    }
     if (!starts.contains(partition) || !ends.contains(partition) || !found.contains(partition))
       return refuse(503, fmt::format("The leader of {} is not available.", name_of(partition)));
-    if (to == "shift" && !committed->contains(partition))
-      return refuse(400, fmt::format("{} has no committed offset to shift.", name_of(partition)));
     const Offset end = ends.at(partition);
     Offset target = to == "offset" ? value : found.at(partition);
     if (to == "latest" || target == no_offset) target = end;
-    if (to == "shift") target = std::min(committed->at(partition), value_max) + value;
+    if (to == "shift") target = std::min(committed.at(partition), value_max) + value;
     offsets.push(Json::object({{"topic", partition.topic},
                                {"partition", partition.index},
-                               {"committed", offset_json(*committed, partition)},
+                               {"committed", offset_json(committed, partition)},
                                {"offset", std::min(std::max(target, starts.at(partition)), end)},
                                {"high_watermark", end}}));
   }
-  return Json::object({{"offsets", offsets}});
+  if (offsets.size() == 0)
+    return refuse(400, fmt::format("{} has no committed offset to shift.", left_out.at(0).text()));
+  return Json::object({{"offsets", offsets}, {"left_out", left_out}});
 }
 
 Reply put_offsets(Call& call) {

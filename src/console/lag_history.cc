@@ -15,11 +15,11 @@ constexpr std::size_t charted_topics_max = 8;
 // No further group is asked for after this, so that the other charts keep their pace.
 constexpr Duration lag_sampling_time = Duration::from_seconds(5);
 
-kafka::Result<PartitionLags> sample_group(const kafka::Result<AdminPtr>& client, const std::string& group) {
+kafka::Result<lag::GroupLag> sample_group(const kafka::Result<AdminPtr>& client, const std::string& group) {
   if (!client) return std::unexpected(client.error());
-  kafka::Admin admin =
+  const kafka::Admin admin =
       (*client)->with({.timeout = kafka::Milliseconds(lag_sampling_time.ms()), .waits_for_leaders = false});
-  return read_lags(admin, group);
+  return read_group_lag(admin, {.id = group}, LagDepth::counts);
 }
 
 }  // namespace
@@ -63,8 +63,9 @@ void LagHistory::sample(History::Round round, const std::function<kafka::Result<
       problems[group] = lags.error().text;
       continue;
     }
-    for (const auto& [topic, lag] : sum_by_topic(*lags))
-      if (lag) round.values[{group, topic}] = static_cast<double>(*lag);
+    // The figure that the brokers' metrics have for the other groups.
+    for (const auto& [topic, total] : lag::totals_by_topic(*lags))
+      if (total.committed_lag) round.values[{group, topic}] = static_cast<double>(*total.committed_lag);
   }
   const std::lock_guard lock(mutex_);
   history_.add(time_ms, round);

@@ -1,11 +1,10 @@
 // Share groups and streams groups. group_routes.cc lists and deletes them.
 #include <fmt/core.h>
 
-#include <algorithm>
-
 #include "client/internal/admin.h"
 #include "client/internal/dead_letters.h"
 #include "console/api.h"
+#include "console/group_lags.h"
 
 namespace highwater::console {
 namespace {
@@ -48,32 +47,20 @@ Reply get_share_group(Call& call) {
   if (call.input.failed()) return call.input.error();
   const auto group = checked(call.admin().describe_share_group(id));
   if (!group) return std::unexpected(group.error());
-  const auto starts = checked(call.admin().share_group_offsets(id));
-  if (!starts) return std::unexpected(starts.error());
+  HW_ASSIGN(const auto behind, checked(read_group_lag(call.admin(), {.id = id, .type = "Share"}, LagDepth::ages)));
 
-  Json members = Json::array();
-  std::map<kafka::Partition, std::int64_t> readers;
-  for (const auto& member : group->members) {
-    members.push(share_member_json(member));
-    for (const kafka::Partition& partition : member.partitions) ++readers[partition];
-  }
-  kafka::Partitions partitions;
-  for (const auto& [partition, offset] : *starts) partitions.insert(partition);
-  const auto ends = call.offsets(partitions, kafka::latest);
-  Json offsets = Json::array();
-  for (const auto& [partition, offset] : *starts)
-    offsets.push(Json::object({{"topic", partition.topic},
-                               {"partition", partition.index},
-                               {"offset", json_or_null(offset.start)},
-                               {"high_watermark", offset_json(ends, partition)},
-                               {"lag", json_or_null(offset.lag)},
-                               {"members", readers[partition]}}));
+  Json members = Json::array(), offsets = Json::array();
+  for (const auto& member : group->members) members.push(share_member_json(member));
+  for (const auto& [name, partition] : behind.partitions)
+    if (partition.is_stored)
+      offsets.push(position_json(name, partition, "offset")).add("members", partition.owners.size());
   return Json::object({{"id", id},
                        {"state", group->state},
                        {"assignor", group->assignor},
                        {"coordinator", group->coordinator},
                        {"members", members},
                        {"offsets", offsets},
+                       {"lag", lag::to_json(behind)},
                        {"dead_letters", dead_letters_json(call, id)}});
 }
 
@@ -107,34 +94,16 @@ Json subtopology_json(const kafka::StreamsGroupFacts::Subtopology& subtopology) 
                        {"changelogs", json_array(subtopology.changelogs)}});
 }
 
-Json streams_offsets_json(const Call& call, const kafka::StreamsGroupFacts& group, const kafka::Offsets& committed) {
-  kafka::Partitions partitions;
-  for (const auto& [partition, offset] : committed) partitions.insert(partition);
-  for (const auto& member : group.members) partitions.insert(member.partitions.begin(), member.partitions.end());
-  const auto ends = call.offsets(partitions, kafka::latest);
-  Json offsets = Json::array();
-  for (const kafka::Partition& partition : partitions) {
-    std::optional<Offset> offset, lag;
-    if (committed.contains(partition)) offset = committed.at(partition);
-    if (offset && ends.contains(partition)) lag = std::max<Offset>(ends.at(partition) - *offset, 0);
-    offsets.push(Json::object({{"topic", partition.topic},
-                               {"partition", partition.index},
-                               {"offset", json_or_null(offset)},
-                               {"high_watermark", offset_json(ends, partition)},
-                               {"lag", json_or_null(lag)}}));
-  }
-  return offsets;
-}
-
 Reply get_streams_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
   const auto group = checked(call.admin().describe_streams_group(id));
   if (!group) return std::unexpected(group.error());
-  const auto committed = checked(call.admin().group_offsets(id, kafka::Admin::Pending::ignore));
-  if (!committed) return std::unexpected(committed.error());
+  HW_ASSIGN(const auto behind, checked(read_group_lag(call.admin(), {.id = id, .type = "Streams"}, LagDepth::ages)));
 
-  Json members = Json::array(), subtopologies = Json::array();
+  Json members = Json::array(), subtopologies = Json::array(), offsets = Json::array();
+  for (const auto& [name, partition] : behind.partitions)
+    if (partition.is_stored_or_assigned()) offsets.push(position_json(name, partition, "offset"));
   for (const auto& member : group->members) members.push(streams_member_json(member));
   for (const auto& subtopology : group->subtopologies) subtopologies.push(subtopology_json(subtopology));
   return Json::object({{"id", id},
@@ -144,7 +113,8 @@ Reply get_streams_group(Call& call) {
                        {"topology_epoch", group->topology_epoch},
                        {"subtopologies", subtopologies},
                        {"members", members},
-                       {"offsets", streams_offsets_json(call, *group, *committed)}});
+                       {"offsets", offsets},
+                       {"lag", lag::to_json(behind)}});
 }
 
 }  // namespace

@@ -27,4 +27,4 @@ highwater_module(toolkit/usage/admin ADMIN DEPS toolkit/usage client/internal)
 highwater_module(toolkit/command NO_EXCEPTIONS
   DEPS client/health common/foundation/json common/io toolkit/framework toolkit/queries ADMIN_FILES remedy target)
 highwater_module(toolkit/comparison ADMIN NO_EXCEPTIONS DEPS common/protocol/records toolkit/command toolkit/framework)
-highwater_module(toolkit/activity ADMIN DEPS client/admin common/foundation/json common/protocol/activity common/protocol/api)
+highwater_module(toolkit/activity ADMIN DEPS client/admin client/lag common/foundation/json common/protocol/activity common/protocol/api)

@@ -5,6 +5,8 @@ import { Badge, Card, Empty, Loaded, Notice, Page } from "../components/page";
 import { Column, Table } from "../components/table";
 import { bytes, compact, count, duration, includes, plural, printable, timestamp, UNKNOWN } from "../format";
 import { href, Link, useParam } from "../router";
+import { groupPath, GroupState } from "./groups";
+import { atLeast, oldestAge, partitionName, TotalLag } from "./lag";
 
 interface Identity {
   /** Null for the sum of the clients that the brokers do not list. */
@@ -39,6 +41,13 @@ interface Partition extends Traffic {
   partition: number;
 }
 
+interface LaggingGroup {
+  group: string;
+  type: string;
+  state: string;
+  lag: TotalLag;
+}
+
 interface Summary {
   window_ms: number;
   brokers: number[];
@@ -47,6 +56,7 @@ interface Summary {
   clients: Client[];
   slow_requests: SlowRequest[];
   partitions: Partition[];
+  groups: LaggingGroup[];
 }
 
 const LISTED_FINDINGS = 10;
@@ -139,6 +149,24 @@ const PARTITION_COLUMNS: Column<Partition>[] = [
   ...BYTE_COLUMNS,
 ];
 
+const GROUP_COLUMNS: Column<LaggingGroup>[] = [
+  {
+    title: "Group",
+    kind: "wide",
+    value: (row) => row.group,
+    cell: ({ group, type }) => <Link to={groupPath({ id: group, type })}>{printable(group) || "(empty id)"}</Link>,
+  },
+  { title: "State", value: (row) => row.state, cell: (row) => <GroupState state={row.state} /> },
+  {
+    title: "Lag",
+    kind: "number",
+    value: ({ lag }) => lag.unread,
+    cell: ({ lag }) => atLeast(lag.unread, lag.complete),
+  },
+  { title: "Oldest unread", kind: "number", value: ({ lag }) => lag.oldest?.age_ms, cell: ({ lag }) => oldestAge(lag) },
+  { title: "In partition", kind: "wrap", value: ({ lag }) => (lag.oldest ? partitionName(lag.oldest) : UNKNOWN) },
+];
+
 function Activity({ summary }: { summary: Summary }) {
   const [search, setSearch] = useParam("search");
   const matches = (row: Client) =>
@@ -180,6 +208,15 @@ function Activity({ summary }: { summary: Summary }) {
           rowKey={(row) => `${row.topic}-${row.partition}`}
           pageSize={10}
           empty={<Empty title="No records were written or read" />}
+        />
+      </Card>
+      <Card title="Lagging groups">
+        <Table
+          rows={summary.groups}
+          columns={GROUP_COLUMNS}
+          rowKey={(row) => row.group}
+          pageSize={10}
+          empty={<Empty title="No lagging groups" />}
         />
       </Card>
     </>

@@ -5,16 +5,10 @@ import { Input, optionalNumber, Select } from "../components/form";
 import { Card, Empty, Loaded, Notice, Page, Stats } from "../components/page";
 import { Table } from "../components/table";
 import { count, localTime, plural, UNKNOWN } from "../format";
-import { href, Link, navigate, Params } from "../router";
-import { GroupState, Lag, totalLag } from "./groups";
+import { navigate, Params } from "../router";
+import { GROUP_REFRESH_MS, GroupState } from "./groups";
+import { CONSUMER_COLUMN, GroupLag, LagNotes, lagStats, Offsets, partitionName } from "./lag";
 import { LagHistory } from "./lag_history";
-
-interface Position {
-  topic: string;
-  partition: number;
-  committed: number | null;
-  high_watermark: number | null;
-}
 
 interface Details {
   id: string;
@@ -23,7 +17,8 @@ interface Details {
   assignor: string;
   coordinator: number;
   members: { id: string; instance_id: string | null; client_id: string; host: string; partitions: number }[];
-  offsets: (Position & { lag: number | null; member: string | null })[];
+  offsets: { topic: string }[];
+  lag: GroupLag;
 }
 
 interface GroupDialog {
@@ -31,11 +26,10 @@ interface GroupDialog {
   onClose: () => void;
 }
 
-const keyOf = (row: Position) => `${row.topic}-${row.partition}`;
-const topicsOf = (group: Details) => [...new Set(group.offsets.map((row) => row.topic))];
+const topicsOf = (rows: { topic: string }[]) => [...new Set(rows.map((row) => row.topic))];
 
 export function Group({ params: { id } }: { params: Params }) {
-  const resource = useResource<Details>(url`/api/group?id=${id}`, 2000);
+  const resource = useResource<Details>(url`/api/group?id=${id}`, GROUP_REFRESH_MS);
   const { data } = resource;
   return (
     <Page
@@ -49,16 +43,17 @@ export function Group({ params: { id } }: { params: Params }) {
           <>
             <Stats
               items={[
-                ["Total lag", count(totalLag(group.offsets.filter((row) => row.committed !== null)))],
+                ...lagStats(group.lag),
                 ["Members", count(group.members.length)],
-                ["Partitions", count(group.offsets.length)],
+                ["Partitions", count(group.lag.partitions.length)],
                 ["Protocol", group.type],
                 ["Assignor", group.assignor || UNKNOWN],
                 ["Coordinator", `Broker ${group.coordinator}`],
               ]}
             />
-            <LagHistory id={id} />
-            <Offsets group={group} />
+            <LagNotes lag={group.lag} />
+            <LagHistory id={id} lag={group.lag} />
+            <Offsets lag={group.lag} offsetTitle="Committed" owners={CONSUMER_COLUMN} />
             <Card title="Members">
               <Table
                 rows={group.members}
@@ -77,52 +72,6 @@ export function Group({ params: { id } }: { params: Params }) {
         )}
       </Loaded>
     </Page>
-  );
-}
-
-function Offsets({ group }: { group: Details }) {
-  const clients = new Map(group.members.map((member) => [member.id, member.client_id || member.id]));
-  const highest = group.offsets.reduce((most, { lag }) => Math.max(most, lag ?? 0), 0);
-  return (
-    <Card title="Offsets">
-      <Table
-        rows={group.offsets}
-        rowKey={keyOf}
-        empty={<Empty title="No committed offsets" />}
-        columns={[
-          {
-            title: "Topic",
-            value: (row) => row.topic,
-            cell: ({ topic }) => <Link to={href`/topics/${topic}`}>{topic}</Link>,
-          },
-          { title: "Partition", kind: "number", value: (row) => row.partition },
-          { title: "Consumer", kind: "wide", value: (row) => clients.get(row.member ?? "") ?? UNKNOWN },
-          {
-            title: "Committed",
-            kind: "number",
-            value: (row) => row.committed,
-            cell: ({ topic, partition, committed }) =>
-              committed === null ? (
-                UNKNOWN
-              ) : (
-                <Link
-                  to={href`/topics/${topic}?from=offset&at=${committed}&partition=${partition}`}
-                  title="Show the next records"
-                >
-                  {count(committed)}
-                </Link>
-              ),
-          },
-          { title: "High watermark", kind: "number", value: (row) => row.high_watermark },
-          {
-            title: "Lag",
-            kind: "number",
-            value: (row) => row.lag,
-            cell: (row) => <Lag lag={row.lag} highest={highest} />,
-          },
-        ]}
-      />
-    </Card>
   );
 }
 
@@ -168,13 +117,25 @@ function DeleteOffsets({ group, onClose }: GroupDialog) {
       onSubmit={() => api("DELETE", url`/api/group/offsets?id=${group.id}&topic=${topic}`)}
       onClose={onClose}
     >
-      <Select label="Topic" value={topic} onChange={setTopic} options={topicsOf(group)} />
+      <Select label="Topic" value={topic} onChange={setTopic} options={topicsOf(group.offsets)} />
       <p>The group loses its position in this topic.</p>
     </FormDialog>
   );
 }
 
-type Target = Position & { offset: number; high_watermark: number };
+interface Target {
+  topic: string;
+  partition: number;
+  committed: number | null;
+  offset: number;
+  high_watermark: number;
+}
+
+interface Preview {
+  offsets: Target[];
+  /** The partitions that have no offset to shift. */
+  left_out: string[];
+}
 
 function Reset({ group, onClose }: GroupDialog) {
   const [topic, setTopic] = useState("");
@@ -182,19 +143,19 @@ function Reset({ group, onClose }: GroupDialog) {
   const [to, setTo] = useState("earliest");
   const [amount, setAmount] = useState("0");
   const [time, setTime] = useState(() => localTime(Date.now() - 3_600_000));
-  const [preview, setPreview] = useState<{ request: string; offsets: Target[] }>();
+  const [preview, setPreview] = useState<Preview & { request: string }>();
   const request = {
     topic: topic || null,
     partition: optionalNumber(partition),
     to,
     value: to === "time" ? new Date(time).getTime() : Number(amount),
   };
-  const offsets = preview?.request === JSON.stringify(request) ? preview.offsets : undefined;
+  const { offsets, left_out = [] } = preview?.request === JSON.stringify(request) ? preview : {};
   const isActive = group.members.length > 0;
 
   const submit = async () => {
     if (offsets) return api("PUT", url`/api/group/offsets?id=${group.id}`, { offsets });
-    const found = await api<{ offsets: Target[] }>("POST", url`/api/group/reset-preview?id=${group.id}`, request);
+    const found = await api<Preview>("POST", url`/api/group/reset-preview?id=${group.id}`, request);
     setPreview({ request: JSON.stringify(request), ...found });
     return KEEP_OPEN;
   };
@@ -210,7 +171,12 @@ function Reset({ group, onClose }: GroupDialog) {
       onClose={onClose}
     >
       <div className="row">
-        <Select label="Topic" value={topic} onChange={setTopic} options={[["", "All topics"], ...topicsOf(group)]} />
+        <Select
+          label="Topic"
+          value={topic}
+          onChange={setTopic}
+          options={[["", "All topics"], ...topicsOf(group.lag.partitions)]}
+        />
         <Input label="Partition" type="number" min={0} placeholder="All" value={partition} onChange={setPartition} />
       </div>
       <div className="row">
@@ -240,6 +206,13 @@ function Reset({ group, onClose }: GroupDialog) {
         )}
       </div>
       {isActive && <Notice tone="warn">The group has active members. Stop them before you reset its offsets.</Notice>}
+      {left_out.length > 0 && (
+        <Notice tone="warn">
+          The reset leaves out {plural(left_out.length, "partition")} without an offset to shift:{" "}
+          {left_out.slice(0, 8).join(", ")}
+          {left_out.length > 8 && ", …"}
+        </Notice>
+      )}
       {offsets && <ResetPreview offsets={offsets} />}
     </FormDialog>
   );
@@ -247,7 +220,7 @@ function Reset({ group, onClose }: GroupDialog) {
 
 function ResetPreview({ offsets }: { offsets: Target[] }) {
   const effect = ({ committed, offset }: Target) => {
-    if (committed === null) return UNKNOWN;
+    if (committed === null) return "first commit";
     if (committed === offset) return "no change";
     return `${offset < committed ? "replays" : "skips"} ${count(Math.abs(offset - committed))}`;
   };
@@ -255,10 +228,10 @@ function ResetPreview({ offsets }: { offsets: Target[] }) {
     <Card>
       <Table
         rows={offsets}
-        rowKey={keyOf}
+        rowKey={partitionName}
         pageSize={8}
         columns={[
-          { title: "Partition", kind: "wide", cell: keyOf },
+          { title: "Partition", kind: "wide", cell: partitionName },
           { title: "Committed", kind: "number", value: (row) => row.committed },
           { title: "New offset", kind: "number", value: (row) => row.offset },
           { title: "New lag", kind: "number", value: (row) => row.high_watermark - row.offset },

@@ -1,9 +1,13 @@
 import { query, useDebounced, useResource } from "../api";
 import { Search } from "../components/form";
-import { Badge, Card, Empty, Loaded, Meter, Page } from "../components/page";
+import { Badge, Card, Empty, Loaded, Page } from "../components/page";
 import { Table } from "../components/table";
-import { count, includes, plural } from "../format";
+import { includes, plural, UNKNOWN } from "../format";
 import { href, Link, useParam } from "../router";
+import { atLeast, LagMeter } from "./lag";
+
+/** Of a group's page. Each refresh fetches the oldest unread records. */
+export const GROUP_REFRESH_MS = 5000;
 
 interface GroupSummary {
   id: string;
@@ -12,8 +16,19 @@ interface GroupSummary {
   state: string;
 }
 
+/** `unread` and `complete` are missing if `lag` is all that is left to read. */
+export interface TopicLag {
+  name: string;
+  lag: number | null;
+  unread?: number;
+  complete?: boolean;
+}
+
+export const unreadOf = ({ unread, lag }: TopicLag) => unread ?? lag ?? 0;
+export const areComplete = (topics: TopicLag[]) => topics.every(({ complete }) => complete !== false);
+
 export interface Lags {
-  groups: { id: string; topics: { name: string; lag: number | null }[] }[];
+  groups: { id: string; topics: TopicLag[] }[];
   complete: boolean;
   /** The groups that are left out because their coordinator did not answer. */
   unanswered: number;
@@ -29,19 +44,6 @@ export function GroupState({ state }: { state: string }) {
   return <Badge tone={state === "Stable" ? "good" : state === "Empty" ? "plain" : "warn"}>{words || "unknown"}</Badge>;
 }
 
-/** Unknown if one of the parts is, and without parts. */
-export const totalLag = (parts: { lag: number | null }[]) =>
-  parts.reduce<number | null>(
-    (sum, { lag }) => (sum === null || lag === null ? null : sum + lag),
-    parts.length ? 0 : null,
-  );
-
-export const Lag = ({ lag, highest }: { lag: number | null | undefined; highest: number }) => (
-  <>
-    {count(lag)} {lag != null && <Meter share={lag / (highest || 1)} />}
-  </>
-);
-
 export function Groups() {
   return (
     <Page title="Consumer groups">
@@ -50,7 +52,7 @@ export function Groups() {
   );
 }
 
-/** With `topic`: the groups that have offsets for it, and their lag on it. */
+/** With `topic`: the groups that have offsets or an assignment in it, and their lag on it. */
 export function GroupTable({ topic }: { topic?: string }) {
   const [search, setSearch] = useParam("q");
   const groups = useResource<GroupSummary[]>("/api/groups", 5000);
@@ -67,7 +69,8 @@ export function GroupTable({ topic }: { topic?: string }) {
       return {
         ...group,
         topics: topics.map(({ name }) => name).join(", "),
-        lag: lags.error ? null : totalLag(topics),
+        lag: lags.error || !topics.length ? null : topics.reduce((sum, each) => sum + unreadOf(each), 0),
+        isComplete: areComplete(topics),
       };
     });
   const highest = rows.reduce((most, { lag }) => Math.max(most, lag ?? 0), 0);
@@ -112,7 +115,11 @@ export function GroupTable({ topic }: { topic?: string }) {
                 title: "Lag",
                 kind: "number",
                 value: (group) => group.lag,
-                cell: (group) => <Lag lag={group.lag} highest={highest} />,
+                cell: ({ lag, isComplete }) => (
+                  <>
+                    {lag === null ? UNKNOWN : atLeast(lag, isComplete)} <LagMeter lag={lag} highest={highest} />
+                  </>
+                ),
               },
             ]}
           />

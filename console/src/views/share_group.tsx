@@ -2,7 +2,9 @@ import { url, useResource } from "../api";
 import { Notice, Stats } from "../components/page";
 import { count, UNKNOWN } from "../format";
 import { Params } from "../router";
-import { GroupPage, knownLag, listed, Member, Members, Position, Positions, TopicLink } from "./group_parts";
+import { GroupPage, listed, Member, Members } from "./group_parts";
+import { GROUP_REFRESH_MS } from "./groups";
+import { GroupLag, LagNotes, lagStats, Offsets, TopicLink } from "./lag";
 import { LagHistory } from "./lag_history";
 
 interface Details {
@@ -10,12 +12,12 @@ interface Details {
   assignor: string;
   coordinator: number;
   members: (Member & { assignment: string[] })[];
-  offsets: (Position & { members: number })[];
+  lag: GroupLag;
   dead_letters: { topic: string; problem: string | null } | null;
 }
 
 export function ShareGroup({ params: { id } }: { params: Params }) {
-  const resource = useResource<Details>(url`/api/share-group?id=${id}`, 2000);
+  const resource = useResource<Details>(url`/api/share-group?id=${id}`, GROUP_REFRESH_MS);
   return (
     <GroupPage id={id} kind="Share group" resource={resource} consequence="loses its acknowledgements.">
       {(group) => (
@@ -28,18 +30,19 @@ export function ShareGroup({ params: { id } }: { params: Params }) {
           )}
           <Stats
             items={[
-              ["Total lag", knownLag(group.offsets)],
+              ...lagStats(group.lag),
               ["Members", count(group.members.length)],
-              ["Partitions", count(group.offsets.length)],
+              ["Partitions", count(group.lag.partitions.length)],
               ["Assignor", group.assignor || UNKNOWN],
               ["Coordinator", `Broker ${group.coordinator}`],
             ]}
           />
-          <LagHistory id={id} />
-          <Positions
-            rows={group.offsets}
+          <LagNotes lag={group.lag} />
+          <LagHistory id={id} lag={group.lag} />
+          <Offsets
+            lag={group.lag}
             offsetTitle="Start offset"
-            more={[{ title: "Members", kind: "number", value: (row) => row.members }]}
+            owners={{ title: "Members", kind: "number", value: (row) => row.clients.length }}
           />
           <Members
             rows={group.members}

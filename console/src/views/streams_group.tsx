@@ -3,7 +3,9 @@ import { Card, Empty, Stats } from "../components/page";
 import { Column, Table } from "../components/table";
 import { count, UNKNOWN } from "../format";
 import { Params } from "../router";
-import { GroupPage, knownLag, listed, Member, Members, Position, Positions, TopicLink } from "./group_parts";
+import { GroupPage, listed, Member, Members } from "./group_parts";
+import { GROUP_REFRESH_MS } from "./groups";
+import { CONSUMER_COLUMN, GroupLag, LagNotes, lagStats, Offsets, TopicLink } from "./lag";
 import { LagHistory } from "./lag_history";
 
 interface Subtopology {
@@ -30,11 +32,11 @@ interface Details {
   topology_epoch: number;
   subtopologies: Subtopology[];
   members: StreamsMember[];
-  offsets: Position[];
+  lag: GroupLag;
 }
 
 export function StreamsGroup({ params: { id } }: { params: Params }) {
-  const resource = useResource<Details>(url`/api/streams-group?id=${id}`, 2000);
+  const resource = useResource<Details>(url`/api/streams-group?id=${id}`, GROUP_REFRESH_MS);
   const consequence = "loses its committed offsets. Its changelog and repartition topics stay.";
   return (
     <GroupPage id={id} kind="Streams group" resource={resource} consequence={consequence}>
@@ -42,7 +44,7 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
         <>
           <Stats
             items={[
-              ["Total lag", knownLag(group.offsets)],
+              ...lagStats(group.lag),
               ["Members", count(group.members.length)],
               ["Active tasks", count(group.members.reduce((sum, member) => sum + member.active.length, 0))],
               ["Assignor", group.assignor || UNKNOWN],
@@ -50,7 +52,8 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
               ["Coordinator", `Broker ${group.coordinator}`],
             ]}
           />
-          <LagHistory id={id} />
+          <LagNotes lag={group.lag} />
+          <LagHistory id={id} lag={group.lag} />
           <Topology subtopologies={group.subtopologies} />
           <Members
             rows={group.members}
@@ -61,7 +64,7 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
               ...usedColumns(group.members),
             ]}
           />
-          <Positions rows={group.offsets} offsetTitle="Committed" />
+          <Offsets lag={group.lag} offsetTitle="Committed" owners={CONSUMER_COLUMN} />
         </>
       )}
     </GroupPage>

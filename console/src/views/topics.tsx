@@ -7,7 +7,8 @@ import { Badge, Card, Empty, Loaded, Page } from "../components/page";
 import { Column, Table } from "../components/table";
 import { bytes, count, includes, plural, UNKNOWN } from "../format";
 import { href, Link, navigate, useParam } from "../router";
-import { Lags } from "./groups";
+import { areComplete, Lags, TopicLag, unreadOf } from "./groups";
+import { atLeast } from "./lag";
 
 export interface TopicSummary {
   name: string;
@@ -39,22 +40,23 @@ export const partitionOptions = (topic: TopicSummary, none: string): Option[] =>
 
 const isHidden = (topic: TopicSummary) => topic.internal || topic.name.startsWith("_");
 
-/** How many groups have offsets for each topic, and the highest of their lags. Some groups may be left out. */
+/** How many groups read each topic, and the highest of their lags. Some groups may be left out. */
 function useConsumerColumns(isWanted: boolean): Column<TopicSummary>[] {
   const { data, error } = useResource<Lags>(isWanted ? "/api/group-lags" : null, 10_000);
   const known = error ? undefined : data;
   const lags = useMemo(() => {
-    const byTopic = new Map<string, (number | null)[]>();
-    for (const { name, lag } of known?.groups.flatMap(({ topics }) => topics) ?? [])
-      byTopic.set(name, [...(byTopic.get(name) ?? []), lag]);
+    const byTopic = new Map<string, TopicLag[]>();
+    for (const topic of known?.groups.flatMap(({ topics }) => topics) ?? [])
+      byTopic.set(topic.name, [...(byTopic.get(topic.name) ?? []), topic]);
     return byTopic;
   }, [known]);
   const isComplete = !!known?.complete && !known.unanswered;
-  const atLeast = (value: number | null) => (value === null ? UNKNOWN : `${isComplete ? "" : "≥ "}${count(value)}`);
+  const shown = (value: number | null, isWhole = true) =>
+    value === null ? UNKNOWN : atLeast(value, isComplete && isWhole);
   const groups = ({ name }: TopicSummary) => lags.get(name)?.length ?? (isComplete ? 0 : null);
   const highest = ({ name }: TopicSummary) => {
     const parts = lags.get(name);
-    return !parts || parts.includes(null) ? null : Math.max(...(parts as number[]));
+    return parts ? Math.max(...parts.map(unreadOf)) : null;
   };
   return [
     {
@@ -63,18 +65,18 @@ function useConsumerColumns(isWanted: boolean): Column<TopicSummary>[] {
       value: groups,
       cell: (topic) =>
         groups(topic) ? (
-          <Link to={href`/topics/${topic.name}/consumers`} title="The groups that have offsets for this topic">
-            {atLeast(groups(topic))}
+          <Link to={href`/topics/${topic.name}/consumers`} title="The groups that read this topic">
+            {shown(groups(topic))}
           </Link>
         ) : (
-          atLeast(groups(topic))
+          shown(groups(topic))
         ),
     },
     {
       title: "Highest lag",
       kind: "number",
       value: highest,
-      cell: (topic) => (groups(topic) === 0 ? "" : atLeast(highest(topic))),
+      cell: (topic) => (groups(topic) === 0 ? "" : shown(highest(topic), areComplete(lags.get(topic.name) ?? []))),
     },
   ];
 }

@@ -8,19 +8,19 @@
 #include "cli/commands/cli.h"
 #include "cli/commands/group_reset.h"
 #include "client/admin/dead_letters.h"
-#include "client/admin/share_groups.h"
-#include "client/admin/streams_groups.h"
+#include "client/lag/lag_report.h"
+#include "client/lag/read_lag.h"
 #include "common/foundation/base/try.h"
 #include "toolkit/command/target.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/endings.h"
 #include "toolkit/framework/shown.h"
 #include "toolkit/queries/groups.h"
-#include "toolkit/queries/offsets.h"
 
 namespace highwater::tools {
 namespace {
 
+namespace lag = client::lag;
 using Json = nlohmann::ordered_json;
 
 constexpr std::array list_rules = {server_rule, config_rule, output_rule};
@@ -32,7 +32,7 @@ constexpr std::array subcommands = {
                 "highwater group list",
                 list_rules},
     CommandRule{"show",
-                "Show a group's offset, lag and consumer for each partition.\n"
+                "Show each partition's offset, lag, consumer, and the age of its oldest unread record.\n"
                 "highwater group show readers",
                 one_rules},
     CommandRule{"describe",
@@ -82,119 +82,90 @@ Outcome<ListedGroup> find(const Target& target, const std::string& name) {
   return unknown_name("group", name, names);
 }
 
-struct GroupView {
-  std::string state;
-  std::size_t members = 0;
-  std::vector<Json> rows;
-  admin::DeadLetterSetup dead_letters = {};
-};
+Json json_or_null(std::optional<std::int64_t> number) { return number ? Json(*number) : Json(); }
 
-struct Assignee {
-  Json client;
-  Json host;
-};
-using Assignees = std::map<PartitionName, Assignee>;
-
-Outcome<std::vector<Json>> committed_rows(Session& session, const std::string& name, Assignees assignees) {
-  HW_ASSIGN(const GroupOffsets committed, committed_offsets(session, name));
-  for (const auto& [partition, offset] : committed) assignees.try_emplace(partition);
-  PartitionNames partitions;
-  for (const auto& [partition, assignee] : assignees) partitions.insert(partition);
-  HW_ASSIGN(const Offsets ends, available_offsets(session, partitions, OffsetTime::latest));
-  std::vector<Json> rows;
-  for (const auto& [partition, assignee] : assignees) {
-    const auto offset = committed.find(partition);
-    const auto end = ends.find(partition);
-    const Json read = offset == committed.end() ? Json() : Json(offset->second.offset);
-    const Json next = end == ends.end() ? Json() : Json(end->second);
-    const bool known = !read.is_null() && !next.is_null();
-    rows.push_back(Json{{"topic", partition.topic},
-                        {"partition", partition.index},
-                        {"committed", read},
-                        {"end", next},
-                        {"lag", known ? Json(end->second - offset->second.offset) : Json()},
-                        {"client", assignee.client},
-                        {"host", assignee.host}});
+// A share partition has a start offset instead of a committed one, and any number of consumers.
+Json partition_row(const PartitionName& name, const lag::PartitionLag& partition, lag::GroupKind kind) {
+  const bool is_shared = kind == lag::GroupKind::share;
+  Json row{{"topic", name.topic},
+           {"partition", name.index},
+           {is_shared ? "start" : "committed", json_or_null(partition.offset)},
+           {"end", json_or_null(partition.end)},
+           {"lag", json_or_null(partition.lag)}};
+  if (is_shared) {
+    row["clients"] = Json::array();
+    for (const lag::Owner& owner : partition.owners) row["clients"].push_back(owner.client_id);
+  } else {
+    row["client"] = partition.owners.empty() ? Json() : Json(partition.owners.back().client_id);
+    row["host"] = partition.owners.empty() ? Json() : Json(partition.owners.back().host);
   }
-  return rows;
+  return row;
+}
+
+Json age_cell(const lag::PartitionLag& partition) {
+  if (const auto ms = partition.age.known_ms()) return lag::age_text(*ms);
+  if (partition.age.state == lag::Age::State::only_markers) return "markers";
+  return partition.unread == 0 ? Json() : Json("?");
+}
+
+// Empty if the group has read everything.
+std::string total_text(const lag::Total& total) {
+  if (total.is_complete && total.unread == 0) return {};
+  std::string text = fmt::format("{}{} unread", total.is_complete ? "" : "at least ", total.unread);
+  if (total.oldest)
+    text += fmt::format(", the oldest {}{} old in {}", total.has_all_ages ? "" : "at least ",
+                        lag::age_text(total.age_ms), shown(total.oldest->text()));
+  return fmt::format(" ({})", text);
 }
 
 // Also for a group of Connect workers, which has members but no partitions.
-Outcome<GroupView> view_consumer_group(Session& session, const std::string& name) {
-  HW_ASSIGN(const auto group, session.call("describeConsumerGroups", admin::describe_group(session.admin(), name)));
-  Assignees assignees;
-  for (const MemberDescription& member : group.members)
-    for (const PartitionName& partition : member.assignment) assignees[partition] = {member.client_id, member.host};
-  HW_ASSIGN(auto rows, committed_rows(session, name, std::move(assignees)));
-  return GroupView{group.state, group.members.size(), std::move(rows)};
+Outcome<lag::GroupLag> read_group(Session& session, const ListedGroup& listed) {
+  HW_ASSIGN(auto group, session.call("describeConsumerGroups", lag::read_lag(session.admin(), listed)));
+  if (group.members_error) return std::unexpected(session.refusal(*group.members_error, "describeConsumerGroups"));
+  const auto is_unreachable = [](const auto& entry) {
+    return !entry.second.end && entry.second.log_error && !entry.second.log_error->from_broker();
+  };
+  if (!group.partitions.empty() && std::ranges::all_of(group.partitions, is_unreachable))
+    return std::unexpected(session.refusal(*group.partitions.begin()->second.log_error, "listOffsets"));
+  return group;
 }
 
-Outcome<GroupView> view_streams_group(Session& session, const std::string& name) {
-  HW_ASSIGN(const auto group,
-            session.call("describeStreamsGroups", admin::describe_streams_group(session.admin(), name)));
-  Assignees assignees;
-  for (const admin::StreamsMemberDescription& member : group.members)
-    for (const PartitionName& partition : group.input_partitions(member.assignment.active))
-      assignees[partition] = {member.client_id, member.host};
-  HW_ASSIGN(auto rows, committed_rows(session, name, std::move(assignees)));
-  return GroupView{group.state, group.members.size(), std::move(rows)};
-}
-
-// A share partition has a start offset instead of a committed one, and any number of consumers.
-Outcome<GroupView> view_share_group(Session& session, const std::string& name) {
-  HW_ASSIGN(const auto group, session.call("describeShareGroups", admin::describe_share_group(session.admin(), name)));
-  HW_ASSIGN(auto offsets,
-            session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), name)));
-  std::map<PartitionName, std::vector<std::string>> clients;
-  for (const admin::ShareMemberDescription& member : group.members)
-    for (const PartitionName& partition : member.assignment) {
-      clients[partition].push_back(member.client_id);
-      offsets.try_emplace(partition);
-    }
-  PartitionNames partitions;
-  for (const auto& [partition, offset] : offsets) partitions.insert(partition);
-  HW_ASSIGN(const Offsets ends, available_offsets(session, partitions, OffsetTime::latest));
-  GroupView view{group.state, group.members.size(), {}};
-  for (const auto& [partition, offset] : offsets)
-    view.rows.push_back(Json{{"topic", partition.topic},
-                             {"partition", partition.index},
-                             {"start", offset.start ? Json(*offset.start) : Json()},
-                             {"end", ends.contains(partition) ? Json(ends.at(partition)) : Json()},
-                             {"lag", offset.lag ? Json(*offset.lag) : Json()},
-                             {"clients", clients[partition]}});
+// Scripts parse both forms. So `partitions` has only what Apache Kafka's tool lists, and new columns come last.
+Outcome<void> show(const Target& target, const ListedGroup& listed) {
+  Session& session = *target.session;
+  HW_ASSIGN(const lag::GroupLag group, read_group(session, listed));
+  admin::DeadLetterSetup dead_letters;
   // The right to describe a group does not include its settings.
-  if (auto setup = session.wait(admin::describe_dead_letters(session.admin(), name)))
-    view.dead_letters = std::move(*setup);
-  return view;
-}
-
-Outcome<void> show(const Target& target, const ListedGroup& group) {
-  auto* describe = view_consumer_group;
-  if (group.type == "Share") describe = view_share_group;
-  if (group.type == "Streams") describe = view_streams_group;
-  HW_ASSIGN(const GroupView view, describe(*target.session, group.id));
-  const std::string& dead_letter_topic = view.dead_letters.topic;
-  if (const std::string problem = view.dead_letters.problem(); !problem.empty())
+  if (group.kind == lag::GroupKind::share)
+    dead_letters = session.wait(admin::describe_dead_letters(session.admin(), listed.id)).value_or(dead_letters);
+  if (const std::string problem = dead_letters.problem(); !problem.empty())
     complain("Cannot write to the dead-letter topic: {}\n", shown(problem));
+  const bool is_table = target.output == Output::table;
+  std::vector<Json> rows;
   PartitionNames partitions;
-  for (const Json& row : view.rows)
-    if (!row["end"].is_null())
-      partitions.insert({row["topic"].get<std::string>(), row["partition"].get<std::int32_t>()});
-  if (target.output == Output::json) {
-    Json json{{"group", group.id},
-              {"state", view.state},
-              {"type", group.type},
-              {"members", view.members},
-              {"partitions", view.rows}};
-    if (!dead_letter_topic.empty()) json["dead_letter_topic"] = dead_letter_topic;
-    add_open_transactions(*target.session, partitions, json);
-    write_out(json_line(json) + '\n');
+  for (const auto& [name, partition] : group.partitions) {
+    if (!partition.is_stored_or_assigned() && !(is_table && partition.unread > 0)) continue;
+    if (partition.end) partitions.insert(name);
+    Json& row = rows.emplace_back(partition_row(name, partition, group.kind));
+    if (is_table) row.update({{"unread", json_or_null(partition.unread)}, {"age", age_cell(partition)}});
+  }
+  if (is_table) {
+    say("{}, {} member{}{}\n", group.state, group.members, group.members == 1 ? "" : "s",
+        total_text(lag::total_of(group)));
+    if (!dead_letters.topic.empty()) say("Dead-letter topic: {}\n", shown(dead_letters.topic));
+    write_out(rows_text(rows, target.output));
+    for (const std::string& note : lag::notes(group)) complain("{}\n", note);
+    warn_of_open_transactions(session, partitions);
     return {};
   }
-  say("{}, {} member{}\n", view.state, view.members, view.members == 1 ? "" : "s");
-  if (!dead_letter_topic.empty()) say("Dead-letter topic: {}\n", shown(dead_letter_topic));
-  write_out(rows_text(view.rows, target.output));
-  warn_of_open_transactions(*target.session, partitions);
+  Json json{{"group", listed.id},  {"state", group.state},
+            {"type", listed.type}, {"members", group.members},
+            {"partitions", rows},  {"lag", Json::parse(lag::to_json(group).dump(), nullptr, false)}};
+  if (!dead_letters.topic.empty()) json["dead_letter_topic"] = dead_letters.topic;
+  add_open_transactions(session, partitions, json);
+  write_out(json_line(json) + '\n');
+  if (std::ranges::any_of(group.partitions, [](const auto& entry) { return entry.second.log_error.has_value(); }))
+    for (const std::string& note : lag::omissions(group)) complain("{}\n", note);
   return {};
 }
 

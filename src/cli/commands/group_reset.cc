@@ -10,6 +10,8 @@
 #include "cli/kafka/consumer_groups/reset_offsets.h"
 #include "cli/kafka/consumer_groups/reset_plan.h"
 #include "client/admin/share_groups.h"
+#include "client/lag/lag_report.h"
+#include "client/lag/read_lag.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "toolkit/framework/console.h"
@@ -18,34 +20,57 @@
 namespace highwater::tools {
 namespace {
 
+namespace lag = client::lag;
 using Json = nlohmann::ordered_json;
 
-Outcome<Offsets> positions_of(Session& session, const ListedGroup& group) {
-  Offsets positions;
-  if (group.type == "Share") {
-    HW_ASSIGN(const auto starts,
-              session.call("describeShareGroupOffsets", admin::list_share_group_offsets(session.admin(), group.id)));
-    for (const auto& [partition, offset] : starts)
-      if (offset.start) positions[partition] = *offset.start;
-  } else {
-    HW_ASSIGN(const GroupOffsets committed, committed_offsets(session, group.id));
-    for (const auto& [partition, entry] : committed) positions[partition] = entry.offset;
-  }
-  return positions;
+std::optional<Offset> offset_in(const lag::GroupLag& current, const PartitionName& partition) {
+  const auto found = current.partitions.find(partition);
+  return found == current.partitions.end() ? std::nullopt : found->second.offset;
 }
 
-Outcome<PartitionNames> partitions_to_reset(Session& session, const Arguments& arguments, const Offsets& positions) {
+struct ResetScope {
+  PartitionNames partitions;
+  std::vector<PartitionName> left_out;  // by a shift, because they have no offset
+};
+
+Outcome<ResetScope> reset_scope(Session& session, const Arguments& arguments, const lag::GroupLag& current) {
   const std::vector<std::string> topics = arguments.values("--topic");
   HW_ASSIGN(const Catalog catalog, ask_catalog(session));
   for (const std::string& text : topics)
     if (const std::string topic = text.substr(0, text.find(':')); !catalog.topics.contains(topic))
       return unlisted_topic(session, topic, names_of(catalog));
-  HW_ASSIGN(PartitionNames partitions, parse_partitions(session, topics));
-  if (topics.empty())
-    for (const auto& [partition, offset] : positions) partitions.insert(partition);
-  if (partitions.empty()) return terse("The group has no offsets yet: name a topic with --topic.");
-  HW_TRY(check_partitions(session, partitions));
-  return partitions;
+  ResetScope scope;
+  HW_ASSIGN(scope.partitions, parse_partitions(session, topics));
+  for (const PartitionName& partition : topics.empty() ? lag::partitions_to_reset(current) : PartitionNames()) {
+    if (arguments.has("--shift-by") && !offset_in(current, partition)) {
+      scope.left_out.push_back(partition);
+    } else {
+      scope.partitions.insert(partition);
+    }
+  }
+  if (scope.partitions.empty()) return terse("The group has no offsets yet: name a topic with --topic.");
+  HW_TRY(check_partitions(session, scope.partitions));
+  return scope;
+}
+
+// Empty if the reset changes nothing that the user should confirm.
+std::string consequence_of(const ListedGroup& group, const lag::GroupLag& current, const ResetPlan& plan) {
+  if (group.state.empty()) return fmt::format("There is no group '{}' yet; this creates a consumer group.", group.id);
+  std::int64_t skipped = 0, repeated = 0;
+  std::vector<PartitionName> first;
+  for (const auto& [partition, offset] : plan) {
+    const std::optional<Offset> before = offset_in(current, partition);
+    if (!before) first.push_back(partition);
+    skipped += std::max<Offset>(offset - before.value_or(offset), 0);
+    repeated += std::max<Offset>(before.value_or(offset) - offset, 0);
+  }
+  std::string text;
+  if (skipped > 0 || repeated > 0)
+    text = fmt::format("Group '{}' will skip {} offsets and consume {} offsets again.", group.id, skipped, repeated);
+  if (!first.empty())
+    text += fmt::format("{} has no offset in {} yet, and will start there at the new one.",
+                        text.empty() ? fmt::format("Group '{}'", group.id) : " It", lag::partitions_text(first));
+  return text;
 }
 
 Outcome<ResetPlan> new_offsets(Session& session, const Arguments& arguments, const ListedGroup& group,
@@ -85,27 +110,25 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
   if (executes && !group.state.empty() && group.state != "Empty" && group.state != "Dead")
     return terse(
         fmt::format("Group '{0}' has active members: stop them first (highwater group show {0})", shown(group.id)));
-  HW_ASSIGN(const Offsets positions, positions_of(session, group));
-  HW_ASSIGN(const PartitionNames partitions, partitions_to_reset(session, arguments, positions));
-  HW_ASSIGN(const ResetPlan plan, new_offsets(session, arguments, group, partitions));
+  const lag::LagOptions options{.depth = lag::LagOptions::Depth::positions};
+  HW_ASSIGN(const auto current,
+            session.call("listConsumerGroupOffsets", lag::read_lag(session.admin(), group, options)));
+  HW_ASSIGN(const ResetScope scope, reset_scope(session, arguments, current));
+  HW_ASSIGN(const ResetPlan plan, new_offsets(session, arguments, group, scope.partitions));
   std::vector<Json> rows;
-  std::int64_t skipped = 0, repeated = 0;
   for (const auto& [partition, offset] : plan) {
-    const bool is_known = positions.contains(partition);
-    const Offset before = is_known ? positions.at(partition) : offset;
-    skipped += std::max<Offset>(offset - before, 0);
-    repeated += std::max<Offset>(before - offset, 0);
+    const std::optional<Offset> before = offset_in(current, partition);
     rows.push_back(Json{{"topic", partition.topic},
                         {"partition", partition.index},
-                        {"old_offset", is_known ? Json(before) : Json()},
+                        {"old_offset", before ? Json(*before) : Json()},
                         {"new_offset", offset}});
   }
   if (target.output == Output::table) write_out(rows_text(rows, target.output));
-  if (executes && group.state.empty())
-    HW_TRY(ask_or_warn(arguments, fmt::format("There is no group '{}' yet; this creates a consumer group.", group.id)));
-  if (executes && (skipped > 0 || repeated > 0))
-    HW_TRY(ask_or_warn(arguments, fmt::format("Group '{}' will skip {} offsets and consume {} offsets again.", group.id,
-                                              skipped, repeated)));
+  if (!scope.left_out.empty())
+    complain("The reset leaves out {}, where the group has no offset to shift.\n",
+             lag::partitions_text(scope.left_out));
+  if (const std::string consequence = consequence_of(group, current, plan); executes && !consequence.empty())
+    HW_TRY(ask_or_warn(arguments, consequence));
   if (executes) HW_TRY(store_offsets(session, group, plan));
   if (target.output == Output::json) {
     write_out(json_line(Json{{"group", group.id}, {"reset", executes}, {"partitions", rows}}) + '\n');

@@ -19,7 +19,7 @@ inline constexpr std::array group_reset_rules = {
     ArgumentRule{"--shift-by", "", Takes::long_integer, Need::one_of,
                  "Shift the offsets by this number; a negative number moves them back."},
     ArgumentRule{"--topic", "-t", Takes::text, Need::none,
-                 "TOPIC or TOPIC:0,1. May be repeated (default: all partitions for which the group has an offset)."},
+                 "TOPIC or TOPIC:0,1. May be repeated (default: all partitions of the group's topics)."},
     ArgumentRule{"--dry-run", "", Takes::nothing, Need::none, "Show the new offsets without committing them."},
     no_question_rule,
     server_rule,

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "client/lag/lag_report.h"
 #include "common/foundation/base/utf8.h"
 #include "toolkit/command/rows.h"
 
@@ -73,6 +74,19 @@ SummaryRow busy_partition_row(const Summary& partition) {
           {"out_b/s", rate_cell(partition["bytes_out_per_second"])}};
 }
 
+SummaryRow lagging_group_row(const Summary& group) {
+  const Summary& lag = group["lag"];
+  const Summary& oldest = lag["oldest"];
+  const auto bound = [&](std::string_view member) { return lag[member].as_bool() == true ? "" : ">="; };
+  const auto age = oldest["age_ms"].as_int();
+  return {{"lagging_group", text_cell(group["group"])},
+          {"state", text_cell(group["state"])},
+          {"unread", bound("complete") + lag["unread"].text()},
+          {"age", age ? bound("ages_complete") + client::lag::age_text(*age) : "?"},
+          {"oldest_in", age ? text_cell(oldest["topic"]) + "-" + text_cell(oldest["partition"]) : "-"},
+          {"client", text_cell(oldest["clients"].at(0))}};
+}
+
 SummaryRow slow_row(const Summary& slow) {
   const std::string follower = slow["follower"].is_null() ? "" : " (broker " + slow["follower"].text() + ")";
   return {{"slow_request", text_cell(slow["request"])},
@@ -108,7 +122,8 @@ std::string summary_head(const Summary& summary) {
 
 std::string summary_details(const Summary& summary) {
   return summary_table(summary["slow_requests"], slow_row, detail_rows_max) +
-         summary_table(summary["partitions"], busy_partition_row, detail_rows_max);
+         summary_table(summary["partitions"], busy_partition_row, detail_rows_max) +
+         summary_table(summary["groups"], lagging_group_row, detail_rows_max);
 }
 
 enum class Overflow : std::uint8_t { wrap, cut };

@@ -34,8 +34,8 @@ constexpr std::array top_rules = {
     output_rule,
 };
 constexpr ProgramRule top_program{"highwater top",
-                                  "Shows the busiest clients, slow requests, and likely problems. On a terminal it "
-                                  "refreshes until ^C.\nhighwater top --sort in --match orders",
+                                  "Shows the busiest clients, slow requests, lagging groups, and likely problems. "
+                                  "On a terminal it refreshes until ^C.\nhighwater top --sort in --match orders",
                                   top_rules,
                                   {}};
 
@@ -74,7 +74,7 @@ Outcome<TopOptions> read_top_options(const Arguments& arguments, Output output) 
 }
 
 bool mentions(const highwater::Json& row, const std::string& text) {
-  for (const std::string_view member : {"client_id", "user", "address", "topic", "partition"})
+  for (const std::string_view member : {"client_id", "user", "address", "topic", "partition", "group"})
     if (row[member].is_string() && row[member].text().contains(text)) return true;
   return std::ranges::any_of(row["topics"].items(),
                              [&](const auto& topic) { return topic["name"].text().contains(text); });
@@ -104,7 +104,7 @@ Outcome<highwater::Json> load_summary(const Target& target, const TopOptions& op
   highwater::Json& clients = *summary->find("clients");
   clients = activity::sorted_by(options.sort_member, std::move(clients));
   keep_matches(clients, options.match, target.output == Output::json ? options.limit : SIZE_MAX);
-  for (const std::string_view list : {"slow_requests", "partitions"})
+  for (const std::string_view list : {"slow_requests", "partitions", "groups"})
     keep_matches(*summary->find(list), options.match, SIZE_MAX);
   return summary;
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "client/admin/call.h"
-#include "client/cluster/coordinator.h"
+#include "client/admin/coordinator_calls.h"
 #include "client/consumer/group_assignment.h"
 #include "common/protocol/messages/consumer_group_describe_request.h"
 #include "common/protocol/messages/consumer_group_describe_response.h"
@@ -11,8 +11,6 @@
 #include "common/protocol/messages/delete_groups_response.h"
 #include "common/protocol/messages/describe_groups_request.h"
 #include "common/protocol/messages/describe_groups_response.h"
-#include "common/protocol/messages/find_coordinator_request.h"
-#include "common/protocol/messages/find_coordinator_response.h"
 #include "common/protocol/messages/list_groups_request.h"
 #include "common/protocol/messages/list_groups_response.h"
 
@@ -20,9 +18,6 @@ namespace highwater::client::admin {
 
 namespace {
 
-constexpr std::size_t groups_per_request = 1000;
-
-using GroupIds = std::set<std::string>;
 using GroupDescriptions = Results<std::string, GroupDescription>;
 
 Partitions assigned_partitions(const auto& assignment) {
@@ -73,34 +68,6 @@ Result<GroupDescription> parse_classic_group(const auto& group, NodeId node) {
   return unless_failed(group, std::move(description));
 }
 
-io::Task<Result<Results<std::string, NodeId>>> find_coordinators(Client client, GroupIds groups) {
-  using Coordinators = Results<std::string, NodeId>;
-  if (groups.size() > 1) {
-    messages::FindCoordinatorRequest request;
-    request.key_type = std::to_underlying(CoordinatedKey::group);
-    request.coordinator_keys.assign(groups.begin(), groups.end());
-    const auto parse = [](const auto& response, NodeId) {
-      Coordinators found;
-      for (const auto& one : response.coordinators) found[one.key.str()] = unless_failed(one, one.node_id);
-      return found;
-    };
-    auto found = co_await send<messages::FindCoordinatorResponse, Coordinators>(client, Target::any_broker(),
-                                                                                std::move(request), parse);
-    if (found || !found.error().is_unsupported()) co_return found;
-  }
-  // Brokers before Kafka 3.0 take one key per request.
-  Coordinators found;
-  for (const std::string& group : groups) {
-    const auto node = co_await find_coordinator(*client.cluster, CoordinatedKey::group, group);
-    if (node) {
-      found[group] = node->id;
-    } else {
-      found[group] = std::unexpected(Error{.cause = node.error(), .request = api::ApiKey::find_coordinator});
-    }
-  }
-  co_return found;
-}
-
 // Has a result for each of `groups`.
 template <class Response, class Request, class Parse>
 io::Task<GroupDescriptions> ask_coordinator(Client client, NodeId node, GroupIds groups, Request request, Parse parse) {
@@ -147,29 +114,6 @@ io::Task<GroupDescriptions> describe_on(Client client, NodeId node, GroupIds gro
   co_return results;
 }
 
-io::Task<Result<GroupDescriptions>> try_describe_groups(Client client, GroupIds groups) {
-  GroupDescriptions results;
-  while (!groups.empty()) {
-    GroupIds part;
-    while (!groups.empty() && part.size() < groups_per_request) part.insert(groups.extract(groups.begin()));
-    const auto coordinators = co_await find_coordinators(client, part);
-    if (!coordinators) co_return std::unexpected(coordinators.error());
-    std::map<NodeId, GroupIds> by_node;
-    for (const auto& [id, node] : *coordinators) {
-      if (node) {
-        by_node[*node].insert(id);
-      } else {
-        results[id] = std::unexpected(node.error());
-      }
-    }
-    for (const auto& [node, served] : by_node) {
-      auto described = co_await describe_on(client, node, served);
-      results.merge(described);
-    }
-  }
-  co_return results;
-}
-
 }  // namespace
 
 io::Task<Result<std::vector<ListedGroup>>> list_groups(Client client, GroupFilter filter) {
@@ -195,9 +139,7 @@ io::Task<Result<GroupDescription>> describe_group(Client client, std::string gro
 }
 
 io::Task<Results<std::string, GroupDescription>> describe_groups(Client client, std::set<std::string> groups) {
-  return with_item_retries<GroupDescription>(
-      client, api::ApiKey::describe_groups, std::move(groups),
-      [client](const GroupIds& pending) { return try_describe_groups(client, pending); });
+  return call_coordinators<GroupDescription>(client, api::ApiKey::describe_groups, std::move(groups), describe_on);
 }
 
 io::Task<Status> delete_group(Client client, const std::string& group) {

@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
+#include <tuple>
 #include <utility>
 
 #include "client/admin/diagnostics.h"
 #include "client/admin/groups.h"
 #include "client/admin/live_view.h"
 #include "client/admin/timed_calls.h"
+#include "client/lag/lag_report.h"
+#include "client/lag/read_lag.h"
 #include "common/protocol/api/service_clients.h"
 #include "toolkit/activity/findings.h"
 
@@ -18,6 +21,12 @@ namespace highwater::activity {
 namespace {
 
 namespace admin = client::admin;
+namespace lag = client::lag;
+
+// The report refreshes every two seconds, and must not become a load of its own.
+constexpr std::size_t lag_groups_max = 100;
+constexpr lag::AgeBudget age_budget{.partitions = 200, .bytes = 4 << 20, .time = Duration::from_seconds(1)};
+constexpr Duration lag_time_max = Duration::from_seconds(2);
 
 double rate_of(std::uint64_t count, Duration window) { return std::round(per_second(count, window) * 100) / 100; }
 
@@ -142,6 +151,44 @@ io::Task<void> add_unannounced_leaves(admin::Client connection, Report& report) 
   }
 }
 
+struct LaggingGroups {
+  Json list = Json::array();
+  std::string note = "The lag of groups is left out: a broker did not report it in time.";
+};
+
+// Groups with members come first, because an abandoned group lags for ever. Then those with the oldest unread record.
+io::Task<LaggingGroups> find_lagging_groups(admin::Client client) {
+  client.options.retries = 1;
+  auto listed = co_await admin::list_groups(client);
+  if (!listed) co_return {};
+  std::ranges::sort(*listed, {}, [](const auto& group) { return std::pair(group.state == "Empty", group.id); });
+  const std::size_t count = listed->size();
+  listed->resize(std::min(count, lag_groups_max));
+  const lag::LagOptions options{.ages = age_budget};
+  const auto groups = co_await lag::read_lags(client, *listed, options);
+  std::multimap<std::tuple<bool, std::int64_t, std::int64_t>, Json, std::greater<>> ranked;
+  std::size_t covered = 0;
+  for (const admin::ListedGroup& entry : *listed) {
+    const admin::Result<lag::GroupLag>& group = groups.at(entry.id);
+    if (!group) continue;
+    ++covered;
+    const lag::Total total = lag::total_of(*group);
+    if (total.is_complete && !total.oldest && total.has_all_ages) continue;  // nothing is unread, or only markers
+    Json topics = Json::array();
+    for (const auto& [name, sum] : lag::totals_by_topic(*group)) topics.push(Json::object({{"name", name}}));
+    ranked.emplace(std::tuple(group->state != "Empty", total.age_ms, total.unread),
+                   Json::object({{"group", entry.id},
+                                 {"type", entry.type},
+                                 {"state", group->state},
+                                 {"topics", topics},
+                                 {"lag", lag::total_json(*group)}}));
+  }
+  LaggingGroups found{.note = ""};
+  for (auto& [rank, row] : ranked) found.list.push(std::move(row));
+  if (covered < count) found.note = fmt::format("The lag of {} of {} groups is left out.", count - covered, count);
+  co_return found;
+}
+
 }  // namespace
 
 Json sorted_by(std::string_view member, Json list) {
@@ -169,8 +216,14 @@ io::Task<admin::Result<Json>> ask_summary(admin::Client client, Duration window)
   if (activity->total.has_hidden_names)
     notes.push("Topics and groups that you are not authorized to describe are omitted.");
   co_await add_unannounced_leaves(client, activity->total);
+  LaggingGroups lagging;
+  admin::TimedCalls calls(client.cluster->reactor());
+  calls.add(find_lagging_groups(client), lagging);
+  co_await calls.wait(lag_time_max);
+  if (!lagging.note.empty()) notes.push(lagging.note);
   const PartitionCounts counts = co_await count_partitions(client, *activity);
   Json summary = report_summary(activity->total, counts);
+  summary.add("groups", std::move(lagging.list));
   summary.add("cluster_id", cluster->id);
   summary.add("brokers", std::move(brokers));
   summary.add("notes", std::move(notes));

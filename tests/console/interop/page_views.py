@@ -156,9 +156,13 @@ class Pages(BrowserTest):
         self.sees("internal")
         expect(self.main.get_by_role("button", name=re.compile("Delete|Purge|Add partitions"))).to_have_count(0)
 
-    def test_a_lag_without_offsets_is_unknown(self) -> None:
+    def test_without_offsets_a_streams_group_lags_by_the_whole_log_and_a_share_group_is_unknown(self) -> None:
         self.page.goto(f"/streams-groups/{STREAMS_GROUP}")
+        expect(self.main.locator(".stats dd").first).to_have_text("1")
+        self.sees(f"no commit in {LONG}-0")
+        self.page.goto("/share-groups/pickers")
         expect(self.main.locator(".stats dd").first).to_have_text("–")
+        self.sees(f"The total leaves out {LONG}-0")
 
     def test_a_dead_letter_leads_to_its_record_and_its_group(self) -> None:
         tool = self.platform.tool

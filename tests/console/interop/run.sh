@@ -10,5 +10,5 @@ if [ ! -e "$tools/complete" ]; then
   "$tools/bin/pip" install -q --disable-pip-version-check playwright==1.66.1
   touch "$tools/complete"
 fi
-[ $# -gt 0 ] || set -- tests.console.interop.{page_views,views,record_views,activity_views,schema_views,connector_views,connect_cluster_views,mirror_views,sql_views,ldap_views,path_views}
+[ $# -gt 0 ] || set -- tests.console.interop.{page_views,views,record_views,activity_views,lag_views,schema_views,connector_views,connect_cluster_views,mirror_views,sql_views,ldap_views,path_views}
 exec "$tools/bin/python" -B -m unittest "$@"
