@@ -19,13 +19,13 @@ FROM ${SOURCE} AS source
 # The archive without what is for reading or for other machines. The image has Debian's time zones.
 FROM ${BASE} AS product
 COPY --from=source /source/build/dist/highwater /opt/highwater
-RUN cd /opt/highwater && rm -r docs share SHA256SUMS ./*.md
+RUN cd /opt/highwater && rm -r docs share SHA256SUMS ./*.md && gzip -n licenses/*.txt
 
 FROM ${BASE}
 # Commands and health checks that were written for the other images use these programs, and expect sh to be bash.
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates curl ncat procps tzdata wget \
- && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
+ && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb /var/cache/apt/*.bin /var/cache/debconf/*-old \
  && ln -sf bash /bin/sh
 COPY --from=product /opt/highwater /opt/highwater
 COPY packaging/*.properties /etc/highwater/

@@ -22,8 +22,8 @@ copy_product() {
   mv "$installed/share/doc/highwater" "$root/docs"
   rm "$root"/docs/{README,CHANGELOG,SECURITY}.md
   python3 -B "$here/manual.py" --archive "$root"
-  # The symbols stay: crash reports name the functions.
-  strip --strip-debug "${programs[@]}"
+  # Our functions keep their symbols, for crash reports. Those of libraries' templates and of type information are a quarter of a program.
+  strip --strip-debug --wildcard --strip-symbol={'_Z'{N,NK,ZN,}St,'_ZN'{,K}9__gnu_cxx,_ZN3fmt,_ZN5boost,'_ZT[SIV]',GCC_except_table,.L}'*' "${programs[@]}"
   cp -rL "$here/helm" "$root/share"
   cp -rL /usr/share/zoneinfo "$root/share"
   rm -rf "$root"/share/zoneinfo/{posix,right,localtime}
