@@ -262,13 +262,13 @@ void CoreRooms::serve(engine::ProducerIdOwner owner) {
   server_->serve();
 }
 
-io::Task<void> CoreRooms::stop_serving() {
+io::Task<void> CoreRooms::stop_serving(Duration patience) {
   // Members that wait for the others of their group would keep their connections open to the last moment.
   coordination_.stop();
   if (remote_log_manager_) remote_log_manager_->stop();
   catalog_writer_.reset();
   if (share_persister_) share_persister_->stop();
-  if (server_) co_await server_->stop();
+  if (server_) co_await server_->stop(patience);
 }
 
 io::Task<void> CoreRooms::stop_partitions() {

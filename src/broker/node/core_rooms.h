@@ -132,7 +132,7 @@ class CoreRooms {
   // Logs an error if the remote store cannot be used.
   io::Task<void> probe_remote_storage();
 
-  io::Task<void> stop_serving();
+  io::Task<void> stop_serving(Duration patience);
   io::Task<void> stop_partitions();
 
  private:

@@ -19,6 +19,7 @@
 #include "broker/engine/quorum/membership/broker_lifecycle.h"
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/quorum.h"
+#include "broker/engine/quorum/quorum_metrics.h"
 #include "broker/engine/replication/replica_manager/partition_owner.h"
 #include "broker/engine/share/share_node.h"
 #include "broker/node/access_control.h"
@@ -519,11 +520,15 @@ io::Task<Result<void>> Node::Body::start_broker() {
   const auto set_id_in_use = [this](bool is_in_use) {
     node_status.update_membership([&](auto& own) { own.is_id_in_use = is_in_use; });
   };
+  const auto has_controller = [this] {
+    const engine::QuorumMetrics now = quorum->metrics();
+    return now.leader == settings.node_id ? now.is_active_controller : now.leader != no_node;
+  };
   lifecycle.emplace(
       engine::BrokerLifecycle::Deps{reactor(), rooms[0]->controller(), quorum->images(), quorum->status(),
                                     log.named("kafka.server.BrokerLifecycleManager",
                                               fmt::format("[BrokerLifecycleManager id={}] ", settings.node_id)),
-                                    on_unreported_failure, std::bind_front(set_id_in_use, true)},
+                                    on_unreported_failure, std::bind_front(set_id_in_use, true), has_controller},
       std::move(broker), broker_times(settings));
   cordon_reporter.emplace(CordonReporter::Deps{publisher(), *lifecycle, settings, *directories});
   if (given_up) lifecycle->give_up();
@@ -588,9 +593,12 @@ io::Task<void> Node::Body::watch_quorum() {
 }
 
 io::Task<void> Node::Body::stop_serving() {
+  // Without a controller, the ISR cannot shrink, so a record that waits for a stopped follower would wait in vain.
+  const Duration patience =
+      lifecycle && lifecycle->stopped_alone() ? Duration::from_ms(500) : server::Server::default_patience;
   std::vector<io::Future<io::Done>> stopping;
   for (engine::CoreIndex core = 0; core < cores.count(); ++core)
-    stopping.push_back(task_on_core(core, [](CoreRooms& here) { return here.stop_serving(); }));
+    stopping.push_back(task_on_core(core, [patience](CoreRooms& here) { return here.stop_serving(patience); }));
   for (io::Future<io::Done>& one : stopping) co_await std::move(one);
 }
 

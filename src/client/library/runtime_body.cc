@@ -54,14 +54,16 @@ Result<std::unique_ptr<io::ReactorThread>> start_event_loop(std::shared_ptr<io::
 
 std::shared_ptr<client::SharedCluster> SharedLoop::cluster_for(const client::ClusterOptions& options) {
   if (options.identity.empty()) return nullptr;
-  std::weak_ptr<client::SharedCluster>& entry = clusters[options.identity];
-  std::shared_ptr<client::SharedCluster> shared = entry.lock();
-  if (shared == nullptr) entry = shared = client::share_cluster(thread->reactor(), options);
+  KnownCluster& entry = clusters[options.identity];
+  std::shared_ptr<client::SharedCluster> shared = entry.shared.lock();
+  if (shared != nullptr) return shared;
+  shared = client::share_cluster(thread->reactor(), options);
+  entry = {options.bootstrap, shared};
   return shared;
 }
 
 void SharedLoop::forget_unused_clusters() {
-  std::erase_if(clusters, [](const auto& each) { return each.second.expired(); });
+  std::erase_if(clusters, [](const auto& each) { return each.second.shared.expired(); });
 }
 
 Result<std::shared_ptr<RuntimeBody>> RuntimeBody::start(const RuntimeOptions& options) {
@@ -109,6 +111,17 @@ std::size_t RuntimeBody::clients() const {
   std::size_t count = 0;
   for (const SharedLoop& loop : loops_) count += loop.clients;
   return count;
+}
+
+std::vector<io::Address> RuntimeBody::known_brokers(const std::vector<io::Address>& bootstrap) {
+  std::vector<io::Address> brokers;
+  for (SharedLoop& loop : loops_)
+    loop.thread->call([&] {
+      for (const auto& [identity, known] : loop.clusters)
+        if (const auto shared = known.shared.lock(); shared != nullptr && known.bootstrap == bootstrap)
+          for (const auto& [id, address] : shared->brokers) brokers.push_back(address);
+    });
+  return brokers;
 }
 
 }  // namespace highwater::kafka

@@ -24,13 +24,18 @@ class TaskPool;
 Result<std::unique_ptr<io::ReactorThread>> start_event_loop(std::shared_ptr<io::Resolver> resolver);
 
 struct SharedLoop {
+  struct KnownCluster {
+    std::vector<io::Address> bootstrap;
+    std::weak_ptr<client::SharedCluster> shared;
+  };
+
   // On the loop. Null for options without an identity.
   std::shared_ptr<client::SharedCluster> cluster_for(const client::ClusterOptions& options);
   // On the loop, after a client has left.
   void forget_unused_clusters();
 
   std::atomic<std::size_t> clients = 0;
-  std::map<std::string, std::weak_ptr<client::SharedCluster>> clusters;  // by identity
+  std::map<std::string, KnownCluster> clusters;  // by identity
   std::unique_ptr<io::ReactorThread> thread;
 };
 
@@ -45,6 +50,8 @@ class RuntimeBody {
   SharedLoop& least_used_loop();
   bool is_on_a_loop() const;
   std::size_t clients() const;
+  // The brokers that the clients with this bootstrap list have learned of, with repetitions. Not from a loop.
+  std::vector<io::Address> known_brokers(const std::vector<io::Address>& bootstrap);
 
   // Clients without a client.id get the program's name. Only services ask for that, because quotas apply by client id.
   std::atomic<bool> names_clients = false;

@@ -66,6 +66,12 @@ class RunningService final : public ServiceHost, private Context {
 
   bool is_ready() override { return readiness().status == 200; }
 
+  std::vector<kafka::Config> clusters() const override {
+    std::vector<kafka::Config> all = launch_.further_clusters;
+    all.push_back(client_config_);
+    return all;
+  }
+
   void maintain() override {
     if (tls_) tls_->reload_if_changed(log_);
     login_->maintain();

@@ -12,8 +12,9 @@ struct Launch {
   std::string invoked_as;
   std::vector<std::string> extra_files;
   LogSink* log = &silent_log_sink();
-  std::function<void()> on_failure;       // after Context::fail(), on any thread
-  std::optional<kafka::Runtime> runtime;  // nothing: the service opens its own
+  std::function<void()> on_failure;                  // after Context::fail(), on any thread
+  std::optional<kafka::Runtime> runtime;             // nothing: the service opens its own
+  std::vector<kafka::Config> further_clusters = {};  // that hold its state, besides that of Context::client_config()
 };
 
 struct StartError {
@@ -31,6 +32,8 @@ class ServiceHost {
   virtual void maintain() = 0;
   // As /readyz, so it waits for the cluster.
   virtual bool is_ready() = 0;
+  // The clusters that a complete stop needs.
+  virtual std::vector<kafka::Config> clusters() const = 0;
 };
 
 }  // namespace highwater::services

@@ -1,7 +1,10 @@
 #include "service/main/service_process.h"
 
+#include <unistd.h>
+
 #include <chrono>
 #include <cstdio>
+#include <utility>
 
 #include "common/foundation/base/utf8.h"
 #include "common/program/daemon/descriptor_limit.h"
@@ -33,12 +36,16 @@ int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {
   launch.log = &log_;
   if (runtime_) launch.runtime = *runtime_;
   launch.on_failure = [this, &hosted] {
+    exit_status_ = 1;
     hosted.has_failed = true;
     changed_.notify_all();
   };
   auto host = ServiceHost::start(spec, std::move(launch));
   if (host) {
     hosted.host = std::move(*host);
+    const std::lock_guard lock(mutex_);
+    for (kafka::Config& cluster : hosted.host->clusters()) unwatched_.emplace(cluster["bootstrap.servers"], cluster);
+    if (stop_signal_ != 0) watch_clusters();
     return 0;
   }
   services_.pop_back();
@@ -60,20 +67,36 @@ bool ServiceProcess::wait_until_ready() {
 
 int ServiceProcess::run() {
   supervisor_.tell_ready();
-  std::size_t failures = 0;
   while (stop_signal_ == 0 && !services_.empty()) {
     for (const Hosted& hosted : services_) hosted.host->maintain();
     if (std::unique_lock lock(mutex_); stop_signal_ == 0) changed_.wait_for(lock, std::chrono::seconds(1));
-    failures += services_.remove_if([](const Hosted& hosted) { return hosted.has_failed.load(); });
+    services_.remove_if([](const Hosted& hosted) { return hosted.has_failed.load(); });
   }
   supervisor_.tell_stopping();
-  return failures == 0 ? 0 : 1;
+  return exit_status_;
 }
 
 void ServiceProcess::on_stop_signal(int number) {
   const std::lock_guard lock(mutex_);
   stop_signal_ = number;
   changed_.notify_all();
+  watch_clusters();
+}
+
+// Under the mutex. Without a watch, the stop ends by its own timeouts.
+void ServiceProcess::watch_clusters() {
+  if (!runtime_) return;
+  for (const auto& [servers, config] : std::exchange(unwatched_, {}))
+    if (auto watch = ClusterWatch::start(config, *runtime_, [this, servers] { exit_without(servers); }))
+      watches_.push_back(std::move(*watch));
+}
+
+void ServiceProcess::exit_without(const std::string& servers) {
+  Logger(log_, "highwater.Shutdown")
+      .warn("No broker of {} responds; exiting without a final commit. The next start resumes at the last one",
+            printable(servers));
+  log_.flush();
+  _exit(exit_status_);
 }
 
 }  // namespace highwater::services

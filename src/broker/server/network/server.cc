@@ -11,7 +11,6 @@
 namespace highwater::server {
 namespace {
 
-constexpr Duration stop_time_max = Duration::from_seconds(5);
 constexpr Duration accept_pause = Duration::from_ms(100);
 // Kafka's acceptor looks for throttled connections to close this often.
 constexpr Duration hold_time_min = Duration::from_ms(500);
@@ -104,14 +103,14 @@ Result<void> Server::start() {
   return listening;
 }
 
-io::Task<void> Server::stop() {
+io::Task<void> Server::stop(Duration patience) {
   stopping_ = true;
   for (Listening& listening : listening_) listening.listener->close();
   // finish() may close a connection, but it leaves the list only when its own coroutine resumes.
   for (const Seat& seat : seats_) seat.connection->finish();
   for (const auto& [listener, pending] : handshakes_)
     for (const Handshake& handshake : pending) handshake.socket->close();
-  background_.spawn(close_late(reactor_.now() + stop_time_max));
+  background_.spawn(close_late(reactor_.now() + patience));
   co_await serving_.drained();
 }
 

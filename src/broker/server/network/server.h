@@ -59,9 +59,10 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   void serve();
   // Both at once.
   Result<void> start();
-  // Takes no new connection and no new request, lets records on their way be answered for at most `stop_time_max`,
+  // Takes no new connection and no new request, lets records on their way be answered for at most `patience`,
   // closes everything.
-  io::Task<void> stop();
+  io::Task<void> stop(Duration patience = default_patience);
+  static constexpr Duration default_patience = Duration::from_seconds(5);
 
   struct Bound {
     std::string listener;

@@ -7,6 +7,7 @@
 #include <list>
 #include <set>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -217,8 +218,10 @@ class MirrorMakerService final : public services::Service {
     for (const RunningFlow& flow : flows_) flow.write_metrics(out);
   }
 
+  // All at once, so that a flow whose target is gone does not keep the others from committing.
   void stop() override {
-    for (RunningFlow& flow : flows_) flow.stop();
+    std::vector<std::jthread> stopping;
+    for (RunningFlow& flow : flows_) stopping.emplace_back([&flow] { flow.stop(); });
   }
 
  private:
@@ -257,7 +260,13 @@ services::Launch service_launch(const MirrorFile& file, const FlowPlan& plan, st
   Properties properties = plan.listener;
   for (const auto& [key, value] : file.values) properties[std::string(values_prefix) + key] = value;
   for (const auto& [key, value] : file.stored) properties[std::string(stored_prefix) + key] = value;
-  return {std::move(properties), "connect-distributed", std::move(targets)};
+  services::Launch launch{std::move(properties), "connect-distributed", std::move(targets)};
+  constexpr std::string_view no_prefix[] = {""};
+  for (const Flow& flow : plan.flows) {
+    services::Settings worker(flow.worker);
+    launch.further_clusters.push_back(services::read_kafka_config(worker, {}, no_prefix));
+  }
+  return launch;
 }
 
 }  // namespace highwater::connect::mirror_maker

@@ -7,6 +7,7 @@
 
 #include "broker/engine/quorum/membership/controller_channel.h"
 #include "broker/engine/quorum/metadata_log/image_distributor.h"
+#include "broker/engine/quorum/raft/notifier.h"
 #include "broker/engine/quorum/raft/quorum_status.h"
 #include "common/foundation/base/retry.h"
 #include "common/io/reactor.h"
@@ -32,6 +33,9 @@ using api::ErrorCode;
 constexpr Retry::Delays short_delays{Duration::from_ms(10), Duration::from_ms(160)};
 // Used if the controller was already unresponsive when the shutdown began.
 constexpr Duration final_heartbeat_timeout = Duration::from_seconds(1);
+// How long a shutdown waits for a quorum without a leader. It covers an election, which begins within 2 s by default.
+constexpr Duration election_wait = Duration::from_ms(3500);
+constexpr Duration election_check_interval = Duration::from_ms(100);
 constexpr Duration redirection_time_max = Duration::from_seconds(2);
 
 bool is_transient(ErrorCode error) {
@@ -52,8 +56,10 @@ struct BrokerLifecycle::State {
         log(std::move(deps.log)),
         on_unreported_failure(std::move(deps.on_unreported_failure)),
         on_id_in_use(std::move(deps.on_id_in_use)),
+        has_controller(std::move(deps.has_controller)),
         identity(std::move(who)),
         times(when),
+        on_left(deps.reactor),
         tasks(deps.reactor.ready()) {}
 
   messages::BrokerRegistrationRequest registration() const;
@@ -68,6 +74,7 @@ struct BrokerLifecycle::State {
   bool is_fenced_in_metadata() const;
   bool has_active_peer() const;
   io::Task<void> let_clients_move(Instant deadline);
+  io::Task<void> leave();
   void report_directories();
   io::Task<void> expect_offline_reported(std::size_t count);
 
@@ -78,6 +85,7 @@ struct BrokerLifecycle::State {
   Logger log;
   std::function<void()> on_unreported_failure;
   std::function<void()> on_id_in_use;
+  std::function<bool()> has_controller;
   BrokerIdentity identity;
   BrokerTimes times;
   BrokerEpoch epoch = -1;
@@ -86,7 +94,9 @@ struct BrokerLifecycle::State {
   std::vector<Uuid> offline;         // log directories
   std::size_t offline_reported = 0;  // how many of them the controller knows
   std::vector<Uuid> cordoned;
-  bool released = false;  // the controller has approved the shutdown
+  bool released = false;  // the controller has approved the shutdown, or the broker no longer waits for that
+  bool has_left = false;  // leave() has ended
+  bool stopped_alone = false;
   bool caught_up = false;
   ErrorCode last_error = ErrorCode::none;
   Instant last_heartbeat;
@@ -94,6 +104,7 @@ struct BrokerLifecycle::State {
   bool given_up = false;
   bool was_refused = false;
   io::Promise<Result<BrokerEpoch>> registered;  // start()
+  Notifier on_left;
   io::TaskGroup tasks;
 };
 
@@ -140,7 +151,7 @@ io::Task<void> BrokerLifecycle::State::send_heartbeat() {
   offline_reported = std::max(offline_reported, offline_sent);
   caught_up = response.is_caught_up;
   fenced = response.is_fenced;
-  released = response.should_shut_down;
+  released = released || response.should_shut_down;
 }
 
 // Whether the controller still lacks the log directories, because the broker registered under a metadata.version
@@ -307,26 +318,38 @@ io::Task<void> BrokerLifecycle::State::let_clients_move(Instant deadline) {
   }
 }
 
+io::Task<void> BrokerLifecycle::State::leave() {
+  const Instant deadline = reactor.now() + times.shutdown_timeout;
+  Retry retry(short_delays);
+  bool has_handed_over = false;
+  while (!released && reactor.now() < deadline) {
+    co_await send_heartbeat();
+    if (last_error != ErrorCode::none && !is_transient(last_error)) break;
+    if (last_error == ErrorCode::not_controller && quorum_status.failed()) break;
+    if (last_error == ErrorCode::none && !std::exchange(has_handed_over, true)) co_await let_clients_move(deadline);
+    if (released) break;
+    stopped_alone = is_silent();
+    if (stopped_alone) break;
+    co_await reactor.sleep_until(reactor.now() + retry.next_delay());
+  }
+  has_left = true;
+  on_left.notify();
+}
+
+// A slow controller gets the whole session timeout, but a missing one only the time of an election. The heartbeats run
+// in a task of their own, because a connection attempt may outlast its request's deadline.
 io::Task<BrokerEpoch> BrokerLifecycle::stop() {
   State& state = *state_;
   if (state.epoch < 0) co_return state.epoch;
   state.target = State::Target::leave;
-  const Instant deadline = state.reactor.now() + state.times.shutdown_timeout;
-  Retry retry(short_delays);
-  bool has_handed_over = false;
-  while (!state.released && state.reactor.now() < deadline) {
-    co_await state.send_heartbeat();
-    if (state.last_error != ErrorCode::none && !is_transient(state.last_error)) break;
-    if (state.last_error == ErrorCode::not_controller && state.quorum_status.failed()) break;
-    if (state.last_error == ErrorCode::none && !std::exchange(has_handed_over, true))
-      co_await state.let_clients_move(deadline);
-    if (state.released) break;
-    if (state.is_silent()) {
-      state.log.warn("No controller responds; shutting down without a controlled shutdown");
-      break;
-    }
-    co_await state.reactor.sleep_until(state.reactor.now() + retry.next_delay());
+  const Instant begun = state.reactor.now();
+  state.tasks.spawn(state.leave());
+  while (!state.has_left && !state.stopped_alone) {
+    co_await state.on_left.wait(state.reactor.now() + election_check_interval);
+    const bool has_waited = state.reactor.now() >= std::max(begun, state.last_heard) + election_wait;
+    if (!state.has_left && has_waited && !state.has_controller()) state.stopped_alone = true;
   }
+  if (state.stopped_alone) state.log.warn("No controller responds; shutting down without a controlled shutdown");
   state.released = true;
   co_return state.epoch;
 }
@@ -354,6 +377,7 @@ void BrokerLifecycle::set_cordoned(std::vector<Uuid> directories) {
   state_->report_directories();
 }
 
+bool BrokerLifecycle::stopped_alone() const { return state_->stopped_alone; }
 bool BrokerLifecycle::was_refused() const { return state_->was_refused; }
 BrokerEpoch BrokerLifecycle::epoch() const { return state_->epoch; }
 bool BrokerLifecycle::fenced() const { return state_->fenced; }

@@ -60,6 +60,8 @@ class BrokerLifecycle {
     std::function<void()> on_unreported_failure = nullptr;
     // Called when the controller begins to refuse the registration, because the id is in use.
     std::function<void()> on_id_in_use = nullptr;
+    // Whether the quorum has a leader that this node reaches.
+    std::function<bool()> has_controller = [] { return true; };
   };
   BrokerLifecycle(Deps deps, BrokerIdentity identity, BrokerTimes times);
   ~BrokerLifecycle();
@@ -73,6 +75,8 @@ class BrokerLifecycle {
   // Controlled shutdown. Returns the epoch for .kafka_cleanshutdown once other brokers lead this one's partitions, or
   // earlier on a timeout or if no controller responds. No heartbeat is sent afterwards.
   io::Task<BrokerEpoch> stop();
+  // Whether stop() has ended because no controller responded.
+  bool stopped_alone() const;
 
   // Sets the failed log directories that heartbeats report.
   void set_offline(std::vector<Uuid> directories);
