@@ -1,7 +1,7 @@
 """Every command line of the README runs: `readme_test.py ROOT`.
 
 `make run` is started for real and left running while the other lines run against it; `make test` is what this test is
-part of, so it is only required that the change gate calls it.
+part of, so it is only required that the change gate calls it. `make image-test` runs the lines for the image.
 """
 
 import os
@@ -28,6 +28,9 @@ def run_lines(root, lines, started):
         if line == "make test":
             with open(os.path.join(root, ".ci", "run"), encoding="utf-8") as gate:
                 assert re.search(r"(?m)^make (--\S+ )*test\b", gate.read()), "the change gate does not call make test"
+        elif line == "make image" or line.startswith("docker "):
+            with open(os.path.join(root, "docs", "install", "containers.md"), encoding="utf-8") as page:
+                assert line in page.read().splitlines(), f"{line}\nis not on the page that make image-test runs"
         elif line == "make run":
             process = subprocess.Popen(["make", "run"], cwd=root, start_new_session=True, stdin=subprocess.DEVNULL)
             started.append(process)
