@@ -16,10 +16,10 @@ COPY . /source
 
 FROM ${SOURCE} AS source
 
-# The archive without what is for reading or for other machines. The image has Debian's time zones.
+# The archive without what is for reading or for other machines. Debian 13 lacks time zones such as US/Eastern, so ours stay.
 FROM ${BASE} AS product
 COPY --from=source /source/build/dist/highwater /opt/highwater
-RUN cd /opt/highwater && rm -r docs share SHA256SUMS ./*.md && gzip -n licenses/*.txt
+RUN cd /opt/highwater && rm -r docs share/man share/helm share/monitoring share/bash-completion share/zsh SHA256SUMS ./*.md && gzip -n licenses/*.txt
 
 FROM ${BASE}
 # Commands and health checks that were written for the other images use these programs, and expect sh to be bash.

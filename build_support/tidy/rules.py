@@ -257,7 +257,7 @@ def this_tree_alone(source):
     if source.path.startswith("build_support/tidy/") or not re.search("/(?:work|root|home)/", source.text):
         return
     for number, line in enumerate(source.lines, 1):
-        if re.search(r"(?<![\w.~$}/-])/(?:work|root|home)/", line):
+        if re.search(r"(?<![\w.~$}/-])/(?:work|root|home)/(?!appuser\b)", line):  # that home is the image's
             yield Finding("this-tree-alone", source.path, number, "a path of one machine")
 
 

@@ -155,6 +155,10 @@ settle_directories() {
   local directory usable=0 is_given=${setting[log.dirs]:-${setting[log.dir]:-}}
   [ -n "$is_given" ] || choose_directory "$@"
   configured_directories || return 0
+  # The image has these for new volumes, but `restore` and Apache Kafka allow none inside a log directory.
+  for directory in "${directories[@]}"; do
+    case $directory in "$root"/@(var/lib/highwater|var/lib/kafka|bitnami/kafka)) rmdir "$directory"/data{,-services} 2> /dev/null || true ;; esac
+  done
   # With several disks, the node decides whether it can do without one.
   for directory in "${directories[@]}"; do
     if (check_access "$directory"); then usable=1; fi

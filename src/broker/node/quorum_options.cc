@@ -92,6 +92,7 @@ engine::BrokerTimes broker_times(const configs::BrokerSettings& settings) {
   engine::BrokerTimes times{lifecycle.heartbeat_interval, lifecycle.session_timeout,
                             lifecycle.initial_registration_timeout};
   if (!lifecycle.controlled_shutdown) times.shutdown_timeout = {};
+  times.election_wait = settings.quorum.fetch_timeout + settings.quorum.election_timeout + Duration::from_ms(500);
   times.directory_failure_timeout = duration_of(settings, "log.dir.failure.timeout.ms");
   return times;
 }

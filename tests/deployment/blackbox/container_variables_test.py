@@ -256,6 +256,11 @@ class ContainerVariablesTest(NodeTest):
             self.write("/proc/7/cmdline", command + "\0")
             self.assertEqual(self.enter(variables, "--health").returncode, status, command)
 
+    def test_a_log_directory_at_the_top_of_a_new_volume_is_empty(self) -> None:
+        top = Path(self.folder, "var/lib/highwater")
+        self.assertRegex(self.enter(NODE | {"KAFKA_LOG_DIRS": str(top)}, "restore", "/backup").stdout, "^restore ")
+        self.assertEqual(list(top.iterdir()), [])
+
     def test_a_mounted_file_replaces_a_sample(self) -> None:
         self.write("/mnt/shared/config/producer.properties", "acks=1\n")
         self.settings(NODE)

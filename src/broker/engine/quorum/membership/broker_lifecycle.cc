@@ -33,8 +33,6 @@ using api::ErrorCode;
 constexpr Retry::Delays short_delays{Duration::from_ms(10), Duration::from_ms(160)};
 // Used if the controller was already unresponsive when the shutdown began.
 constexpr Duration final_heartbeat_timeout = Duration::from_seconds(1);
-// How long a shutdown waits for a quorum without a leader. It covers an election, which begins within 2 s by default.
-constexpr Duration election_wait = Duration::from_ms(3500);
 constexpr Duration election_check_interval = Duration::from_ms(100);
 constexpr Duration redirection_time_max = Duration::from_seconds(2);
 
@@ -346,7 +344,7 @@ io::Task<BrokerEpoch> BrokerLifecycle::stop() {
   state.tasks.spawn(state.leave());
   while (!state.has_left && !state.stopped_alone) {
     co_await state.on_left.wait(state.reactor.now() + election_check_interval);
-    const bool has_waited = state.reactor.now() >= std::max(begun, state.last_heard) + election_wait;
+    const bool has_waited = state.reactor.now() >= std::max(begun, state.last_heard) + state.times.election_wait;
     if (!state.has_left && has_waited && !state.has_controller()) state.stopped_alone = true;
   }
   if (state.stopped_alone) state.log.warn("No controller responds; shutting down without a controlled shutdown");

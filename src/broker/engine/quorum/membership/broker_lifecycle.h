@@ -46,6 +46,7 @@ struct BrokerTimes {
   Duration registration_timeout = Duration::from_ms(60'000);       // initial.broker.registration.timeout.ms
   Duration shutdown_timeout = Duration::from_ms(300'000);          // controlled shutdown at most; 0 skips it
   Duration directory_failure_timeout = Duration::from_ms(30'000);  // log.dir.failure.timeout.ms
+  Duration election_wait = Duration::from_ms(3500);                // of a shutdown, while the quorum has no leader
 };
 
 class BrokerLifecycle {
