@@ -12,6 +12,7 @@ from xml.etree import ElementTree
 
 from bench.broker.chart import draw
 from bench.broker.loads.backlogs import survivors
+from bench.broker.loads.catalog import LOADS
 from bench.broker.table_run import Run, System
 from bench.broker.windows import cell
 from tests.harness.paths import BINARY, DOCS, ROOT
@@ -31,6 +32,12 @@ class Table(unittest.TestCase):
     def test_the_published_run_is_complete(self):
         with open(DOCS / "performance.md", encoding="utf-8") as page:
             self.assertEqual([line for line in page if "FAILED" in line or "NOT RUN" in line], [])
+
+    def test_the_page_has_each_published_load_with_a_figure_for_each_system(self):
+        lines = (DOCS / "performance.md").read_text(encoding="utf-8").splitlines()
+        for load in (load for loads in LOADS.values() for load in loads if load.table):
+            [line] = [line for line in lines if line.startswith(f"| `{load.name}`")]
+            self.assertRegex(line, r"(\| [\d,.]+( \(.*\))?†? ){%d}\|$" % (2 if load.table == "Reads" else 4))
 
 
 def window(value, **changes):
