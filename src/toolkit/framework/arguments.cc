@@ -243,8 +243,7 @@ class ArgumentReader {
       for (const std::string& excluded : list_items(alias->excludes))
         if (arguments_.has(excluded)) return misread(fmt::format("{} contradicts {}", alias->name, excluded));
       if (alias->needs_decision && !is_decided)
-        return misread(fmt::format("{} needs --execute or --dry-run; {}{}{} commits without either", alias->name,
-                                   alias->ours, alias->value.empty() ? "" : " ", alias->value));
+        return misread(fmt::format("{} needs --execute or --dry-run", alias->name));
     }
     return std::nullopt;
   }

@@ -38,7 +38,7 @@ class Generated(unittest.TestCase):
     def check_advice(self, command: tuple[str, ...], option: str, advice: str) -> None:
         """What it names exists."""
         self.assertRegex(advice, r"^(use|set|put|it belongs to) ")
-        named = re.search(r"highwater ([a-z-]+)( list| show| create| alter| delete| reset| allow)?", advice)
+        named = re.search(r"highwater ([a-z-]+)( list| show| create| alter| delete| reset| allow| deny)?", advice)
         if option == "--version":
             self.assertEqual(advice, "use highwater --version")
             return
@@ -64,6 +64,11 @@ class Generated(unittest.TestCase):
                         assert refusal, done.stderr
                         self.check_advice(command, option, refusal[1])
 
+    def test_advice_keeps_allow_and_deny_apart(self) -> None:
+        for command, option, advice in (("delete", "--deny-principal", "with --deny"), ("delete", "--deny-host", "with --deny"),
+                                        ("allow", "--deny-principal", "acl deny --user"), ("deny", "--allow-host", "acl allow --host")):
+            self.assertIn(advice, run("acl", command, option, "x").stderr)
+
 
 class Accepted(DocTest):
     def test_they_do_what_they_do_in_kafka(self) -> None:
@@ -84,7 +89,8 @@ class Accepted(DocTest):
         self.assertEqual(highwater("consume --topic t --from-beginning --max-messages 2 --group g"), "1\n2\n")
         self.assertEqual([row["topic"] for row in json.loads(highwater("topic --list --exclude-internal --json"))], ["t"])
 
-        self.assertIn("needs --execute or --dry-run", highwater("group reset --group g --to-latest", 1))
+        for words in ("g --to-latest", "--group g --shift-by 1", "g --all-topics --shift-by 1"):
+            self.assertIn("needs --execute or --dry-run", highwater(f"group reset {words}", 1))
         highwater("group reset --group g --to-latest --dry-run")
         self.assertEqual(committed(), 2)
         for scenario, offset in (("--to-latest", 5), ("--to-earliest", 0), ("--to-offset 3", 3), ("--to-datetime 2020-01-01T00:00:00.000", 0)):
