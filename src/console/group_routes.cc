@@ -78,19 +78,22 @@ Reply get_group(Call& call) {
                        {"lag", lag::to_json(behind)}});
 }
 
-Outcome<kafka::Partitions> reset_scope(const Call& call, const lag::GroupLag& group,
-                                       const std::optional<std::string>& name, std::optional<std::int64_t> index) {
-  kafka::Partitions partitions;
+// A topic that is named is covered in full, as far as a shift can.
+Outcome<lag::ResetScope> reset_scope(const Call& call, lag::GroupLag group, lag::Reset reset,
+                                     const std::optional<std::string>& name, std::optional<std::int64_t> index) {
   if (name) {
     HW_ASSIGN(const auto topic, call.topic(*name));
-    partitions = partitions_of(topic);
-  } else {
-    for (const lag::Partition& partition : lag::partitions_to_reset(group))
-      partitions.insert({partition.topic, partition.index});
+    group.kind = lag::GroupKind::subscribed;
+    for (const auto& partition : topic.partitions) group.partitions[{*name, partition.index}].exists = true;
   }
-  if (index) std::erase_if(partitions, [&](const auto& partition) { return partition.index != *index; });
-  if (partitions.empty()) return refuse(400, "No partition matches.");
-  return partitions;
+  std::erase_if(group.partitions, [&](const auto& entry) {
+    return (name && entry.first.topic != *name) || (index && entry.first.index != *index);
+  });
+  if (group.partitions.empty()) return refuse(400, "No partition matches.");
+  lag::ResetScope scope = lag::scope_of_reset(group, reset);
+  if (!scope.covered.empty()) return scope;
+  return refuse(400, fmt::format("{} has no committed offset{}.", scope.left_out.front().text(),
+                                 reset == lag::Reset::by_shift ? " to shift" : ": select its topic"));
 }
 
 // Changes nothing. The caller commits the offsets that it was shown.
@@ -112,17 +115,16 @@ Reply preview_reset(Call& call) {
   kafka::Offsets committed;
   for (const auto& [name, partition] : group.partitions)
     if (partition.offset) committed[{name.topic, name.index}] = *partition.offset;
-  const auto partitions = reset_scope(call, group, topic, index);
-  if (!partitions) return std::unexpected(partitions.error());
-  const kafka::Offsets starts = call.offsets(*partitions, kafka::earliest);
-  const kafka::Offsets found = to == "time" ? call.offsets(*partitions, value) : starts;
-  const kafka::Offsets ends = call.offsets(*partitions, kafka::latest);
+  const lag::Reset reset = to == "shift" ? lag::Reset::by_shift : lag::Reset::to_position;
+  HW_ASSIGN(const auto scope, reset_scope(call, group, reset, topic, index));
+  kafka::Partitions partitions;
+  for (const lag::Partition& partition : scope.covered) partitions.insert({partition.topic, partition.index});
+  const kafka::Offsets starts = call.offsets(partitions, kafka::earliest);
+  const kafka::Offsets found = to == "time" ? call.offsets(partitions, value) : starts;
+  const kafka::Offsets ends = call.offsets(partitions, kafka::latest);
   Json offsets = Json::array(), left_out = Json::array();
-  for (const auto& partition : *partitions) {
-    if (to == "shift" && !committed.contains(partition)) {
-      left_out.push(name_of(partition));
-      continue;
-    }
+  for (const lag::Partition& partition : scope.left_out) left_out.push(partition.text());
+  for (const auto& partition : partitions) {
     if (!starts.contains(partition) || !ends.contains(partition) || !found.contains(partition))
       return refuse(503, fmt::format("The leader of {} is not available.", name_of(partition)));
     const Offset end = ends.at(partition);
@@ -135,8 +137,6 @@ Reply preview_reset(Call& call) {
                                {"offset", std::min(std::max(target, starts.at(partition)), end)},
                                {"high_watermark", end}}));
   }
-  if (offsets.size() == 0)
-    return refuse(400, fmt::format("{} has no committed offset to shift.", left_out.at(0).text()));
   return Json::object({{"offsets", offsets}, {"left_out", left_out}});
 }
 

@@ -26,7 +26,7 @@ class StuckGroup(contextlib.ExitStack):
         self.rows = [{name: row.get(name, "") for name in FIELDS} for row in corpus.packages()]
         self.counts = [len(self.rows[index::PARTITIONS]) for index in range(PARTITIONS)]
         self.platform = platform = self.enter_context(Platform(BINARY))
-        registry = platform.start("registry")
+        self.registry = registry = platform.start("registry")
         self.console = platform.start("console", {"schema.registry.url": registry.url})
         schema = {"type": "record", "name": "Package", "fields": [{"name": name, "type": "string"} for name in FIELDS]}
         self.schema_id = registry.post(f"/subjects/{AVRO_TOPIC}-value/versions", {"schema": json.dumps(schema)}).json()["id"]

@@ -133,7 +133,7 @@ interface Target {
 
 interface Preview {
   offsets: Target[];
-  /** The partitions that have no offset to shift. */
+  /** The group has no offset in these partitions. */
   left_out: string[];
 }
 
@@ -208,7 +208,7 @@ function Reset({ group, onClose }: GroupDialog) {
       {isActive && <Notice tone="warn">The group has active members. Stop them before you reset its offsets.</Notice>}
       {left_out.length > 0 && (
         <Notice tone="warn">
-          The reset leaves out {plural(left_out.length, "partition")} without an offset to shift:{" "}
+          The reset leaves out {plural(left_out.length, "partition")} without an offset:{" "}
           {left_out.slice(0, 8).join(", ")}
           {left_out.length > 8 && ", …"}
         </Notice>

@@ -28,28 +28,17 @@ std::optional<Offset> offset_in(const lag::GroupLag& current, const PartitionNam
   return found == current.partitions.end() ? std::nullopt : found->second.offset;
 }
 
-struct ResetScope {
-  PartitionNames partitions;
-  std::vector<PartitionName> left_out;  // by a shift, because they have no offset
-};
-
-Outcome<ResetScope> reset_scope(Session& session, const Arguments& arguments, const lag::GroupLag& current) {
+Outcome<lag::ResetScope> reset_scope(Session& session, const Arguments& arguments, const lag::GroupLag& current) {
   const std::vector<std::string> topics = arguments.values("--topic");
   HW_ASSIGN(const Catalog catalog, ask_catalog(session));
   for (const std::string& text : topics)
     if (const std::string topic = text.substr(0, text.find(':')); !catalog.topics.contains(topic))
       return unlisted_topic(session, topic, names_of(catalog));
-  ResetScope scope;
-  HW_ASSIGN(scope.partitions, parse_partitions(session, topics));
-  for (const PartitionName& partition : topics.empty() ? lag::partitions_to_reset(current) : PartitionNames()) {
-    if (arguments.has("--shift-by") && !offset_in(current, partition)) {
-      scope.left_out.push_back(partition);
-    } else {
-      scope.partitions.insert(partition);
-    }
-  }
-  if (scope.partitions.empty()) return terse("The group has no offsets yet: name a topic with --topic.");
-  HW_TRY(check_partitions(session, scope.partitions));
+  const lag::Reset reset = arguments.has("--shift-by") ? lag::Reset::by_shift : lag::Reset::to_position;
+  HW_ASSIGN(PartitionNames named, parse_partitions(session, topics));
+  lag::ResetScope scope = topics.empty() ? lag::scope_of_reset(current, reset) : lag::ResetScope{std::move(named)};
+  if (scope.covered.empty()) return terse("The group has no offsets yet: name a topic with --topic.");
+  HW_TRY(check_partitions(session, scope.covered));
   return scope;
 }
 
@@ -113,8 +102,8 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
   const lag::LagOptions options{.depth = lag::LagOptions::Depth::positions};
   HW_ASSIGN(const auto current,
             session.call("listConsumerGroupOffsets", lag::read_lag(session.admin(), group, options)));
-  HW_ASSIGN(const ResetScope scope, reset_scope(session, arguments, current));
-  HW_ASSIGN(const ResetPlan plan, new_offsets(session, arguments, group, scope.partitions));
+  HW_ASSIGN(const lag::ResetScope scope, reset_scope(session, arguments, current));
+  HW_ASSIGN(const ResetPlan plan, new_offsets(session, arguments, group, scope.covered));
   std::vector<Json> rows;
   for (const auto& [partition, offset] : plan) {
     const std::optional<Offset> before = offset_in(current, partition);
@@ -125,7 +114,7 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
   }
   if (target.output == Output::table) write_out(rows_text(rows, target.output));
   if (!scope.left_out.empty())
-    complain("The reset leaves out {}, where the group has no offset to shift.\n",
+    complain("The reset leaves out {}, where the group has no offset. --topic with --to or --since sets one.\n",
              lag::partitions_text(scope.left_out));
   if (const std::string consequence = consequence_of(group, current, plan); executes && !consequence.empty())
     HW_TRY(ask_or_warn(arguments, consequence));

@@ -40,7 +40,7 @@ class Sum {
   Total result(const GroupLag& group) const {
     Total total = total_;
     if (lacks_a_lag_) total.committed_lag.reset();
-    if (group.members_error) total.is_complete = total.has_all_ages = false;
+    if (group.members_error || group.is_rebalancing) total.is_complete = total.has_all_ages = false;
     return total;
   }
 
@@ -90,11 +90,17 @@ std::map<std::string, Total> totals_by_topic(const GroupLag& group) {
   return totals;
 }
 
-admin::Partitions partitions_to_reset(const GroupLag& group) {
-  admin::Partitions partitions;
-  for (const auto& [name, partition] : group.partitions)
-    if (partition.offset || partition.exists) partitions.insert(name);
-  return partitions;
+ResetScope scope_of_reset(const GroupLag& group, Reset reset) {
+  const bool needs_offset = reset == Reset::by_shift || group.kind == GroupKind::self_assigned;
+  ResetScope scope;
+  for (const auto& [name, partition] : group.partitions) {
+    if (partition.offset || (partition.exists && !needs_offset)) {
+      scope.covered.insert(name);
+    } else {
+      scope.left_out.push_back(name);
+    }
+  }
+  return scope;
 }
 
 }  // namespace highwater::client::lag

@@ -85,8 +85,9 @@ struct GroupLag {
   GroupKind kind = GroupKind::subscribed;
   std::string state;
   std::size_t members = 0;
-  // The group could not be described, so topics in which it has no offset are missing.
+  // In both cases the assignment is unknown, so topics in which the group has no offset are missing.
   std::optional<admin::Error> members_error;
+  bool is_rebalancing = false;
   // Every partition of each topic in which the group has an offset or an assignment.
   std::map<Partition, PartitionLag> partitions;
 };
@@ -104,8 +105,15 @@ struct Total {
 Total total_of(const GroupLag& group);
 std::map<std::string, Total> totals_by_topic(const GroupLag& group);
 
-// What a reset of the whole group covers. A stopped group has no assignment, so this includes the partitions of its
-// topics in which it has never committed.
-admin::Partitions partitions_to_reset(const GroupLag& group);
+struct ResetScope {
+  admin::Partitions covered;
+  std::vector<Partition> left_out;  // the group has no offset in them
+};
+
+enum class Reset : std::uint8_t { to_position, by_shift };
+
+// Of a reset of the whole group. A stopped group has no assignment, so it covers the partitions of its topics that
+// have no offset, unless its consumers choose their partitions.
+ResetScope scope_of_reset(const GroupLag& group, Reset reset);
 
 }  // namespace highwater::client::lag

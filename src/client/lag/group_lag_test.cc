@@ -98,10 +98,13 @@ TEST_CASE("a sum of huge lags does not overflow") {
   CHECK(total_of(group_of({in_log(0, 0, INT64_MAX), in_log(0, 0, INT64_MAX)})).unread == INT64_MAX);
 }
 
-TEST_CASE("a reset covers partitions without a commit, unless the caller cannot see them") {
-  const PartitionLag hidden{.owners = {Owner{}}};
-  CHECK(partitions_to_reset(group_of({in_log(4, 0, 10), in_log({}, 0, 10), hidden})) ==
-        admin::Partitions{{"t", 0}, {"t", 1}});
+TEST_CASE("a reset covers the partitions without a commit, or names them") {
+  GroupLag group = group_of({in_log(4, 0, 10), in_log({}, 0, 10), PartitionLag{.owners = {Owner{}}}});
+  CHECK(scope_of_reset(group, Reset::to_position).covered == admin::Partitions{{"t", 0}, {"t", 1}});
+  CHECK(scope_of_reset(group, Reset::to_position).left_out == std::vector<Partition>{{"t", 2}});
+  CHECK(scope_of_reset(group, Reset::by_shift).covered == admin::Partitions{{"t", 0}});
+  group.kind = GroupKind::self_assigned;
+  CHECK(scope_of_reset(group, Reset::to_position).left_out == std::vector<Partition>{{"t", 1}, {"t", 2}});
 }
 
 TEST_CASE("an age is one word") {

@@ -118,10 +118,10 @@ std::string partitions_text(const std::vector<Partition>& partitions) {
 
 std::vector<std::string> omissions(const GroupLag& group) {
   std::vector<std::string> texts;
-  if (group.members_error)
+  if (group.members_error || group.is_rebalancing)
     texts.push_back(
         fmt::format("The group's assignment is unknown ({}), so topics in which it has no offset are left out.",
-                    failure_text(*group.members_error)));
+                    group.members_error ? failure_text(*group.members_error) : "it is rebalancing"));
   add_sentences(group, omission_of, texts);
   return texts;
 }

@@ -57,8 +57,14 @@ io::Task<void> describe_consumer_groups(admin::Client client, std::vector<Readin
   for (Reading& reading : readings) {
     const auto found = described.find(reading.id);
     if (found == described.end() || !take_description(found->second, assignment_of, reading.lag)) continue;
-    reading.lag.kind = found->second->protocol.empty() ? GroupKind::self_assigned : GroupKind::subscribed;
-    if (reading.lag.state != "Dead") reading.type = "consumer";
+    const admin::GroupDescription& group = *found->second;
+    reading.lag.kind = group.protocol.empty() ? GroupKind::self_assigned : GroupKind::subscribed;
+    reading.lag.is_rebalancing =
+        group.protocol == "consumer" && (group.state.ends_with("Rebalance") || group.state == "Assigning");
+    // While a consumer group reconciles, a partition may have no owner.
+    for (const admin::MemberDescription& member : group.members)
+      for (const Partition& partition : member.target) reading.topics.insert(partition.topic);
+    if (group.state != "Dead") reading.type = "consumer";
   }
 }
 
@@ -127,6 +133,13 @@ io::Task<void> read_commits(admin::Client client, std::vector<Reading>& readings
   }
 }
 
+// A task names the same partition of each source topic, also of one that has fewer partitions.
+void drop_absent_inputs(const admin::Metadata& metadata, GroupLag& lag) {
+  std::erase_if(lag.partitions, [&](const auto& entry) {
+    return !entry.second.exists && !entry.second.is_stored && metadata.topics.at(entry.first.topic).has_value();
+  });
+}
+
 // Adds the other partitions of each group's topics.
 io::Task<admin::Metadata> read_topics(admin::Client client, std::vector<Reading>& readings) {
   admin::TopicNames names;
@@ -144,6 +157,7 @@ io::Task<admin::Metadata> read_topics(admin::Client client, std::vector<Reading>
         for (const auto& partition : topic->partitions) reading.lag.partitions[{name, partition.index}].exists = true;
       }
     }
+    if (metadata && reading.type == "streams") drop_absent_inputs(*metadata, reading.lag);
   }
   co_return std::move(metadata).value_or(admin::Metadata());
 }

@@ -10,9 +10,9 @@ from typing import Any
 from tests.console.index_application import AVRO_TOPIC, GROUP, JSON_TOPIC, STUCK
 from tests.console.stuck_group import STUCK_PARTITION, TOPICS, StuckGroup
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform, write_properties
+from tests.harness.services import Platform, Service, write_properties
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire import group_client, idle_members, txn_client, wide_topics
+from tests.harness.wire import group_client, group_members, idle_members, txn_client, wide_topics
 from tests.harness.wire.kafka_wire import Connection, delete_records, record_batch
 
 HOUR_MS = 3_600_000
@@ -28,6 +28,7 @@ def columns(rows: list[dict[str, Any]], *names: str) -> list[tuple[Any, ...]]:
 
 class LagTest(unittest.TestCase):
     platform: Platform
+    console: Service
 
     def run_tool(self, *words: str) -> subprocess.CompletedProcess[str]:
         done = subprocess.run([BINARY, *words, "--bootstrap-server", self.platform.bootstrap], capture_output=True, text=True, timeout=PATIENCE)
@@ -75,6 +76,11 @@ class PackageIndex(LagTest):
         self.assertIn("no commit in packages-avro-2, packages-json-2", table.stderr)
         self.assertRegex(self.run_tool("top", "--once").stdout, rf"\n{GROUP} +Stable +{2 * stuck} +3h0\dm +packages-json-2 +{STUCK}\n")
 
+        name, packages = group.maintainer_with_umlaut()
+        for topic in TOPICS:
+            found = self.run_tool("consume", topic, "-e", "--find", name, "--decode", "--registry", group.registry.url).stdout
+            self.assertEqual({json.loads(line)["package"] for line in found.splitlines()}, packages, topic)
+
         group.stop_members()
         stopped = self.json("group", "show", GROUP)
         self.assertEqual((stopped["state"], stopped["lag"]["unread"], len(stopped["partitions"])), ("Empty", 2 * stuck, 4))
@@ -115,8 +121,13 @@ class OneBroker(LagTest):
 
 
 class Cases(OneBroker):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.console = cls.platform.start("console")
+
     def test_consumer_and_streams_groups_that_have_never_committed(self) -> None:
-        console = self.platform.start("console")
+        console = self.console
         self.create("fresh", 2)
         self.write("fresh", 1, [b"x"] * 3, self.old_ms)
         member = group_client.ConsumerMember(self.port, "modern", "one", SubscribedTopicNames=["fresh"])
@@ -151,6 +162,37 @@ class Cases(OneBroker):
         shown = self.run_tool("group", "show", "chooser")
         self.assertIn("(at least 0 unread)", shown.stdout)
         self.assertIn("The total leaves out chosen-1 (", shown.stderr)
+        reset = self.run_tool("group", "reset", "chooser", "--to", "earliest", "--json")
+        self.assertEqual(columns(json.loads(reset.stdout)["partitions"], "partition", "new_offset"), [(0, 0)])
+        self.assertIn("The reset leaves out chosen-1", reset.stderr)
+        for topic, covered, left_out in (None, 1, ["chosen-1"]), ("chosen", 2, []):
+            preview = self.console.post("/api/group/reset-preview?id=chooser", {"to": "earliest", "topic": topic}).json()
+            self.assertEqual((len(preview["offsets"]), preview["left_out"]), (covered, left_out))
+
+    def test_a_rebalancing_group_has_no_complete_total(self) -> None:
+        self.create("moving")
+        self.write("moving", 0, [b"x"], self.old_ms)
+        stuck, new = (group_client.ClassicMember(self.port, "movers", name, ["moving"]) for name in ("stuck", "new"))
+        for member in stuck, new:
+            self.addCleanup(member.speaker.close)
+        group_client.gather([stuck], [{"moving": [0]}])
+        self.assertEqual(columns([self.lag("movers")], "unread", "complete"), [(1, True)])
+        new.join()
+        group_client.receive_member_id(new)
+        until(PATIENCE, "the rebalance", lambda: group_client.state_of(self.speaker, "movers") == "PreparingRebalance")
+        lag = self.lag("movers")
+        self.assertFalse(lag["complete"])
+        self.assertIn("it is rebalancing", lag["notes"][0])
+
+    def test_a_task_reads_only_the_partitions_that_its_topics_have(self) -> None:
+        self.create("four", 4)
+        self.create("two", 2)
+        member = group_members.StreamsMember("merge", "thread", {"Epoch": 0, "Subtopologies": [{"SubtopologyId": "0", "SourceTopics": ["four", "two"]}]})
+        group_client.find_coordinator(self.speaker, "merge")
+        member.beat_until(self.speaker.call, "the tasks", lambda _: member.count() == 4)
+        member.beat(self.speaker.call)
+        lag = self.lag("merge")
+        self.assertEqual((lag["complete"], [len(row["clients"]) for row in lag["partitions"]]), (True, [1] * 6))
 
     def test_offsets_outside_the_log(self) -> None:
         self.create("trimmed", 2)

@@ -1,4 +1,4 @@
-"""A group with a stuck member reads the package index: its lag, its topics and its reset in the browser."""
+"""A group with a stuck member reads the package index: its lag, a search in its topics and its reset in the browser."""
 
 import re
 
@@ -43,13 +43,20 @@ class LagViews(BrowserTest):
         self.row("no commit").last.get_by_title("Show the next records").click()
         expect(self.rows.first).to_contain_text(self.group.rows[STUCK_PARTITION]["package"])
 
+        name, packages = self.group.maintainer_with_umlaut()
+        for topic in JSON_TOPIC, AVRO_TOPIC:
+            self.page.goto(f"/topics/{topic}")
+            self.main.get_by_role("searchbox").fill(name)
+            expect(self.rows).to_have_count(len(packages))
+            expect(self.row(name)).to_have_count(len(packages))
+
         self.group.stop_members()
         self.page.goto(f"/groups/{GROUP}")
         self.expect_figure("Total lag", f"{2 * stuck:,}")
         self.click("Reset offsets")
         self.fill({"Reset to": "A relative offset"})
         self.click("Preview")
-        expect(self.dialog).to_contain_text("leaves out 2 partitions without an offset to shift: packages-avro-2, packages-json-2")
+        expect(self.dialog).to_contain_text("leaves out 2 partitions without an offset: packages-avro-2, packages-json-2")
         self.fill({"Reset to": "Earliest"})
         self.click("Preview")
         expect(self.dialog.locator("tr", has_text="first commit")).to_have_count(2)

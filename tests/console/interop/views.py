@@ -169,9 +169,10 @@ class Views(BrowserTest):
         self.click("Reset offsets")
         self.click("Preview")
         expect(self.dialog).to_contain_text("replays 3")
+        expect(self.dialog).to_contain_text("leaves out 5 partitions")
         self.shot("reset")
         self.assertEqual(self.console.get("/api/group?id=reporting").json()["offsets"][0]["committed"], 3)
-        self.submit("Reset 6 partitions")
+        self.submit("Reset 1 partition")
         expect(self.rows.first.get_by_title("Show the next records")).to_have_text("0")
 
     def test_the_balance_page_shows_a_plan_and_refuses_an_impossible_drain(self):
