@@ -113,15 +113,4 @@ std::size_t RuntimeBody::clients() const {
   return count;
 }
 
-std::vector<io::Address> RuntimeBody::known_brokers(const std::vector<io::Address>& bootstrap) {
-  std::vector<io::Address> brokers;
-  for (SharedLoop& loop : loops_)
-    loop.thread->call([&] {
-      for (const auto& [identity, known] : loop.clusters)
-        if (const auto shared = known.shared.lock(); shared != nullptr && known.bootstrap == bootstrap)
-          for (const auto& [id, address] : shared->brokers) brokers.push_back(address);
-    });
-  return brokers;
-}
-
 }  // namespace highwater::kafka

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -50,8 +51,7 @@ class RuntimeBody {
   SharedLoop& least_used_loop();
   bool is_on_a_loop() const;
   std::size_t clients() const;
-  // The brokers that the clients with this bootstrap list have learned of, with repetitions. Not from a loop.
-  std::vector<io::Address> known_brokers(const std::vector<io::Address>& bootstrap);
+  std::span<SharedLoop> loops() { return loops_; }
 
   // Clients without a client.id get the program's name. Only services ask for that, because quotas apply by client id.
   std::atomic<bool> names_clients = false;

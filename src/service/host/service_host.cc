@@ -66,10 +66,9 @@ class RunningService final : public ServiceHost, private Context {
 
   bool is_ready() override { return readiness().status == 200; }
 
-  std::vector<kafka::Config> clusters() const override {
-    std::vector<kafka::Config> all = launch_.further_clusters;
-    all.push_back(client_config_);
-    return all;
+  std::vector<NeededCluster> clusters() const override {
+    if (const auto* several = dynamic_cast<const SeveralClusters*>(service_.get())) return several->needed_clusters();
+    return {NeededCluster{client_config_}};
   }
 
   void maintain() override {

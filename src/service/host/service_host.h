@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "service/host/cluster_watch.h"
 #include "service/host/service.h"
 
 namespace highwater::services {
@@ -12,9 +13,8 @@ struct Launch {
   std::string invoked_as;
   std::vector<std::string> extra_files;
   LogSink* log = &silent_log_sink();
-  std::function<void()> on_failure;                  // after Context::fail(), on any thread
-  std::optional<kafka::Runtime> runtime;             // nothing: the service opens its own
-  std::vector<kafka::Config> further_clusters = {};  // that hold its state, besides that of Context::client_config()
+  std::function<void()> on_failure;       // after Context::fail(), on any thread
+  std::optional<kafka::Runtime> runtime;  // nothing: the service opens its own
 };
 
 struct StartError {
@@ -33,7 +33,7 @@ class ServiceHost {
   // As /readyz, so it waits for the cluster.
   virtual bool is_ready() = 0;
   // The clusters that a complete stop needs.
-  virtual std::vector<kafka::Config> clusters() const = 0;
+  virtual std::vector<NeededCluster> clusters() const = 0;
 };
 
 }  // namespace highwater::services

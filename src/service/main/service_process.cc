@@ -44,7 +44,7 @@ int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {
   if (host) {
     hosted.host = std::move(*host);
     const std::lock_guard lock(mutex_);
-    for (kafka::Config& cluster : hosted.host->clusters()) unwatched_.emplace(cluster["bootstrap.servers"], cluster);
+    for (NeededCluster& cluster : hosted.host->clusters()) clusters_.push_back(std::move(cluster));
     if (stop_signal_ != 0) watch_clusters();
     return 0;
   }
@@ -85,10 +85,9 @@ void ServiceProcess::on_stop_signal(int number) {
 
 // Under the mutex. Without a watch, the stop ends by its own timeouts.
 void ServiceProcess::watch_clusters() {
-  if (!runtime_) return;
-  for (const auto& [servers, config] : std::exchange(unwatched_, {}))
-    if (auto watch = ClusterWatch::start(config, *runtime_, [this, servers] { exit_without(servers); }))
-      watches_.push_back(std::move(*watch));
+  if (!runtime_ || clusters_.empty()) return;
+  auto watch = ClusterWatch::start(clusters_, *runtime_, [this](const std::string& servers) { exit_without(servers); });
+  if (watch) watch_ = std::move(*watch);
 }
 
 void ServiceProcess::exit_without(const std::string& servers) {

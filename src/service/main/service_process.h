@@ -1,12 +1,11 @@
 // A process that runs services until a signal arrives. Create it before any thread.
 //
-// If a cluster of theirs is gone after that signal, the process exits without completing the stop, whose commits and
+// If their clusters are gone after that signal, the process exits without completing the stop, whose commits and
 // requests would only time out one after another. That loses nothing, since every service must survive a crash.
 #pragma once
 
 #include <atomic>
 #include <list>
-#include <map>
 
 #include "common/program/daemon/log_writer.h"
 #include "common/program/daemon/signals.h"
@@ -49,8 +48,8 @@ class ServiceProcess final : private program::SignalListener {
   std::atomic<int> exit_status_ = 0;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::map<std::string, kafka::Config> unwatched_;  // by bootstrap.servers; under mutex_, as is the next
-  std::vector<std::unique_ptr<ClusterWatch>> watches_;
+  std::vector<NeededCluster> clusters_;  // under mutex_, as is the next
+  std::unique_ptr<ClusterWatch> watch_;
   kafka::Result<kafka::Runtime> runtime_ = kafka::Runtime::open();  // on failure, each service tries and reports it
   std::list<Hosted> services_;
   program::SignalWatch signals_;

@@ -16,7 +16,7 @@ from tests.harness.cpu_time import WALL_CLOCK
 from tests.harness.node import BOTH
 from tests.harness.paths import BINARY
 from tests.harness.servers import Process
-from tests.harness.services import Platform, write_properties
+from tests.harness.services import Platform, Service, write_properties
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import record_batch
 from tests.mirror.support.mirror_maker import MirrorMaker
@@ -163,22 +163,36 @@ class Services(StopTest):
         until(PATIENCE, "all copies", is_complete)
         self.assertEqual(services["registry"].wait_ready().get("/subjects").json(), ["s"])
         platform.broker.stop()
-        self.assert_stop_in_time({**services, "mirror-maker": mirror_maker})
+        self.assert_stop_in_time(services)
+        # The flow to B must not end with the flow of heartbeats to A.
+        self.stop_slowly(mirror_maker, mirror_maker.url)
+
+    def stop_slowly(self, process: Process, url: str, line: str = "") -> None:
+        """A request whose body never comes holds the stop for shutdown.graceful.ms."""
+        request = self.enterContext(socket.create_connection(("localhost", int(url.rpartition(":")[2]))))
+        request.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+        self.assertIn(b" 100 ", request.recv(100))
+        begun = time.monotonic()
+        self.assertEqual(process.stop(), 0)
+        self.assertGreater(time.monotonic() - begun, 4)
+        self.assertIn(line, process.output)
+
+    def registry(self, platform: Platform) -> Service:
+        registry: Service = platform.start("registry")
+        self.assertEqual(registry.put("/config", {"compatibility": "NONE"}).status, 200)
+        return registry
 
     def test_a_slow_stop_is_completed_although_the_bootstrap_server_is_gone(self) -> None:
         cluster = self.cluster(THREE)
-        platform = self.enterContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap))
-        registry = platform.start("registry")
-        self.assertEqual(registry.put("/config", {"compatibility": "NONE"}).status, 200)
+        registry = self.registry(self.enterContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap)))
         cluster.kill(1)
-        # It gets shutdown.graceful.ms for its body.
-        request = self.enterContext(socket.create_connection(("127.0.0.1", registry.port)))
-        request.sendall(b"PUT /config HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n")
-        self.assertIn(b" 100 ", request.recv(100))
-        begun = time.monotonic()
-        self.assertEqual(registry.stop(), 0)
-        self.assertGreater(time.monotonic() - begun, 4)
-        self.assertIn("Schema Registry stopped", registry.output)
+        self.stop_slowly(registry, registry.url, "Schema Registry stopped")
+
+    def test_a_slow_stop_is_completed_although_the_broker_admits_no_connection(self) -> None:
+        platform = self.enterContext(Platform(BINARY))
+        registry = self.registry(platform)
+        platform.tool("configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "max.connections.per.ip=1")
+        self.stop_slowly(registry, registry.url, "Schema Registry stopped")
 
 
 if __name__ == "__main__":

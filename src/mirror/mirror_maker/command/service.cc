@@ -93,6 +93,13 @@ class RunningFlow {
     is_stopping_ = true;
     if (std::exchange(is_started_, false)) worker_->stop();
     upkeep_.stop();
+    *has_stopped_ = true;
+  }
+
+  services::NeededCluster target() const {
+    constexpr std::string_view no_prefix[] = {""};
+    services::Settings worker(flow_.worker);
+    return {services::read_kafka_config(worker, {}, no_prefix), has_stopped_};
   }
 
   Result<void> ready() const {
@@ -184,6 +191,7 @@ class RunningFlow {
   std::unique_ptr<Worker> worker_;
   bool is_started_ = false;
   std::atomic<bool> is_stopping_ = false;
+  std::shared_ptr<std::atomic<bool>> has_stopped_ = std::make_shared<std::atomic<bool>>(false);
   std::atomic<bool> is_configured_ = false;
   // Only for the steps.
   std::int64_t restart_at_ms_ = 0;
@@ -191,7 +199,7 @@ class RunningFlow {
   kafka::Task upkeep_;
 };
 
-class MirrorMakerService final : public services::Service {
+class MirrorMakerService final : public services::Service, public services::SeveralClusters {
  public:
   explicit MirrorMakerService(services::Context& context) : context_(context) {
     context.router().add("GET", "/status", [this](const http::Request& request) { return status(request); });
@@ -216,6 +224,12 @@ class MirrorMakerService final : public services::Service {
 
   void write_metrics(metrics::TextWriter& out) override {
     for (const RunningFlow& flow : flows_) flow.write_metrics(out);
+  }
+
+  std::vector<services::NeededCluster> needed_clusters() const override {
+    std::vector<services::NeededCluster> targets;
+    for (const RunningFlow& flow : flows_) targets.push_back(flow.target());
+    return targets;
   }
 
   // All at once, so that a flow whose target is gone does not keep the others from committing.
@@ -260,13 +274,7 @@ services::Launch service_launch(const MirrorFile& file, const FlowPlan& plan, st
   Properties properties = plan.listener;
   for (const auto& [key, value] : file.values) properties[std::string(values_prefix) + key] = value;
   for (const auto& [key, value] : file.stored) properties[std::string(stored_prefix) + key] = value;
-  services::Launch launch{std::move(properties), "connect-distributed", std::move(targets)};
-  constexpr std::string_view no_prefix[] = {""};
-  for (const Flow& flow : plan.flows) {
-    services::Settings worker(flow.worker);
-    launch.further_clusters.push_back(services::read_kafka_config(worker, {}, no_prefix));
-  }
-  return launch;
+  return {std::move(properties), "connect-distributed", std::move(targets)};
 }
 
 }  // namespace highwater::connect::mirror_maker
