@@ -26,10 +26,10 @@ bool is_latin_utf16(std::string_view bytes, std::string_view mark) {
 
 }  // namespace
 
-Result<void> InputText::detect(bool is_end) {
+Result<void> InputText::detect() {
   const std::string_view start = std::string_view(waiting_).substr(0, sample_bytes);
   for (const std::string_view mark : {utf32_little_mark, utf32_big_mark, utf8_mark, little_mark, big_mark}) {
-    if (!is_end && start.size() < mark.size() && mark.starts_with(start)) return {};
+    if (!has_ended_ && start.size() < mark.size() && mark.starts_with(start)) return {};
     if (!start.starts_with(mark)) continue;
     if (mark.size() == utf32_big_mark.size()) return failure("it is UTF-32: save the file as UTF-8");
     mark_ = mark == utf8_mark ? std::string_view() : mark;
@@ -39,7 +39,7 @@ Result<void> InputText::detect(bool is_end) {
   for (const std::string_view mark : {little_mark, big_mark}) {
     // An empty line must not wait for the next one.
     if (start == "\n" || !is_latin_utf16(start, mark)) continue;
-    if (!is_end && start.size() < sample_bytes) return {};
+    if (!has_ended_ && start.size() < sample_bytes) return {};
     if (start.size() < sample_bytes / 2 || start.size() % 2 != 0) continue;
     mark_ = mark;
     return {};
@@ -50,11 +50,12 @@ Result<void> InputText::detect(bool is_end) {
 
 Result<std::string> InputText::convert(std::string_view piece) {
   waiting_.append(piece);
-  if (!mark_) HW_TRY(detect(piece.empty()));
+  has_ended_ = piece.empty();
+  if (!mark_) HW_TRY(detect());
   if (!mark_) return std::string();
   if (mark_->empty()) return std::exchange(waiting_, {});
   std::size_t whole = waiting_.size();
-  if (!piece.empty()) {
+  if (!has_ended_) {
     whole -= whole % 2;
     const bool ends_in_pair =
         whole > 0 && (static_cast<std::uint8_t>(waiting_[whole - 2 + high_byte_of(*mark_)]) & 0xFCU) == 0xD8;

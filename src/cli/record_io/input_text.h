@@ -18,10 +18,11 @@ class InputText {
   bool is_utf16() const { return mark_ && !mark_->empty(); }
 
  private:
-  Result<void> detect(bool is_end);
+  Result<void> detect();
 
   std::optional<std::string_view> mark_;  // of UTF-16, or empty for other input; nothing until that is known
   std::string waiting_;
+  bool has_ended_ = false;
 };
 
 }  // namespace highwater::tools

@@ -81,6 +81,8 @@ class SchemaInputCodec final : public tools::InputCodec {
           fmt::format(": the timestamp {} looks like seconds. Give milliseconds since 1970 or a time such as "
                       "2024-03-01T12:00:00Z, or add --ignore timestamp.",
                       read->timestamp.value_or(0)));
+    if (keeps_timestamps_ && read->has_offset && !read->timestamp && !std::exchange(has_warned_of_time_, true))
+      tools::complain("Warning: the input has records without a timestamp, which get the current time.\n");
     tools::InputRecord record{{}, read->partition, read->timestamp};
     HW_ASSIGN(record.message.key, stored_bytes(key_, std::move(read->key), *read));
     HW_ASSIGN(record.message.value, stored_bytes(value_, std::move(read->value), *read));
@@ -102,6 +104,11 @@ class SchemaInputCodec final : public tools::InputCodec {
     }
     if (field->kind == ImportedField::Kind::needs_schema)
       return part.refusal(fmt::format("it needs --schema, and a schema for the topic's {}s.", part.name));
+    // With --schema, only keys come here. A decoded string cannot be told from a key that had no schema.
+    if (value_.schema && record.has_offset && !std::exchange(has_warned_of_decoded_, true))
+      tools::complain(
+          "Warning: the topic has no schema for keys, so they are written as plain text. If the original keys have "
+          "one, register it first.\n");
     if (field->is_nested && record.has_offset && !std::exchange(has_warned_of_decoded_, true))
       tools::complain(
           "Warning: the input has decoded {}s, which are written as JSON text. For an equal copy, run `consume` "
@@ -115,6 +122,7 @@ class SchemaInputCodec final : public tools::InputCodec {
   PartEncoder value_;
   bool keeps_timestamps_;
   bool has_warned_of_decoded_ = false;
+  bool has_warned_of_time_ = false;
 };
 
 Outcome<void> find_schemas(const tools::Arguments& arguments, PartEncoder& key, PartEncoder& value) {

@@ -128,11 +128,12 @@ class DecodingOutputCodec final : public tools::OutputCodec {
   }
 
   void note_miss(const kafka::Received& record) {
-    const std::string& cause = missing_registry_.empty() ? decoder_.registry_failure() : missing_registry_;
-    if (cause.empty() || !decoding::names_schema(record, RecordPart::value)) return;
-    if (missing_registry_.empty() && decoder_.decode(record, RecordPart::value)->problem.empty()) return;
+    if (!decoding::names_schema(record, RecordPart::value)) return;
+    const decoding::OptionalField field = decoder_.decode(record, RecordPart::value);
+    const std::string& cause = missing_registry_.empty() && field ? field->problem : missing_registry_;
+    if (cause.empty()) return;
     if (unsearched_++ == 0)
-      tools::complain("Warning: {} is searched only as bytes: {}\n", place_of(record, RecordPart::value),
+      tools::complain("Warning: {} is searched only as bytes. {}\n", place_of(record, RecordPart::value),
                       tools::shown(cause));
   }
 

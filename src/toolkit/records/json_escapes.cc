@@ -49,8 +49,9 @@ std::optional<std::string> unescape_json(std::string_view text, Escapes which) {
   for (std::size_t at = first; at < text.size(); ++at) {
     if (text[at] == '"') is_in_string = !is_in_string;
     if (text[at] != '\\') continue;
-    const auto escape = is_in_string ? first_escape(text.substr(at)) : std::nullopt;
-    if (!escape) return std::nullopt;
+    const auto escape = is_in_string || which == Escapes::all ? first_escape(text.substr(at)) : std::nullopt;
+    if (!escape && which == Escapes::of_visible) return std::nullopt;
+    if (!escape) continue;
     if (is_replaced(escape->value, which)) {
       result.append(text, copied, at - copied);
       append_utf8(result, escape->value);

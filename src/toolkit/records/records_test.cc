@@ -205,7 +205,7 @@ TEST_CASE("a text is found in the strings of JSON, however they are escaped") {
   CHECK(finds("<a/b>", R"({"html": "\u003ca\/b\u003e"})"));
   CHECK(finds(R"("hi" C:\new)", R"({"say": "\"hi\" C:\\new"})"));
   CHECK(finds(R"(K\u00f6)", R"({"city": "K\u00f6ln"})"));
-  CHECK(!finds("Köln", R"({"city": "K\\u00f6ln"})"));
+  CHECK(finds("Köln", R"({"path": "C:\\users", "payload": "{\"city\": \"K\\u00f6ln\"}"})"));
   CHECK(!finds("Köln", R"(no JSON: "K\u00f6ln")"));
 }
 

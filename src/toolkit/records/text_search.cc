@@ -7,6 +7,9 @@
 namespace highwater::decoding {
 namespace {
 
+// A string may hold JSON in turn, such as the payload of an outbox table.
+constexpr int escape_levels_max = 4;
+
 void assign_lower_case(std::string& out, std::string_view text) {
   out.assign(text);
   for (char& c : out) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c;
@@ -33,8 +36,12 @@ bool TextSearch::is_in(std::string_view bytes) {
 bool TextSearch::is_in_decoded(const OptionalField& field) {
   if (!field) return false;
   if (field->format != "text" && is_in(field->text)) return true;
-  const auto unescaped = unescape_json(field->text, Escapes::all);
-  return unescaped && is_in(*unescaped);
+  auto unescaped = unescape_json(field->text, Escapes::all);
+  for (int level = 1; unescaped; ++level) {
+    if (is_in(*unescaped)) return true;
+    unescaped = level < escape_levels_max ? unescape_json(*unescaped, Escapes::all) : std::nullopt;
+  }
+  return false;
 }
 
 }  // namespace highwater::decoding

@@ -119,6 +119,7 @@ class RecordCommands(unittest.TestCase):
             self.create(topic, partitions)
         self.assertRegex(self.produce("one --input json", lines), r"\AWarning: topic 'one' has one partition.*\n3 records written")
         self.assertRegex(self.produce("two --input json", lines, 1), r"2 records written.*\nLine 3: .*no partition 2.*--ignore partition")
+        self.assertIn("without a timestamp", self.produce("one --input json", '{"offset": 0, "timestamp": -1, "value": "v"}'))
         self.produce("keyed --input json --ignore partition --ignore timestamp -H source=copy", lines)
         self.produce("keyed -k : -H source=copy", "k:v")
         records = [json.loads(line) for line in self.consume("keyed --json").splitlines()]
@@ -143,6 +144,8 @@ class RecordCommands(unittest.TestCase):
         for topic, option in ("retyped", "--schema"), ("readable", "--decode"):
             self.assertNotIn("Warning", self.produce(f"{topic} --input json --schema", self.consume(f"typed {option} --json")))
             self.assertEqual(self.stored(topic), self.stored("typed"))
+        self.create("unkeyed", value=VISIT)
+        self.assertIn("no schema for keys", self.produce("unkeyed --input json --schema", self.consume("typed --schema --json")))
         self.create("plain")
         self.assertIn("written as JSON text", self.produce("plain --input json", self.consume("typed --decode --json")))
         self.produce("retyped --input json --schema", self.consume("plain -c 1 --json") + self.consume("typed -c 1 --json"))
@@ -191,6 +194,18 @@ class RecordCommands(unittest.TestCase):
         self.assertEqual(self.run_tool("consume python -e --decode --find day", registry=down), (VISITS, ""))
         self.assertIn("may be incomplete: 2 values", self.run_tool("consume avro -e --find 2026", status=1, registry=down)[1])
         self.assertRegex("".join(self.run_tool("consume avro -e --decode", registry=down)), r"\A0x00.*\n0x00.*\nWarning: .*printed as bytes.*\n\Z")
+
+    def test_json_in_a_string_is_searched_too(self) -> None:
+        events = "".join(json.dumps({"payload": json.dumps({"city": city})}) + "\n" for city in ("Bonn", "Köln"))
+        self.create("outbox", value={"type": "record", "name": "Event", "fields": [{"name": "payload", "type": "string"}]})
+        for options in "--input text", "--schema":
+            self.produce(f"outbox {options}", events)
+        self.assertEqual([record["offset"] for record in self.exported("outbox", "Köln")], [1, 3])
+        self.assertEqual([json.loads(line)["offset"] for line in self.consume("outbox --find Köln --json").splitlines()], [1, 3])
+
+    def test_a_search_says_that_the_registry_lacks_a_schema(self) -> None:
+        self.create("foreign", records=[{"value": in_hex(b"\0\0\1\0\0\2")}])
+        self.assertRegex(self.run_tool("consume foreign -e --find 2026", status=1)[1], r"foreign-0 at offset 0 .*\n.*may be incomplete: 1 value ")
 
 
 if __name__ == "__main__":
