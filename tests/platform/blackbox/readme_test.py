@@ -30,7 +30,7 @@ class Readme(DocTest):
 
     def test_the_guides_name_only_subcommands_that_exist(self):
         text = README + "".join((DOCS / page).read_text(encoding="utf-8") for page in ("guide/operations.md", "guide/takeover.md"))
-        named = set(re.findall(r"highwater ([a-z][a-z-]*)", text))
+        named = set(re.findall(r"(?<!/lib/)highwater ([a-z][a-z-]*)", text))
         self.assertLessEqual({"dev", "format", "server", "init"}, named)
         self.assertLessEqual(named, set(re.findall(r"(?m)^  ([a-z0-9-]+) ", run("--help").stdout)))
 
