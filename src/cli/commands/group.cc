@@ -66,8 +66,15 @@ Outcome<void> list(const Target& target) {
   return {};
 }
 
+// The call whose right on the group is enough for the command, since READ and DELETE include DESCRIBE.
+std::string_view main_call(const Arguments& arguments) {
+  if (arguments.command() == "delete") return "deleteConsumerGroups";
+  const bool commits = arguments.command() == "reset" && !arguments.has("--dry-run");
+  return commits ? "alterConsumerGroupOffsets" : "describeConsumerGroups";
+}
+
 // Refuses a name that nobody knows, with the nearest one.
-Outcome<ListedGroup> find(const Target& target, const std::string& name) {
+Outcome<ListedGroup> find(const Target& target, const std::string& name, std::string_view call) {
   const auto groups = list_groups(*target.session, {});
   if (!groups) return std::unexpected(groups.error());
   std::set<std::string> names;
@@ -75,11 +82,12 @@ Outcome<ListedGroup> find(const Target& target, const std::string& name) {
     if (group.id == name) return group;
     names.insert(group.id);
   }
+  if (!is_secured(*target.session)) return unknown_name("group", name, names);
   // A request by name would show a denial, but could also create the offsets topic.
-  if (is_secured(*target.session))
-    return terse(
-        fmt::format("There is no group '{}' that you may describe.{}", shown(name), nearest_name(name, names)));
-  return unknown_name("group", name, names);
+  Refusal unlisted = terse(fmt::format("There is no group '{}' that you may describe.", shown(name))).error();
+  unlisted.code = api::ErrorCode::group_authorization_failed;
+  return terse(fmt::format("{}, if it exists.{}", target.session->explain(std::move(unlisted), call).text,
+                           nearest_name(name, names)));
 }
 
 Json json_or_null(std::optional<std::int64_t> number) { return number ? Json(*number) : Json(); }
@@ -178,7 +186,7 @@ Outcome<void> work(const Arguments& arguments) {
     HW_ASSIGN(const auto groups, list_groups(*target->session, {}));
     if (std::ranges::count(groups, name, &ListedGroup::id) == 0) return reset_group(*target, arguments, {.id = name});
   }
-  HW_ASSIGN(const ListedGroup group, find(*target, name));
+  HW_ASSIGN(const ListedGroup group, find(*target, name, main_call(arguments)));
   if (arguments.command() == "reset") return reset_group(*target, arguments, group);
   if (arguments.command() != "delete") return show(*target, group);
   const Outcome<void> deleted = delete_group(*target->session, name);

@@ -22,6 +22,10 @@ COMMANDS = (
     ("verify b", ["DESCRIBE_CONFIGS topic b", "READ topic b"]),
     ("group reset known --to earliest", ["READ group known"]),
     ("group delete known", ["DELETE group known"]),
+    ("group show shown", ["DESCRIBE group shown"]),
+    ("group reset tried --to earliest --dry-run", ["DESCRIBE group tried"]),
+    ("group reset moved --to earliest", ["READ group moved"]),
+    ("group delete removed", ["DELETE group removed"]),
     ("topic delete b", ["DELETE topic b"]),
     ("acl list", ["DESCRIBE cluster"]),
     ("acl allow --user bob --operation Read --topic a", ["ALTER cluster"]),
@@ -50,8 +54,9 @@ class Denials(DocTest):
         self.shell(f"highwater configs {admin} --alter --entity-type users --entity-name ann --add-config 'SCRAM-SHA-256=[password=secret]'")
         until(PATIENCE, "the login", lambda: "FAILED" not in as_ann("topic list"))
         for command, expected in COMMANDS:
-            if command.startswith("group reset"):
-                self.shell(f"highwater consume a -g known --end {admin}")
+            if command.startswith("group reset known"):
+                for group in "known", "shown", "tried", "moved", "removed":
+                    self.shell(f"highwater consume a -g {group} --end {admin}")
                 grant("Describe", "--group known")
             named: list[str] = []
             while "FAILED\n" in (output := as_ann(command)):

@@ -217,6 +217,16 @@ class Cases(OneBroker):
         self.write("paid", 0, [b"y"], self.old_ms)
         self.assert_written_at(self.lag("clerks")["oldest"], self.old_ms)
 
+    def test_aborted_records_are_unread_and_the_guides_command_prints_none(self) -> None:
+        self.create("undone")
+        self.write("undone", 0, [b"x"], self.old_ms)
+        self.commit("auditors", "undone", {0: 1})
+        producer = txn_client.Producer(self.speaker, "undoer", joins=False)
+        self.assertEqual((producer.begin(), producer.put("undone", 0, [b"y"]), producer.end(False)), (0, 0, 0))
+        lag = until(PATIENCE, "the marker", lambda: (found := self.lag("auditors"))["unread"] == 2 and found)
+        self.assertEqual(lag["partitions"][0]["age_state"], "known")
+        self.assertEqual(self.run_tool("consume", "undone", "-p", "0", "--offset", "1", "--committed", "-e").stdout, "")
+
     def test_timestamps_that_are_missing_or_ahead(self) -> None:
         self.create("clocks", 2)
         self.write("clocks", 0, [b"x"], -1)
@@ -261,7 +271,7 @@ class Limits(OneBroker):
 class Rights(LagTest):
     def test_the_counts_need_no_right_to_read(self) -> None:
         self.platform = platform = self.enterContext(Platform(BINARY, secure=True))
-        for topic in "open", "closed":
+        for topic in "open", "closed", "hidden":  # the coordinator omits the last from her answers
             platform.tool("topic", "create", topic)
             platform.tool("produce", topic, input="a\nb\n")
             platform.tool("group", "reset", "readers", "--topic", topic, "--to", "earliest")
