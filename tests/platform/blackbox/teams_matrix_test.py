@@ -231,7 +231,8 @@ class TwoTeams(unittest.TestCase):
                  "rest": ["/topics/b.data", "/topics/b.data/partitions/0/offsets", "/topics/b.spare1", "/topics/b.spare2"],
                  "connect": ["/connectors?expand=info", "/connectors/b.stopped/offsets", "/admin/loggers"], "sql-server": ["/status"],
                  "console": ["/api/acls", "/api/users", "/api/quotas", "/api/group?id=b.idle", "/api/group?id=b.spare"]}
-        state = {(verb, path): self.services[verb].get(path).text for verb in paths for path in paths[verb]}
+        # The age of unread records grows by itself.
+        state = {(verb, path): re.sub(r'"age_ms":\d+', "", self.services[verb].get(path).text) for verb in paths for path in paths[verb]}
         state["topics"] = sorted(name for name in ok(self.services["rest"].get("/topics")) if not name.startswith("_"))
         state["sink"] = ok(self.services["connect"].get("/connectors/b.sink/status"))["connector"]["state"]
         return state
