@@ -76,6 +76,8 @@ clean_up() {
   rm -rf --one-file-system "$work"
 }
 trap clean_up EXIT
+# `timeout` signals twice, and the second signal must not end the clean-up.
+trap 'trap "" HUP INT TERM; exit 143' HUP INT TERM
 mkdir "$work"/{bin,cli-plugins}
 ln -s "$tools/docker-compose" "$work/cli-plugins"
 # A client from elsewhere may lack the builder that this engine needs.

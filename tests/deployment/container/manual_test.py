@@ -140,6 +140,8 @@ class ManualTest(EngineTest):
         self.assertEqual(on_host("consume", "t", "-e", "-b", "localhost:9095"), "x\n")
         for line in others:
             self.execute(line)
+        for line in re.findall(r"`(docker compose exec .*?)`", (DOCS / "cluster/monitoring.md").read_text()):
+            self.execute(line, folder)
         until(PATIENCE, "three targets", lambda: '"3"]' in get("http://localhost:9090/api/v1/query?query=sum(up)"))
         self.assertIn('"alerting"', get("http://localhost:9090/api/v1/rules"))
         home = re.findall(r"HOME_DASHBOARD_PATH: (\S+)", text)[0]
