@@ -56,7 +56,7 @@ class ImageTest(EngineTest):
         profile = self.folder / "seccomp.json"
         profile.write_text(json.dumps({"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [{"names": calls, "action": "SCMP_ACT_ERRNO"}]}))
         node = self.start("kafka", {}, f"--security-opt=seccomp={profile}").wait_healthy()
-        self.assertIn("a file thread", node.output)
+        self.assertIn("file I/O through threads", node.output)
         lines = "".join(f"{number}\n" for number in range(10_000))
         node.check("highwater", "produce", "t", text=lines)
         docker("kill", node.name)
