@@ -78,6 +78,14 @@ bool shows_restore(const admin::ConfigEntry& entry) {
   return entry.name == configs::restore_key ? !value.empty() : value.starts_with(api::restore_lock_prefix);
 }
 
+// Whether the broker has answered at its address, and has listed itself as not fenced.
+bool claims_to_be_live(const Observation& seen, NodeId broker) {
+  const auto own = seen.reports.find(broker);
+  if (own == seen.reports.end() || !own->second || is_misdirected(seen, broker)) return false;
+  return std::ranges::any_of(own->second->cluster.nodes,
+                             [broker](const admin::Node& node) { return node.id == broker && !node.is_fenced; });
+}
+
 class Observer {
  public:
   struct Sources {
@@ -154,6 +162,7 @@ class Observer {
       co_await again.wait(second_look_delay);
     }
     co_await reactor_.sleep_until(due);
+    co_await recheck_fenced();
     admin::Result<admin::NodeReport> entry = no_response();
     admin::Result<admin::QuorumDescription> quorum = no_response();
     TimedCalls calls(reactor_);
@@ -163,6 +172,19 @@ class Observer {
     if (!entry || (seen_.quorum && (!quorum || quorum->epoch != seen_.quorum->epoch))) co_return;
     seen_.second_look = {seen_.quorum ? leader_time_of(*seen_.quorum) : 0, std::move(*entry)};
     if (quorum) seen_.quorum = std::move(quorum);
+  }
+
+  // A broker that is stopping may have answered just before it applied its own fencing.
+  io::Task<void> recheck_fenced() {
+    Observation suspects;
+    for (const admin::Node& node : seen_.cluster.nodes) {
+      if (!node.is_fenced || !claims_to_be_live(seen_, node.id)) continue;
+      suspects.cluster.nodes.push_back(node);
+      seen_.reports.erase(node.id);
+    }
+    if (suspects.cluster.nodes.empty()) co_return;
+    co_await observe_other_servers(client_, std::vector<io::Address>(), short_wait(timeout_), suspects);
+    seen_.reports.merge(suspects.reports);
   }
 
   io::Task<void> observe_brokers() {

@@ -17,6 +17,10 @@ constexpr Rule brokers_cut_off{
     "clients outdated metadata."};
 constexpr Rule wrong_address{Status::degraded, "advertised_address",
                              "Brokers that run, but cannot be reached from here at their advertised addresses"};
+constexpr Rule shared_address{
+    wrong_address.severity, wrong_address.code, "Brokers that advertise the same address as another broker",
+    "Clients of that listener cannot reach each partition's leader. Give each broker a host or port of its own in "
+    "advertised.listeners, and restart it."};
 constexpr Rule broker_kept_out{
     Status::degraded, "broker_kept_out", "Nodes whose broker cannot register, because another node has taken its id",
     "Stop the node at that address, and give it an id of its own. The original node then registers by itself; start it "
@@ -139,6 +143,24 @@ void report_wrong_address(const Observation& seen, const admin::Node& node, Heal
                                shell_word(listener.substr(listener.rfind('/') + 1)));
 }
 
+// Empty unless the broker is live and has answered itself: a new broker may take the address of a former one.
+std::span<const std::string> other_listeners_of(const Observation& seen, const admin::Node& node) {
+  const admin::NodeReport* const own = find_report(seen, node.id);
+  if (node.is_fenced || own == nullptr || is_misdirected(seen, node.id)) return {};
+  return own->other_listeners;
+}
+
+// On the listener in use, a shared address shows as another broker's answer.
+void check_other_listeners(const Observation& seen, const admin::Node& node, Health& health) {
+  for (const std::string& listener : other_listeners_of(seen, node)) {
+    const auto other = std::ranges::find_if(seen.cluster.nodes, [&](const admin::Node& one) {
+      return one.id != node.id && std::ranges::count(other_listeners_of(seen, one), listener) > 0;
+    });
+    if (other != seen.cluster.nodes.end())
+      report(health, shared_address, fmt::format("{} at {} (like broker {})", node.id, printable(listener), other->id));
+  }
+}
+
 void report_once(Health& health, const Rule& rule, const std::string& subject) {
   for (const Problem& problem : rule.severity == advice_only ? health.advice : health.problems)
     if (problem.code == rule.code && std::ranges::count(problem.examples, subject) > 0) return;
@@ -171,6 +193,7 @@ bool serves_elsewhere(const Observation& seen, NodeId broker) {
 bool check_reach(const Observation& seen, NodeId broker, Health& health) {
   const admin::Node* const node = find_node(seen.cluster, broker);
   if (node == nullptr) return false;
+  check_other_listeners(seen, *node, health);
   if (has_wrong_address(seen, broker)) {
     report_wrong_address(seen, *node, health);
     return true;

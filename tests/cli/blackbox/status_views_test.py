@@ -2,6 +2,10 @@
 
 import json
 import shlex
+import socket
+import socketserver
+import struct
+import threading
 import unittest
 from contextlib import closing
 from pathlib import Path
@@ -16,6 +20,40 @@ from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 
 THREE = dict.fromkeys((1, 2, 3), "highwater")
+# Version 2, without a client id, for the brokers including the fenced ones.
+DESCRIBE_CLUSTER = struct.pack(">hhihb?b?b", 60, 2, 0, -1, 0, False, 1, True, 0)
+
+
+def framed(message: bytes) -> bytes:
+    return struct.pack(">i", len(message)) + message
+
+
+def exchange(port: int, request: bytes) -> bytes:
+    with socket.create_connection(("127.0.0.1", port), PATIENCE) as connection, connection.makefile("rb") as stream:
+        connection.sendall(framed(request))
+        return stream.read(int.from_bytes(stream.read(4)))
+
+
+class StoppingBroker(socketserver.ThreadingTCPServer):
+    """Answers one DescribeCluster with `view`, and nothing after it. Until then, the broker at `live_port` answers the rest."""
+
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, port: int, live_port: int, view: bytes) -> None:
+        super().__init__(("127.0.0.1", port), LastAnswer)
+        self.live_port, self.view, self.has_answered = live_port, view, False
+
+
+class LastAnswer(socketserver.StreamRequestHandler):
+    server: StoppingBroker
+
+    def handle(self) -> None:
+        while (request := self.rfile.read(int.from_bytes(self.rfile.read(4)))) and not self.server.has_answered:
+            if request[:4] == DESCRIBE_CLUSTER[:4]:
+                self.server.has_answered = True
+                self.wfile.write(framed(request[4:8] + self.server.view[4:]))
+            else:
+                self.wfile.write(framed(exchange(self.server.live_port, request)))
 
 
 class StatusViews(NodeTest):
@@ -49,6 +87,38 @@ class StatusViews(NodeTest):
             self.assertEqual([one["leaders"] for one in report["brokers"] if one["id"] == lost], [0])
         cluster.heal()
         self.wait_for(cluster.nodes[lost].bootstrap)
+
+    def test_a_broker_that_stops_before_it_learns_of_its_fencing_is_down(self) -> None:
+        cluster = self.enterContext(Cluster(self.folder, BINARY, None, {1: "highwater", 2: "highwater"}))
+        live, stopped = cluster.nodes[1], cluster.nodes[2]
+        self.wait_for(stopped.bootstrap)
+        view = exchange(stopped.port, DESCRIBE_CLUSTER)
+        cluster.end(stopped.number)
+        self.wait_for(live.bootstrap, "brokers_down")
+        stopping = self.enterContext(StoppingBroker(stopped.port, live.port, view))
+        threading.Thread(target=stopping.serve_forever, daemon=True).start()
+        self.addCleanup(stopping.shutdown)
+        report = json.loads(run("status", "-b", live.bootstrap, "-o", "json").stdout)
+        self.assertTrue(stopping.has_answered)
+        self.assertEqual([(one["code"], one["examples"]) for one in report["problems"]], [("brokers_down", ["2"])])
+
+    def test_an_address_that_brokers_share_on_another_listener_degrades_the_cluster(self) -> None:
+        cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, THREE, roles=BOTH)))
+        bound = {number: free_port() for number in THREE}
+        advertised = {1: bound[1], 2: bound[2], 3: bound[1]}
+        for number, node in cluster.nodes.items():
+            node.add_settings({
+                "listeners": f"PLAINTEXT://{node.bootstrap},HOST://127.0.0.1:{bound[number]},CONTROLLER://{node.controller}",
+                "advertised.listeners": f"PLAINTEXT://{node.bootstrap},HOST://127.0.0.1:{advertised[number]}",
+                "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT"})
+        cluster.start()
+        report = self.wait_for(cluster.nodes[2].bootstrap, "advertised_address")
+        self.assertEqual((report["exit"], report["by_code"]["advertised_address"]["examples"]),
+                         (2, [f"{number} at HOST://127.0.0.1:{bound[1]} (like broker {other})" for number, other in ((1, 3), (3, 1))]))
+        cluster.end(3)
+        cluster.nodes[3].add_settings({"advertised.listeners": f"PLAINTEXT://{cluster.nodes[3].bootstrap},HOST://127.0.0.1:{bound[3]}"})
+        cluster.nodes[3].launch()
+        self.wait_for(cluster.nodes[2].bootstrap)
 
     def test_loopback_addresses_that_lead_nowhere_or_to_another_broker_are_the_cause(self) -> None:
         """As in a container of node 2, where the ports that are published on the host mean something else."""
