@@ -29,7 +29,9 @@ ensure() {
 }
 
 launch() {
-  if [ "$role" = node ]; then launch_node; else launch_service "$role"; fi
+  if [ "$role" = node ]; then launch_node; fi
+  explain_wrong_address "$role" > /dev/null &
+  launch_service "$role"
 }
 
 start() {

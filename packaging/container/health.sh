@@ -26,14 +26,20 @@ connect() {
 }
 
 # Sets $commands to the command lines of the container's other processes, one per line. An init process repeats its first command.
+# Sets $server_file to the configuration in a node's command line.
 read_commands() {
-  local file words
-  commands=''
+  local file words word
+  commands='' server_file=''
   for file in "$root"/proc/+([0-9])/cmdline; do
     { mapfile -d '' words < "$file"; } 2> /dev/null || continue
     [[ ${#words[@]} -gt 0 && ${words[0]} != *@(-init|tini|catatonit) && ${words[-1]} != *--health ]] || continue
     words[0]=${words[0]##*/}
     commands+="${words[*]//$'\n'/ }"$'\n'
+    [[ ${words[*]} == @(highwater server|kafka-server-start?(.sh))\ * ]] || continue
+    for word in "${words[@]:1}"; do
+      [[ $word == /* ]] || word=${file%/*}/cwd/$word
+      if [[ -z $server_file && -f $word && -r $word ]]; then server_file=$word; fi
+    done
   done
 }
 
@@ -46,7 +52,8 @@ is_for_a_server() {
   grep -qE '^(ba)?sh ' <<< "$commands" && find_variable "^KAFKA_(CFG_)?PROCESS_ROLES$|^($(IFS='|' && echo "${prefixes[*]}"))(KAFKASTORE_)?BOOTSTRAP_SERVERS$"
 }
 
-# For a container whose server, if it has one, was not configured by the entry point, or not yet.
+# For a container whose server, if it has one, was not configured by the entry point, or not yet. Returns only with
+# $config set to the file of a node that is not at the default address.
 check_without_configuration() {
   read_commands
   is_for_a_server || exit 0
@@ -54,16 +61,23 @@ check_without_configuration() {
   if grep '^highwater-services dev .*=listen=0\.0\.0\.0 ' <<< "$commands" | grep -qvE 'free\.ports|:listeners='; then
     for service in "${services[@]}"; do : <> "/dev/tcp/localhost/${ports[$service]}" || exit 1; done
   fi
+  if [ -n "$server_file" ]; then
+    config=$server_file
+    put_file "$config"
+    if [[ $commands =~ --override[\ =]listeners=([^[:space:]]+) ]]; then overridden=${BASH_REMATCH[1]}; fi
+    [[ ${overridden:-${setting[listeners]:-://:9092}}, == *://?(0.0.0.0|localhost|127.0.0.1|\[::\]):9092*( ),* ]] || return 0
+  fi
   exec highwater topic list
 }
 
 check_health() {
-  local key=highwater.http.listeners
+  local key=highwater.http.listeners overridden=''
   config_path server
   if [ -e "$service_listeners" ]; then config=$service_listeners key=listeners; fi
   [ -e "$config" ] || check_without_configuration
   setting[listeners]=PLAINTEXT://:9092
   put_file "$config"
+  [ -z "$overridden" ] || setting[listeners]=$overridden
   [[ ${setting[$key]:-} != http*:0 ]] || exit 0 # the system chose the port
   if connect $key http; then
     printf 'GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' >&3

@@ -33,6 +33,9 @@ put_apache_settings() {
     case $name in
       KAFKA_SSL_*_FILENAME | KAFKA_SSL_*_CREDENTIALS | KAFKA_REST_*) ;;
       KAFKA_CFG_* | KAFKA_KRAFT_CLUSTER_ID) warn "$name has no effect: KAFKA_PROCESS_ROLES selects the variables of Apache's image" ;;
+      KAFKA_INITIAL_CONTROLLERS)
+        [ -z "${variables[KAFKA_CONTROLLER_QUORUM_VOTERS]:-}" ] || warn "$name has no effect beside KAFKA_CONTROLLER_QUORUM_VOTERS"
+        ;;
       KAFKA_CLUSTER_ID) warn "$name has no effect: set CLUSTER_ID" ;;
       KAFKA_*)
         [[ $name == KAFKA_@(?(ADVERTISED_)LISTENERS|PROCESS_ROLES) && -z ${variables[$name]} ]] && continue
@@ -44,7 +47,7 @@ put_apache_settings() {
     esac
   done
   if [[ -n ${variables[KAFKA_ADVERTISED_LISTENERS]:-} && -z ${variables[KAFKA_LISTENERS]:-} ]]; then
-    put listeners "$(on_all_addresses "${variables[KAFKA_ADVERTISED_LISTENERS]}")"
+    listen_as_advertised "${variables[KAFKA_ADVERTISED_LISTENERS]}"
   fi
   secret KAFKA_SSL_KEYSTORE_FILENAME ssl.keystore.location
   secret KAFKA_SSL_KEYSTORE_CREDENTIALS ssl.keystore.password
@@ -53,7 +56,15 @@ put_apache_settings() {
   secret KAFKA_SSL_TRUSTSTORE_CREDENTIALS ssl.truststore.password
 }
 
-on_all_addresses() { sed -E 's|://[^,]*:|://0.0.0.0:|g' <<< "$1"; }
+listen_as_advertised() {
+  local listener port
+  put listeners "$(sed -E 's|://[^,]*:|://0.0.0.0:|g' <<< "$1")"
+  for listener in ${1//,/ }; do
+    port=${listener##*:}
+    [[ $listener == *://@(localhost|host.docker.internal|+([0-9.])):* && $port != 9092 ]] || continue
+    warn "the node listens on port $port in the container, because it advertises $listener: publish it as $port:$port, not $port:9092"
+  done
+}
 
 put_single_replica_defaults() {
   local key
@@ -69,7 +80,7 @@ put_default_node() {
   put_default process.roles broker,controller
   put_default node.id "$id"
   put_default controller.listener.names "$name"
-  put_default listeners "$(on_all_addresses "${setting[advertised.listeners]:-PLAINTEXT://:9092}")"
+  [ -n "${setting[listeners]+set}" ] || listen_as_advertised "${setting[advertised.listeners]:-PLAINTEXT://:9092}"
   local listeners=${setting[listeners]} own="(^|,) *$name://[^,]*:([0-9]+)" voter="(^|,) *$id@[^,]*:([0-9]+)"
   if [[ $listeners =~ $own ]]; then
     port=${BASH_REMATCH[2]}
@@ -238,13 +249,20 @@ check_metadata_log() {
 # Without static voters, a new controller must be told whether it founds a quorum or joins one.
 add_quorum_options() {
   [[ -z ${setting[controller.quorum.voters]:-} && ${setting[process.roles]:-} == *controller* ]] || return 0
-  local servers=${setting[controller.quorum.bootstrap.servers]:-}
+  local servers=${setting[controller.quorum.bootstrap.servers]:-} prefix=KAFKA_ without_directory='@[^:,]*:[0-9]+ *(,|$)'
+  if is_bitnami; then prefix=KAFKA_CFG_; fi
+  local remedy="${prefix}CONTROLLER_QUORUM_VOTERS=ID@HOST:PORT,ID@HOST:PORT,... on every node, in place of"
   if [ -n "${variables[KAFKA_INITIAL_CONTROLLERS]:-}" ]; then
+    if [[ -z $stored_id && ${variables[KAFKA_INITIAL_CONTROLLERS]} =~ $without_directory ]] && should_format; then
+      fail "each entry of KAFKA_INITIAL_CONTROLLERS is ID@HOST:PORT:DIRECTORY_ID: add to each its own id from 'kafka-storage random-uuid', \
+or set $remedy it and ${prefix}CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"
+    fi
     format_options+=(--initial-controllers "${variables[KAFKA_INITIAL_CONTROLLERS]}")
   elif names_only_itself; then
     format_options+=(--standalone)
   else
-    [ -n "$stored_id" ] || warn "this controller joins the quorum at $servers: to found one, set KAFKA_INITIAL_CONTROLLERS"
+    [ -n "$stored_id" ] || warn "this controller joins the quorum at $servers: for a new cluster, start with empty volumes and \
+$remedy ${prefix}CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"
     format_options+=(--no-initial-controllers)
   fi
 }

@@ -127,6 +127,29 @@ check_connector_directories() {
   done
 }
 
+# A service retries in silence if its broker advertises an address that is wrong here. This looks once, when the cluster first answers.
+explain_wrong_address() {
+  local prefix='' servers report status wrong
+  config_path "$1"
+  put_file "$config"
+  if [ "$1" = registry ]; then prefix=kafkastore.; fi
+  servers=${setting[${prefix}bootstrap.servers]:-}
+  servers=${servers//PLAINTEXT:\/\//}
+  # `status` does not have the service's credentials.
+  [[ -n $servers && $servers != *@(://|\$\{)* && ${setting[${prefix}security.protocol]:-PLAINTEXT} == PLAINTEXT ]] || return 0
+  while [ $SECONDS -lt 120 ] && kill -0 $$ 2> /dev/null; do
+    status=0
+    report=$(timeout 30 highwater status --bootstrap-server "$servers" --json 2>&1) || status=$?
+    [ $status = 1 ] || break
+    sleep 2
+  done
+  [[ ${report:-} =~ [0-9]+\ at\ [^\ ]+\ \([^\)]*answers\ there\) ]] || return 0
+  wrong=${BASH_REMATCH[0]}
+  cluster_variable "$1"
+  warn "this service cannot reach broker $wrong, the address that $servers advertises: set $cluster to a listener that advertises the \
+broker's container, such as ${servers%%:*}:29092 with KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://${servers%%:*}:29092,PLAINTEXT_HOST://localhost:9092 on the broker"
+}
+
 launch_service() {
   config_path "$1"
   log_level "${prefixes[$1]}"
@@ -142,6 +165,7 @@ run_service() {
   done
   if find_variable "^${prefixes[$service]}" || [[ -z $file && -w $generated ]]; then
     configure_service "$service" "$file"
+    [[ $* == *--override* ]] || explain_wrong_address "$service" > /dev/null &
     set -- "$config" "${others[@]}"
     log_level "${prefixes[$service]}"
     [[ $level == info || $* == *--log-level* ]] || set -- "$@" --log-level "$level"

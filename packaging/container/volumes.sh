@@ -76,7 +76,7 @@ fail_for_access() {
   owner=$(stat -c %u "$path")
   fix="run 'chown -R $(id -u)' on the volume"
   if [ "$mount" = tmpfs ]; then
-    fix="mount the tmpfs with the option uid=$(id -u)"
+    fix="mount the tmpfs with '--tmpfs PATH:uid=$(id -u)', or 'tmpfs: PATH:uid=$(id -u)' in Compose"
   elif [[ $owner != 0 && $owner != "$(id -u)" ]]; then fix="run the container as its owner (user: \"$owner\"), or $fix"; fi
   fail "user $(id -u) cannot write to $path, which belongs to user $owner: $fix"
 }
@@ -173,7 +173,9 @@ settle_directories() {
 # warn_of_loss DIRECTORY CONTENT [VARIABLE]. A new volume is writable only where the image has a directory.
 warn_of_loss() {
   local remedy="mount one at $root/var/lib/highwater, and set ${3:-} to $root/var/lib/highwater/data"
-  if [[ " ${places[*]} " == *" ${1%-services} "* ]]; then remedy='mount one there'; fi
+  if [[ " ${places[*]} " == *" $1 "* ]]; then remedy='mount one there'; fi
   case $1 in "$root"/var/lib/highwater?(/*)) remedy="mount one at $root/var/lib/highwater" ;; esac
+  # The node's volume must stay where it is.
+  if [[ $1 == *-services && " ${places[*]} " == *" ${1%-services} "* ]]; then remedy='mount a separate one there'; fi
   warn "$1 is not on a named volume, so $2 can be lost with the container: $remedy"
 }

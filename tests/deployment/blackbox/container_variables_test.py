@@ -1,6 +1,7 @@
 """What the container's entry point makes of the variables and volumes of the images that it replaces. tests/deployment/container runs the image."""
 
 import re
+import socket
 import subprocess
 import unittest
 from pathlib import Path
@@ -177,7 +178,7 @@ class ContainerVariablesTest(NodeTest):
     def test_a_variable_without_effect_is_named(self) -> None:
         for variables, name in [(NODE, "KAFKA_CFG_NUM_PARTITIONS"), (BITNAMI, "KAFKA_NUM_PARTITIONS"), (NODE, "JMX_PORT"),
                                 (NODE, "CONFLUENT_METRICS_ENABLE"), (NODE, "KAFKA_LOG4J_ROOT_LOGLEVEL"), (NODE, "KSQL_BOOTSTRAP_SERVERS"),
-                                (NODE, "KAFKA_REST_ID")]:
+                                (NODE, "KAFKA_REST_ID"), (NODE, "KAFKA_INITIAL_CONTROLLERS")]:
             self.assertNotIn("num.partitions", self.settings(variables | {name: "3"}))
             self.assertIn(f"{name} has no effect", self.done.stderr)
 
@@ -237,7 +238,7 @@ class ContainerVariablesTest(NodeTest):
 
     def test_files_of_connectors_outside_a_volume_cause_a_warning(self) -> None:
         self.mount("/var/lib/kafka/data")
-        self.assertRegex(self.enter({}).stderr, "kafka/data-services is not on a named volume.*mount one there")
+        self.assertRegex(self.enter({}).stderr, "kafka/data-services is not on a named volume.*mount a separate one there")
         self.mount("/var/lib/kafka/data-services")
         self.assertEqual(self.enter({}).stderr, "")
         connect = {"CONNECT_BOOTSTRAP_SERVERS": "a:1", "CONNECT_HIGHWATER_FILE_ALLOWED_PATHS": self.folder + "/files"}
@@ -255,6 +256,51 @@ class ContainerVariablesTest(NodeTest):
                 ("bash\0/mine.sh", {"SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": "a:1"}, 1), ("kafka-server-start.sh\0file", {}, 1)]:
             self.write("/proc/7/cmdline", command + "\0")
             self.assertEqual(self.enter(variables, "--health").returncode, status, command)
+
+    def test_a_volume_at_the_data_directory_is_not_to_be_moved(self) -> None:
+        self.mount("/var/lib/highwater/data")
+        self.assertRegex(self.enter({}).stderr, "highwater/data-services is not on a named volume.*mount a separate one there")
+
+    def test_a_service_explains_an_advertised_address_that_it_cannot_reach(self) -> None:
+        # The service ends once it is checked, and the first check finds no cluster yet.
+        self.program.write_text(f"""#!/bin/sh
+cd {self.folder}
+[ "$1" = status ] || exec cat checked
+mkdir asked && exit 1
+echo '"examples": ["1 at localhost:9092 (nothing answers there)"]'
+echo "$3" > checked
+exit 2
+""")
+        subprocess.run(["mkfifo", self.folder + "/checked"], check=True)
+        for name, arguments in ("CONNECT_BOOTSTRAP_SERVERS", []), ("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS", ["registry"]):
+            done = self.enter({name: "PLAINTEXT://kafka:9092"}, *arguments)
+            self.assertEqual([done.returncode, done.stdout], [0, "kafka:9092\n"])
+            self.assertRegex(done.stderr, f"cannot reach broker 1 at localhost:9092 .* set {name} .*=PLAINTEXT://kafka:29092,")
+
+    def test_the_port_to_publish_is_named(self) -> None:
+        for name in "KAFKA_ADVERTISED_LISTENERS", "KAFKA_CFG_ADVERTISED_LISTENERS":
+            self.assertIn("0.0.0.0:19092", self.settings({name: "PLAINTEXT://localhost:19092"})["listeners"])
+            self.assertEqual(self.done.stderr.count("publish it as 19092:19092"), 1)
+            self.assertNotIn("publish", self.enter({name: "PLAINTEXT://kafka:29092,PLAINTEXT_HOST://localhost:9092"}).stderr)
+
+    def test_the_way_to_found_a_quorum_is_named_with_its_syntax(self) -> None:
+        self.mount("/var/lib/kafka/data")
+        joining = NODE | {"KAFKA_CONTROLLER_QUORUM_VOTERS": "", "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "a:1,b:1"}
+        self.assertIn("KAFKA_CONTROLLER_QUORUM_VOTERS=ID@HOST:PORT,", self.enter(joining).stderr)
+        self.refused(self.enter(joining | {"KAFKA_INITIAL_CONTROLLERS": "1@a:1,2@b:1"}), 78, "ID@HOST:PORT:DIRECTORY_ID")
+        self.assertNotIn("initial.controllers", self.settings(joining | {"KAFKA_INITIAL_CONTROLLERS": "1@a:1:x"}))
+
+    def test_the_health_check_finds_the_listener_in_the_file_of_the_command(self) -> None:
+        self.program.write_text("#!/bin/sh\nexit 1\n")
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            listeners = f"listeners=PLAINTEXT://127.0.0.1:{server.getsockname()[1]}"
+            file = self.write("/proc/7/cwd/node", listeners + "\n")
+            self.write("/proc/7/cwd/default", "listeners=PLAINTEXT://:9092\n")
+            for command, status in [(f"highwater\0server\0{file}", 0), ("/bin/kafka-server-start.sh\0node", 0), ("highwater\0server\0default", 1),
+                                    (f"highwater\0server\0default\0--override\0{listeners}", 0)]:
+                self.write("/proc/7/cmdline", command + "\0")
+                self.assertEqual(self.enter({}, "--health").returncode, status, command)
+        self.assertEqual(self.enter({}, "--health").returncode, 1)
 
     def test_a_log_directory_at_the_top_of_a_new_volume_is_empty(self) -> None:
         top = Path(self.folder, "var/lib/highwater")
