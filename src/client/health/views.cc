@@ -17,8 +17,9 @@ constexpr Rule brokers_cut_off{
     "clients outdated metadata."};
 constexpr Rule wrong_address{Status::degraded, "advertised_address",
                              "Brokers that run, but cannot be reached from here at their advertised addresses"};
+// Only advice, since each host may keep a listener on localhost for its own tools.
 constexpr Rule shared_address{
-    wrong_address.severity, wrong_address.code, "Brokers that advertise the same address as another broker",
+    advice_only, "shared_address", "Brokers that advertise the same address as another broker",
     "Clients of that listener cannot reach each partition's leader. Give each broker a host or port of its own in "
     "advertised.listeners, and restart it."};
 constexpr Rule broker_kept_out{

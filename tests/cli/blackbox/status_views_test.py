@@ -102,7 +102,7 @@ class StatusViews(NodeTest):
         self.assertTrue(stopping.has_answered)
         self.assertEqual([(one["code"], one["examples"]) for one in report["problems"]], [("brokers_down", ["2"])])
 
-    def test_an_address_that_brokers_share_on_another_listener_degrades_the_cluster(self) -> None:
+    def test_an_address_that_brokers_share_on_another_listener_is_advice(self) -> None:
         cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, THREE, roles=BOTH)))
         bound = {number: free_port() for number in THREE}
         advertised = {1: bound[1], 2: bound[2], 3: bound[1]}
@@ -112,13 +112,15 @@ class StatusViews(NodeTest):
                 "advertised.listeners": f"PLAINTEXT://{node.bootstrap},HOST://127.0.0.1:{advertised[number]}",
                 "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT"})
         cluster.start()
-        report = self.wait_for(cluster.nodes[2].bootstrap, "advertised_address")
-        self.assertEqual((report["exit"], report["by_code"]["advertised_address"]["examples"]),
-                         (2, [f"{number} at HOST://127.0.0.1:{bound[1]} (like broker {other})" for number, other in ((1, 3), (3, 1))]))
+
+        def shared() -> list[list[str]]:
+            return [one["examples"] for one in self.wait_for(cluster.nodes[2].bootstrap)["advice"] if one["code"] == "shared_address"]
+
+        self.assertEqual(shared(), [[f"{number} at HOST://127.0.0.1:{bound[1]} (like broker {other})" for number, other in ((1, 3), (3, 1))]])
         cluster.end(3)
         cluster.nodes[3].add_settings({"advertised.listeners": f"PLAINTEXT://{cluster.nodes[3].bootstrap},HOST://127.0.0.1:{bound[3]}"})
         cluster.nodes[3].launch()
-        self.wait_for(cluster.nodes[2].bootstrap)
+        self.assertEqual(shared(), [])
 
     def test_loopback_addresses_that_lead_nowhere_or_to_another_broker_are_the_cause(self) -> None:
         """As in a container of node 2, where the ports that are published on the host mean something else."""
