@@ -1,4 +1,4 @@
-// The real body of Reactor: one per thread, epoll for sockets, timers by epoll's timeout, io_uring or a file thread for
+// The real body of Reactor: one per thread, epoll for sockets, timers by epoll's timeout, io_uring or a thread pool for
 // files. An idle reactor has no tick and uses no CPU. Whoever makes one runs it on one thread, and destroys sockets,
 // files and task groups that live on it first; destroying the reactor waits for what the kernel still does.
 #pragma once
@@ -17,7 +17,7 @@ namespace highwater::io {
 class VolumeTable;
 
 enum class FileEngineKind : std::uint8_t {
-  automatic,  // io_uring when the kernel and the container allow it, else the file thread
+  automatic,  // io_uring when the kernel and the container allow it, else a thread pool
   io_uring,   // making the reactor fails when it is not allowed
   thread
 };
