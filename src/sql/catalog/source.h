@@ -99,6 +99,7 @@ struct Source {
   std::set<std::string> time_columns;  // of a stream: its queries write the record's timestamp there
   bool is_final = false;               // a table whose rows are written once
   bool has_postgres_types = false;     // a view whose query has PostgreSQL's rules
+  std::uint8_t plan_version = 0;       // the PlanVersion of its query, if it has had one
   bool is_system = false;              // a table of PostgreSQL's catalog. It has no topic and no key
 
   const Column* find(std::string_view column) const;

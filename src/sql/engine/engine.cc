@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/engine/captured_types.h"
@@ -48,6 +49,24 @@ SqlResult<void> check_query_limit(std::size_t count, const Properties& propertie
   if (count <= *limit) return {};
   return invalid(fmt::format(
       "At most {} persistent queries may run. Terminate one, or raise ksql.query.persistent.active.limit.", *limit));
+}
+
+// The formats that select a plan version other than the original one.
+struct VersionFormat {
+  PlanVersion version;
+  Command::Format format;
+};
+constexpr VersionFormat version_formats[] = {{PlanVersion::ordered, Command::Format::with_relations},
+                                             {PlanVersion::standard, Command::Format::standard_sql},
+                                             {PlanVersion::postgres, Command::Format::postgres_sql},
+                                             {PlanVersion::typed, Command::Format::postgres_types},
+                                             {PlanVersion::captured, Command::Format::captured_types}};
+
+// The topic of an earlier release's view has that release's types, so its replacements keep its rules.
+Command::Format view_format(const SourcePtr& replaced) {
+  if (replaced && !replaced->has_postgres_types) return Command::Format::postgres_sql;
+  const PlanVersion version = replaced ? PlanVersion{replaced->plan_version} : PlanVersion::current;
+  return std::ranges::find(version_formats, version, &VersionFormat::version)->format;
 }
 
 // Whether a release before Format::postgres_sql would refuse or misread the definition.
@@ -143,7 +162,7 @@ SqlResult<Command> Command::from_json(const Json& json) {
   const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
   if (!has_format(Format::original) && !has_format(Format::with_functions) && !has_format(Format::with_relations) &&
       !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql) &&
-      !has_format(Format::postgres_types))
+      !has_format(Format::postgres_types) && !has_format(Format::captured_types))
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
@@ -295,10 +314,8 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   const Properties& properties = command.properties;
   // An earlier release might skip such a statement for its syntax or functions, or plan it differently.
   if (starts_query(statement) || statement.body) command.format = Command::Format::postgres_sql;
-  // The topic of an earlier release's view has that release's types, so its replacements keep its rules.
-  const SourcePtr replaced = latest_source(statement.name);
-  if (statement.is_view && statement.query && !command.renews && (!replaced || replaced->has_postgres_types))
-    command.format = Command::Format::postgres_types;
+  if (statement.is_view && statement.query && !command.renews)
+    command.format = view_format(latest_source(statement.name));
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
@@ -453,6 +470,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     source->order = std::max(source->order, timing.order);
     source->is_final = has_final_rows(plan);
     source->has_postgres_types = plan.rules.expressions.postgres_types;
+    source->plan_version = std::to_underlying(plan.rules.version);
     if (existing && source->is_view && !source->has_postgres_types)
       applied.warnings.push_back(
           fmt::format("{} keeps the SQL semantics of the release that created it. For PostgreSQL's types and "
@@ -483,10 +501,8 @@ PlanVersion Engine::plan_version(const Command& command) const {
     if (command.renews && running.kind != PersistentQuery::Kind::source_table)
       return running.latest().plan->rules.version;
   }
-  if (command.format == Command::Format::postgres_types) return PlanVersion::typed;
-  if (command.format == Command::Format::postgres_sql) return PlanVersion::postgres;
-  if (command.format == Command::Format::standard_sql) return PlanVersion::standard;
-  return command.format == Command::Format::with_relations ? PlanVersion::ordered : PlanVersion::original;
+  const auto* selected = std::ranges::find(version_formats, command.format, &VersionFormat::format);
+  return selected != std::end(version_formats) ? selected->version : PlanVersion::original;
 }
 
 SqlResult<Applied> Engine::start_query(const Statement& statement, const Command& command, const SourcePtr& target) {

@@ -51,6 +51,7 @@ struct Command {
     standard_sql = 9,
     postgres_sql = 11,
     postgres_types = 13,
+    captured_types = 15,
   };
 
   std::string statement;

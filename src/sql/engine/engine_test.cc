@@ -67,7 +67,7 @@ TEST_CASE("a view of an earlier release keeps its types, also when it is replace
         name, more);
   };
   Command earlier = fixture.prepare(view("a", "")).value();
-  CHECK(earlier.format == Command::Format::postgres_types);
+  CHECK(earlier.format == Command::Format::captured_types);
   earlier.format = Command::Format::postgres_sql;
   REQUIRE(fixture.engine.apply(earlier));
   REQUIRE(fixture.run(view("b", "")) == "ok");
@@ -77,6 +77,23 @@ TEST_CASE("a view of an earlier release keeps its types, also when it is replace
   };
   CHECK(mean_of("A").is(TypeKind::float64));
   CHECK(mean_of("B").is(TypeKind::decimal));
+}
+
+TEST_CASE("a view of 1.3.0 is replaced by a command that 1.3.0 can apply") {
+  EngineFixture fixture;
+  REQUIRE(fixture.run(stream_named("s")) == "ok");
+  const auto view = [](const char* name, const char* more) {
+    return fmt::format("CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT k, MAX(v) AS n{} FROM s GROUP BY k;", name,
+                       more);
+  };
+  Command earlier = fixture.prepare(view("a", "")).value();
+  earlier.format = Command::Format::postgres_types;
+  REQUIRE(fixture.engine.apply(earlier));
+  REQUIRE(fixture.run(view("b", "")) == "ok");
+  CHECK(fixture.prepare(view("a", ", MIN(v) AS m")).value().format == Command::Format::postgres_types);
+  for (const char* name : {"a", "b"}) REQUIRE(fixture.run(view(name, ", MIN(v) AS m")) == "ok");
+  CHECK(fixture.engine.query_of("A")->latest().plan->rules.version == PlanVersion::typed);
+  CHECK(fixture.engine.query_of("B")->latest().plan->rules.version == PlanVersion::captured);
 }
 
 TEST_CASE("a query with a subquery depends on its functions") {

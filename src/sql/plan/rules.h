@@ -23,7 +23,8 @@ enum class PlanVersion : std::uint8_t {
   standard = 3,  // order where a reader needs it; standard SQL outside ksqlDB's dialect
   postgres = 4,  // PostgreSQL's booleans and back references; a row for an aggregate of no input
   typed = 5,     // a view has PostgreSQL's types and functions
-  current = typed,
+  captured = 6,  // and those of the columns that are captured from PostgreSQL
+  current = captured,
 };
 
 struct Rules {
@@ -70,7 +71,7 @@ struct Rules {
   bool applies_change_events = false;      // see change_events.h
   bool fails_pull_on_error = false;        // otherwise an expression that fails is NULL
 
-  // For EXPLAIN: "PostgreSQL's, because it is a materialized view (plan version 5)"
+  // For EXPLAIN: "PostgreSQL's, because it is a materialized view (plan version 6)"
   std::string text() const;
 };
 
