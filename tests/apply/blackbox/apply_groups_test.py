@@ -3,7 +3,7 @@
 import tempfile
 import unittest
 
-from tests.apply.blackbox.apply_test import Site
+from tests.apply.support.plain_site import Site
 from tests.harness.cases.node_case import run
 from tests.harness.node import LEVELS_OF_4_3, Node
 from tests.harness.paths import BINARY

@@ -6,19 +6,21 @@ import shlex
 import subprocess
 import unittest
 
-from tests.broker.blackbox.security import group_acls_test as scene
+from tests.broker.support.group_acls import ENTRIES, DirectoryGroupTest, GroupTest
 from tests.harness.paths import BINARY, DOCS
-from tests.harness.security.ldap_server import SLAPD
+from tests.harness.security.certificates import Authority
+from tests.harness.security.ldap_server import SLAPD, LdapServer
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_rights import may_write
 from tests.harness.wire.sasl_client import SCRAM, password_settings
 
 PAGE = (DOCS / "security/authorization.md").read_text(encoding="utf-8").split("## Who may do what")[1]
 
 
 @unittest.skipUnless(SLAPD, "needs Debian's slapd and ldap-utils")
-class WithGroups(scene.GroupTest):
-    settings, start_with = scene.DirectoryGroups.settings, scene.DirectoryGroups.start_with
+class WithGroups(GroupTest):
+    settings, start_with = DirectoryGroupTest.settings, DirectoryGroupTest.start_with
 
     def run_tool(self, *words):
         config = self.properties(password_settings(SCRAM[0], "node"))
@@ -30,14 +32,14 @@ class WithGroups(scene.GroupTest):
         return {verdict["principal"]: verdict["answer"] for verdict in verdicts}
 
     def test_explanations_and_warnings(self):
-        authority = scene.Authority(f"{self.folder}/authority")
-        self.directory = scene.LdapServer(f"{self.folder}/directory", authority.issue("/CN=directory"), scene.ENTRIES)
+        authority = Authority(f"{self.folder}/authority")
+        self.directory = LdapServer(f"{self.folder}/directory", authority.issue("/CN=directory"), ENTRIES)
         self.addCleanup(self.directory.kill)
         self.start_with()
         for topic in ("team", "open", "staff"):
             everybody = self.answers("--topic", topic, "--operation", "Write")
             for user in ("ann", "bob", "eve", "root"):
-                is_allowed = scene.may_write(self.connect().plain(user), topic)
+                is_allowed = may_write(self.connect().plain(user), topic)
                 asked = self.run_tool("acl", "explain", "--topic", topic, "--operation", "write", "--user", user)
                 self.assertEqual(asked.returncode, 0 if is_allowed else 1, asked)
                 self.assertEqual(everybody.get(f"User:{user}", everybody.get("User:*")) == "allowed", is_allowed, (topic, user, everybody))

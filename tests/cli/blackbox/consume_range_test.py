@@ -2,7 +2,6 @@
 
 import json
 import os
-import pty
 import re
 import select
 import subprocess
@@ -10,33 +9,12 @@ import unittest
 from pathlib import Path
 from typing import Any
 
+from tests.cli.support.terminal import Terminal
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.services import Platform
-from tests.harness.waiting import PATIENCE, until
-
-
-class Terminal:
-    """A command whose input and output are a terminal."""
-
-    def __init__(self, test: unittest.TestCase, *arguments: str) -> None:
-        self.descriptor, theirs = pty.openpty()
-        self.process = subprocess.Popen([BINARY, *arguments], stdin=theirs, stdout=theirs, stderr=theirs)
-        self.text = ""
-        test.addCleanup(os.close, theirs)
-        test.addCleanup(os.close, self.descriptor)
-        test.addCleanup(self.process.wait)
-        test.addCleanup(self.process.kill)
-
-    def wait_for(self, words: str) -> str:
-        def sees() -> bool:
-            while select.select([self.descriptor], [], [], 0)[0]:
-                self.text += os.read(self.descriptor, 65536).decode()
-            return words in self.text
-
-        until(PATIENCE, words, sees)
-        return self.text
+from tests.harness.waiting import PATIENCE
 
 
 class ShortCommands(unittest.TestCase):

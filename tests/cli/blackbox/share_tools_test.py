@@ -3,12 +3,12 @@
 import json
 import unittest
 
-from tests.cli.blackbox import admin_tools_test
+from tests.cli.support.tools import ToolTest
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, idle_members
 
 
-class ShareTools(admin_tools_test.ToolTest):
+class ShareTools(ToolTest):
     def setUp(self) -> None:
         super().setUp()
         self.port = self.dev(*(f"--override={key}={value}" for key, value in idle_members.SETTINGS.items())).port

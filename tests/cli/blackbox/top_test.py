@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from contextlib import closing
 
-from tests.cli.blackbox.consume_range_test import Terminal
+from tests.cli.support.terminal import Terminal
 from tests.harness import corpus
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.page_runner import commands_of

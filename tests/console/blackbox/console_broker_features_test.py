@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.broker.blackbox.security.ldap_test import LdapTest
-from tests.broker.blackbox.tiered import tiered_restore_test
+from tests.broker.support.ldap_logins import LdapTest
+from tests.broker.support.tiered_store import StoreTest
 from tests.harness.cases.tiered_case import TOPIC, OneNodeTest
 from tests.harness.paths import BINARY
 from tests.harness.security.ldap_server import USERS
@@ -97,14 +97,14 @@ class LostObjects(OneNodeTest):
         self.assertEqual([cause["code"], cause["examples"]], ["remote_records_missing", [f"{TOPIC}-0 on broker 1"]])
 
 
-class RestoredTopic(tiered_restore_test.StoreTest):
+class RestoredTopic(StoreTest):
     def test_the_console_finds_the_newest_records_across_the_skipped_offsets(self) -> None:
         self.fill()
         self.new_cluster()
         self.restore()
         self.write(2)
         console = self.enterContext(Platform(BINARY, bootstrap=self.node.bootstrap)).start("console")
-        page = console.get(f"/api/topics/{tiered_restore_test.TOPIC}/records?limit=5").json()
+        page = console.get(f"/api/topics/{TOPIC}/records?limit=5").json()
         self.assertEqual([record["offset"] for record in page["records"]], [SKIPPED + 25, SKIPPED + 24, 23, 22, 21])
 
 

@@ -20,7 +20,7 @@ from tests.harness.security.identity_providers import REALM, Kdc
 from tests.harness.servers import Server
 from tests.harness.services import Http
 from tests.harness.waiting import PATIENCE, until
-from tests.platform.docs.links_test import dead_links
+from tests.platform.support.links import dead_links
 
 SYSTEM, HOME = sys.argv[1:3]
 NOBODY = "65534"

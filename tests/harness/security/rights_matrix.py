@@ -1,4 +1,4 @@
-"""What every route and every SQL statement needs, for teams_matrix_test.py.
+"""What every route and every SQL statement needs, for teams_matrix.py.
 
 The calls act on the objects of team-b, whose names begin with `b`. A right is RESOURCE:OPERATION. What a caller must not learn has the
 word "hush" in it, which no call sends. With their rights, the calls run in this order, so one may use what an earlier one made.

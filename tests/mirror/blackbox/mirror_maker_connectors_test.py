@@ -15,7 +15,7 @@ from tests.harness.servers import free_port, free_ports
 from tests.harness.services import Http, Platform
 from tests.harness.waiting import PATIENCE
 from tests.mirror.support.mirror_maker import Site, numbered, write_file
-from tests.platform.blackbox.teams_test import BROKER, PREFIXED, eventually
+from tests.platform.support.teams import BROKER, PREFIXED, eventually
 
 SOURCE = "org.apache.kafka.connect.mirror.MirrorSourceConnector"
 BYTES = {f"{part}.converter": "org.apache.kafka.connect.converters.ByteArrayConverter" for part in ("key", "value", "header")}

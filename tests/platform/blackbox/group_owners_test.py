@@ -10,8 +10,8 @@ from tests.harness.security.ldap_server import SLAPD, group, group_dn, user_dn
 from tests.harness.servers import Process
 from tests.harness.services import Platform, write_properties
 from tests.harness.wire.sasl_client import jaas
-from tests.platform.blackbox.ldap_services_test import LOGIN, QUICK
 from tests.platform.support.ldap_scenarios import eventually
+from tests.platform.support.ldap_settings import LOGIN, QUICK
 
 USERS = ["ann", "bob", "dan", "eve", "oli", "sam", "tom", "una"]
 GROUPS = {"pay": ["ann", "juniors"], "juniors": ["bob", "dan"], "readers": ["pay"], "contractors": ["dan"], "shop": ["eve", "sam", "tom"],

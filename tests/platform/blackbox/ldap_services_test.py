@@ -15,21 +15,18 @@ from tests.harness.waiting import PATIENCE
 from tests.harness.wire.sasl_client import jaas
 from tests.platform.support.ldap_scenarios import (
     GUARDED,
-    PATIENT_BROKER,
-    PATIENT_SERVICE,
     PEOPLE,
     TEAMS,
     Departure,
     eventually,
     served_beside_waiting_users,
 )
+from tests.platform.support.ldap_settings import LOGIN, QUICK
 
-QUICK = {"ldap.refresh.interval.ms": 200, "highwater.ldap.cache.ms": 0, "connection.failed.authentication.delay.ms": 0} | PATIENT_BROKER
 OAUTH = "listener.name.sasl_ssl.oauthbearer."
 TOKENS = {"sasl.enabled.mechanisms": f"{SCRAM},PLAIN,OAUTHBEARER", "highwater.oauthbearer.groups.claim.name": "groups",
           OAUTH + "sasl.jaas.config": jaas("OAUTHBEARER", unsecuredLoginStringClaim_sub="x"), OAUTH + "sasl.server.callback.handler.class":
           "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"}
-LOGIN = {"highwater.login.cache.ms": 200} | PATIENT_SERVICE
 
 
 def token(name, *groups):

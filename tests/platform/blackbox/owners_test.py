@@ -13,7 +13,7 @@ from tests.harness.connect.connect_api import append, cluster_settings, create, 
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.services import Platform
-from tests.platform.blackbox.teams_test import BROKER, PREFIXED, copy, eventually, stream
+from tests.platform.support.teams import BROKER, PREFIXED, copy, eventually, stream
 
 LOGIN = {"highwater.login.cache.ms": 200}
 ROUTER = "org.apache.kafka.connect.transforms.RegexRouter"

@@ -10,7 +10,7 @@ from tests.harness.paths import BINARY
 from tests.harness.schema_registry import record
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
-from tests.rest.blackbox.rest_test import ProxyTest, b64, v2
+from tests.rest.support.proxy import ProxyTest, b64, v2
 
 
 class DropIn(ProxyTest):

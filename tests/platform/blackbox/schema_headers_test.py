@@ -6,7 +6,7 @@ from typing import Any
 
 from tests.harness.schema_registry import record
 from tests.harness.waiting import PATIENCE, until
-from tests.rest.blackbox.rest_test import ProxyTest, b64, v2
+from tests.rest.support.proxy import ProxyTest, b64, v2
 
 
 class SchemaHeaders(ProxyTest):

@@ -7,32 +7,16 @@ import base64
 import http.client
 import json
 import struct
-import time
 import unittest
 from contextlib import closing
 
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.services import Platform
-from tests.harness.waiting import PATIENCE, until
+from tests.platform.support.teams import BROKER, PREFIXED, copy, eventually, stream
 
-BROKER = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
-          "connection.failed.authentication.delay.ms": 0}
 LOGIN = {"highwater.login.cache.ms": 500}
 COMMANDS = "_confluent-ksql-teams_command_topic"
-PREFIXED = ("--resource-pattern-type", "prefixed")
-
-
-def eventually(what, attempt):
-    return until(PATIENCE, what, lambda: time.sleep(0.05) or attempt())
-
-
-def stream(name, topic, columns="(k STRING KEY, v INT)", more="VALUE_FORMAT='JSON'"):
-    return f"CREATE STREAM {name} {columns} WITH (KAFKA_TOPIC='{topic}', PARTITIONS=1, {more});"
-
-
-def copy(name, topic, source):
-    return f"CREATE STREAM {name} WITH (KAFKA_TOPIC='{topic}') AS SELECT * FROM {source};"
 
 
 def refers(name, version=1):

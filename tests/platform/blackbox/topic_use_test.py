@@ -13,14 +13,8 @@ from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok
 from tests.harness.services import Platform, write_properties
 from tests.harness.waiting import PATIENCE, until
-from tests.platform.blackbox.teams_test import BROKER, PREFIXED, copy, stream
-
-
-def run(platform, *words, config=None, **options):
-    config = config or platform.client_file
-    environment = {name: value for name, value in os.environ.items() if not name.endswith("_URL")}
-    return subprocess.run([BINARY, *words, "-b", platform.bootstrap, *(["--command-config", config] if config else [])], text=True,
-                          timeout=PATIENCE, env=environment, **(options or {"capture_output": True, "stdin": subprocess.DEVNULL}))
+from tests.platform.support.teams import BROKER, PREFIXED, copy, stream
+from tests.platform.support.topic_use import run
 
 
 def use_of(platform, topic, *words, config=None):

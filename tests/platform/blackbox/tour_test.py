@@ -5,23 +5,14 @@ import json
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
 from tests.harness.cases.page_runner import PageTest, commands_of
-from tests.harness.paths import DOCS, ROOT
+from tests.harness.paths import DOCS
 from tests.harness.services import Http
 from tests.harness.waiting import PATIENCE, until
-
-
-def duckdb_folder():
-    """DuckDB's program is downloaded once, unless it is installed. None if that fails."""
-    if program := shutil.which("duckdb"):
-        return Path(program).parent
-    fetch = "from tests.harness import downloads; print(downloads.installed('duckdb-cli'))"
-    done = subprocess.run(["timeout", "120", sys.executable, "-Bc", fetch], cwd=ROOT, capture_output=True, text=True, check=False)
-    return None if done.returncode else Path(done.stdout.splitlines()[-1], "duckdb_cli")
+from tests.platform.support.duckdb_folder import duckdb_folder
 
 
 class Tour(PageTest):

@@ -8,8 +8,8 @@ from tests.harness.connect.connect_api import cluster_settings, create, lines_in
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok
 from tests.harness.services import Platform, Service
-from tests.platform.blackbox.teams_test import BROKER, PREFIXED, copy, eventually, stream
-from tests.platform.blackbox.topic_use_test import run
+from tests.platform.support.teams import BROKER, PREFIXED, copy, eventually, stream
+from tests.platform.support.topic_use import run
 
 LOSS = "User:ann no longer has READ on topic b.pay."
 SERVICE_LOGIN = {"sasl.mechanism": "SCRAM-SHA-512", "highwater.login.mechanisms": "SCRAM-SHA-512,PLAIN",

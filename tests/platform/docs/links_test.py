@@ -1,32 +1,12 @@
 """Every link of the documentation leads to a file and a heading, in the source tree and as installed."""
 
-import os
-import re
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
-from tests.harness.paths import ROOT, load_script
-
-manual = load_script("packaging/manual.py")
-
-
-def anchors_of(page):
-    headings = re.findall(r"(?m)^#+ (.*)", re.sub(r"(?ms)^```.*?^```", "", page.read_text(encoding="utf-8")))
-    return {"#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-def dead_links(pages):
-    dead = []
-    for page in pages:
-        for link in manual.LINK.finditer(page.read_text(encoding="utf-8")):
-            if link["path"] is None or ":" in link["path"]:
-                continue
-            target = page.parent / link["path"] if link["path"] else page
-            if not target.exists() or (link["anchor"] and link["anchor"] not in anchors_of(target)):
-                dead.append(f"{os.path.relpath(page, ROOT)}: {link['path']}{link['anchor'] or ''}")
-    return dead
+from tests.harness.paths import ROOT
+from tests.platform.support.links import anchors_of, dead_links, manual
 
 
 class Links(unittest.TestCase):

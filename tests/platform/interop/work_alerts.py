@@ -16,7 +16,7 @@ from tests.harness.prometheus import RULES, SERVICE_METRICS, Prometheus, job
 from tests.harness.schema_registry import ok
 from tests.harness.services import Http, Platform, write_properties
 from tests.harness.waiting import PATIENCE, until
-from tests.platform.blackbox.tour_test import duckdb_folder
+from tests.platform.support.duckdb_folder import duckdb_folder
 
 # The excluded ones depend on the test machine.
 FIRING = 'ALERTS{alertstate="firing",alertname!~".*(SlowFsync|DiskAlmostFull|DiskFillingUp)"}'

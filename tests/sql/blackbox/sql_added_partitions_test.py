@@ -12,10 +12,10 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
 from tests.harness.wire.keyed_records import Record
-from tests.sql.blackbox.sql_results import table
-from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, eventually, stream
-from tests.sql.blackbox.sql_topics import TopicsTest
 from tests.sql.oracle.topics import METADATA, Topics
+from tests.sql.support.results import table
+from tests.sql.support.server import BROKER, EARLIEST, eventually, stream
+from tests.sql.support.topics import TopicsTest
 
 CREATE_PARTITIONS = 37
 KEYS = [f"k{n:02}" for n in range(40)]  # enough to show a partitioner

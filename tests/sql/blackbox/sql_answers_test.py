@@ -6,18 +6,14 @@ import unittest
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.services import Service
-from tests.sql.blackbox.sql_comparison_test import ZONES, Client
-from tests.sql.blackbox.sql_postgres_test import PostgresTest, Wire
-from tests.sql.blackbox.sql_results import table
-from tests.sql.blackbox.sql_server_test import eventually, stream
-from tests.sql.blackbox.sql_topics import TopicsTest
+from tests.sql.support.converters import avro_converters
+from tests.sql.support.postgres_client import ZONES, Client
+from tests.sql.support.postgres_port import PostgresTest, Wire
+from tests.sql.support.results import table
+from tests.sql.support.server import eventually, stream
+from tests.sql.support.topics import TopicsTest
 
 ACCEPT_LOSS = {"highwater.accept.loss": "true"}
-
-
-def avro_converters(registry: str) -> dict[str, str]:
-    return {f"{part}.converter{key}": value for part in ("key", "value")
-            for key, value in (("", "io.confluent.connect.avro.AvroConverter"), (".schema.registry.url", registry))}
 
 
 class AnswersTest(PostgresTest, TopicsTest):

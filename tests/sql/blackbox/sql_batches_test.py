@@ -3,8 +3,8 @@
 import unittest
 
 from tests.harness.waiting import PATIENCE, until
-from tests.sql.blackbox.sql_results import ResultsTest
-from tests.sql.blackbox.sql_server_test import EARLIEST
+from tests.sql.support.results import ResultsTest
+from tests.sql.support.server import EARLIEST
 
 START = 1_700_000_000_000
 

@@ -4,13 +4,13 @@ import json
 import re
 import unittest
 
+from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import DOCS
 from tests.harness.wire.kafka_wire import Connection
 from tests.harness.wire.keyed_records import Record, batch_of
-from tests.sql.blackbox.sql_results import ResultsTest
-from tests.sql.blackbox.sql_server_test import eventually
-from tests.harness.connect.connect_api import cluster_settings
+from tests.sql.support.results import ResultsTest
+from tests.sql.support.server import eventually
 
 INFERRED, DECLARED = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / "sql/sql-capture.md").read_text())
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)"

@@ -9,8 +9,8 @@ from pathlib import Path
 from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.keyed_records import murmur2
 from tests.harness.wire.txn_client import Producer
-from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import MINUTE, ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 START = 1_700_000_040_000
 LOOKUP = "SELECT o.k AS k, o.v AS v, p.v AS price FROM {} o LEFT JOIN {} p ON o.k = p.k"

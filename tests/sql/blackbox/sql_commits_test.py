@@ -5,8 +5,8 @@ import random
 import sqlite3
 import unittest
 
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 START, DAY = 1_700_006_400_000, 86_400_000
 SUMS = "(SELECT w, SUM(v) AS s FROM t GROUP BY w)"

@@ -8,8 +8,6 @@ import itertools
 import json
 import random
 import re
-import socket
-import struct
 import unittest
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -18,9 +16,9 @@ from decimal import Decimal
 
 from tests.harness.databases.postgres import Postgres, literal
 from tests.harness.paths import DOCS
-from tests.harness.waiting import PATIENCE
-from tests.sql.blackbox.sql_postgres_test import PostgresTest, needs_psql
-from tests.sql.blackbox.sql_server_test import eventually
+from tests.sql.support.postgres_client import ZONES, Answer, Client
+from tests.sql.support.postgres_port import PostgresTest, needs_psql
+from tests.sql.support.server import eventually
 
 NUMERIC, DOUBLE, INSTANT = "numeric(20,3)", "double precision", "timestamptz"
 SAMPLES = {
@@ -49,16 +47,8 @@ ARGUMENTS = {"int4": ["int"], "int8": ["int", "bigint"], "numeric": NUMBERS[:3],
 UNITS = "millennium century decade year quarter month week day hour minute second milliseconds microseconds".split()
 FIELDS = [*UNITS, "epoch", "dow", "isodow", "doy", "isoyear", "timezone", "timezone_hour"]
 PATTERNS = ["", "b", "^a", "[a-c]+", r"(\w)(\w)", r"\s*", r"\d", "a|ab", ".", "[[:upper:]]", r"\mc", "(?i)D", "x*"]
-ZONES = ["UTC", "Europe/Berlin", "America/New_York"]
 CASES_PER_FORM = 48
 INTERVAL = 1186
-
-
-@dataclass(frozen=True)
-class Answer:
-    """An error has no type, and its message as the text."""
-    type: int | None
-    text: str | None
 
 
 @dataclass(frozen=True)
@@ -121,58 +111,6 @@ DIFFERENCES: dict[str, Callable[[Case], bool]] = {
     "an array of arrays": lambda case: case.ours.type == 114 and case.has(r"^ARRAY\[(ARRAY|NULLIF\(ARRAY)"),
     "alternatives in a regular expression": lambda case: case.has(r"^regexp_.*'a\|ab'"),
 }
-
-
-class Client:
-    """The simple protocol, with values as text."""
-
-    def __init__(self, test: unittest.TestCase, port: int, zone: str = "UTC") -> None:
-        self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
-        self.input = test.enterContext(self.socket.makefile("rb"))
-        self.types: list[int] = []
-        self.error = ""
-        self.notices: list[str] = []
-        self.exchange(b"", f"\0\3\0\0user\0ann\0TimeZone\0{zone}\0\0")
-
-    def exchange(self, kind: bytes, text: str) -> list[list[str | None]]:
-        self.socket.sendall(kind + struct.pack(">i", len(text.encode()) + 4) + text.encode())
-        rows, self.error, self.notices = [], "", []
-        while (head := self.input.read(5))[:1] != b"Z":
-            assert head, f"the connection ended during {text}"
-            body = self.input.read(int.from_bytes(head[1:]) - 4)
-            if head[:1] == b"T":
-                self.types = [int.from_bytes(it) for it in re.findall(b"(?s)[^\0]*\0.{6}(.{4}).{8}", body[2:])]
-            elif head[:1] == b"D":
-                rows.append(list(self.cells(body)))
-            elif head[:1] == b"E":
-                self.error = body.decode().replace("\0", " ")
-            elif head[:1] == b"N":
-                self.notices.append(body.decode().replace("\0", " "))
-        self.input.read(1)
-        return rows
-
-    @staticmethod
-    def cells(body: bytes) -> Iterator[str | None]:
-        at = 2
-        while at < len(body):
-            size = int.from_bytes(body[at:at + 4], signed=True)
-            yield None if size < 0 else body[at + 4:at + 4 + size].decode()
-            at += 4 + max(size, 0)
-
-    def query(self, text: str) -> list[list[str | None]]:
-        rows = self.exchange(b"Q", text + "\0")
-        assert not self.error, f"{text}: {self.error}"
-        return rows
-
-    def evaluate(self, expressions: Sequence[str]) -> list[Answer]:
-        if not expressions:
-            return []
-        rows = self.exchange(b"Q", "SELECT " + ", ".join(f"{it} AS c{n}" for n, it in enumerate(expressions)) + "\0")
-        if not self.error:
-            return list(map(Answer, self.types, rows[0]))
-        if len(expressions) == 1:
-            return [Answer(None, self.error)]
-        return [answer for it in expressions for answer in self.evaluate([it])]
 
 
 class Reference(Postgres):

@@ -6,8 +6,8 @@ import zlib
 from collections import Counter
 
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import MINUTE, ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 START = 1_700_000_040_000
 HOUR, DAY = 60 * MINUTE, 24 * 60 * MINUTE

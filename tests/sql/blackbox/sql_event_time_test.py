@@ -2,57 +2,17 @@
 
 import bisect
 import json
-import os
-import random
 import re
 import time
 import unittest
-from collections import Counter, defaultdict
+from collections import defaultdict
 
-from tests.harness.wire.kafka_wire import Connection, produce_when_led
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
-from tests.sql.blackbox.sql_topics import TopicsTest
-
-RECORDS = int(os.environ.get("RECORDS", "12000"))
-PARTITIONS = 12
-HOUR = 3_600_000
-START = 1_700_000_000_000 // HOUR * HOUR
-EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2"}
-WINDOW = "WINDOW TUMBLING (SIZE 6 HOURS, RETENTION 30 DAYS, GRACE PERIOD 0 SECONDS)"
+from tests.sql.support.event_time import EXACTLY_ONCE, HOUR, PARTITIONS, RECORDS, START, WINDOW, EventTimeTest, counts, ten_days
+from tests.sql.support.server import EARLIEST, eventually
 
 
-def window_of(event):
-    return event["ts"] // (6 * HOUR) * 6 * HOUR
-
-
-def ten_days(count, seed):
-    """Events in time order. Their times are even for an even seed, and odd otherwise."""
-    rng = random.Random(seed)
-    return [{"item": f"i{rng.randrange(40)}", "shop": rng.randrange(5), "ts": START + 2 * half + seed % 2}
-            for half in sorted(rng.sample(range(120 * HOUR), count))]
-
-
-def counts(events):
-    return [[*key, n] for key, n in Counter((event["shop"], window_of(event)) for event in events).items()]
-
-
-class EventTime(TopicsTest):
-    def declare(self, name, partitions=PARTITIONS):
-        self.ksql(f"CREATE STREAM {name} (item STRING, shop INT, ts BIGINT)"
-                  f" WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', TIMESTAMP='ts', PARTITIONS={partitions});")
-
-    def write(self, name, events, partitions=PARTITIONS):
-        """The partitions differ in size, and of several the last one stays empty."""
-        rng = random.Random(1)
-        values = defaultdict(list)
-        for event in events:
-            values[min(rng.randrange(max(partitions - 1, 1)) for _ in range(2))].append(json.dumps(event).encode())
-        with Connection(self.platform.node.port) as connection:
-            for partition, own in values.items():
-                for first in range(0, len(own), 2000):
-                    produce_when_led(connection, name, partition, own[first:first + 2000])
-
+class EventTime(EventTimeTest):
     def test_joins_and_windows_over_old_data_equal_the_batch_on_two_servers_of_which_one_is_killed(self):
         settings = {"ksql.streams.consumer.session.timeout.ms": 6000, "ksql.streams.highwater.time.order.timeout.ms": 3_600_000}
         self.start(settings)

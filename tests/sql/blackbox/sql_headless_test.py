@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests.harness.paths import BINARY
 from tests.harness.services import write_properties
-from tests.sql.blackbox.sql_server_test import NUMBERS, SqlTest, eventually, stream
+from tests.sql.support.server import NUMBERS, SqlTest, eventually, stream
 
 COUNT = "CREATE TABLE {0}_n AS SELECT k, COUNT(*) AS n FROM {0} GROUP BY k;"
 SUM = "CREATE TABLE {0}_sum AS SELECT k, SUM(v) AS n FROM {0} GROUP BY k;"

@@ -5,7 +5,7 @@ import os
 import unittest
 from pathlib import Path
 
-from tests.sql.blackbox.sql_server_test import SqlTest, eventually, stream
+from tests.sql.support.server import SqlTest, eventually, stream
 
 QUERIES = 30
 

@@ -9,8 +9,8 @@ from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.storage import tiering
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import BROKER, EARLIEST, eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import BROKER, EARLIEST, eventually, stream
 
 HOUR, DAY = 3_600_000, 86_400_000
 NOW = int(time.time()) * 1000

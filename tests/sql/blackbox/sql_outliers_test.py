@@ -6,10 +6,10 @@ import time
 import unittest
 
 from tests.harness.wire.kafka_wire import Connection, crc32c, produce_when_led, record_batch, string
-from tests.sql.blackbox.sql_event_time_test import HOUR, RECORDS, WINDOW, counts, ten_days
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
-from tests.sql.blackbox.sql_statements_test import table
-from tests.sql.blackbox.sql_topics import TopicsTest
+from tests.sql.support.event_time import HOUR, RECORDS, WINDOW, counts, ten_days
+from tests.sql.support.server import EARLIEST, eventually
+from tests.sql.support.statements import table
+from tests.sql.support.topics import TopicsTest
 
 
 def open_transaction(connection, topic):

@@ -5,8 +5,8 @@ import unittest
 import zlib
 
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import MINUTE, ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 KEYS = [f"k{n}" for n in range(20)]
 

@@ -5,8 +5,8 @@ import sqlite3
 import unittest
 
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import eventually, stream
 
 JOINS = [f"a {kind} JOIN b ON {condition}" for kind in ("INNER", "LEFT", "RIGHT", "FULL")
          for condition in ("a.k = b.k", "a.v = b.v AND a.w < b.w", "a.v > b.w", "a.v = b.w AND b.v > 1")]

@@ -3,8 +3,8 @@
 import unittest
 
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import eventually, stream
 
 
 class Pull(ResultsTest):

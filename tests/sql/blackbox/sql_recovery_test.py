@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.sql.blackbox.sql_server_test import eventually, stream
-from tests.sql.blackbox.sql_topics import COPY, TopicsTest
+from tests.sql.support.server import eventually, stream
+from tests.sql.support.topics import COPY, TopicsTest
 
 
 class Recovery(TopicsTest):

@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 SUMS = "CREATE OR REPLACE TABLE {0}_x AS SELECT k, SUM(v) AS n FROM {0} {1} GROUP BY k {2};"
 ROWS = [[f"k{n}", n] for n in range(1, 9)]

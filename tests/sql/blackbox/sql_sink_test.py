@@ -5,7 +5,7 @@ import unittest
 from tests.harness.connect import connect_api
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PROGRAMS, Postgres
-from tests.sql.blackbox.sql_server_test import SqlTest, eventually
+from tests.sql.support.server import SqlTest, eventually
 
 AVRO = "io.confluent.connect.avro.AvroConverter"
 LARGE = "12345678901234567890.12"  # no double holds it

@@ -2,8 +2,8 @@
 
 import unittest
 
-from tests.sql.blackbox.sql_results import ResultsTest
-from tests.sql.blackbox.sql_server_test import EARLIEST, stream
+from tests.sql.support.results import ResultsTest
+from tests.sql.support.server import EARLIEST, stream
 
 START = 1_700_000_000_000
 RECORDS = 2000

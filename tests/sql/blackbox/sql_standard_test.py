@@ -4,8 +4,8 @@ import json
 import time
 import unittest
 
-from tests.sql.blackbox.sql_results import MINUTE, ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import MINUTE, ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 
 class Standard(ResultsTest):

@@ -9,12 +9,8 @@ import unittest
 from pathlib import Path
 
 from tests.harness.waiting import PATIENCE
-from tests.sql.blackbox.sql_server_test import EARLIEST, SqlTest, eventually, stream
-
-
-def table(name, partitions, key="k STRING PRIMARY KEY", formats="VALUE_FORMAT='JSON'"):
-    return (f"CREATE TABLE {name} ({key}, v INT) WITH (KAFKA_TOPIC='{name}', {formats}, PARTITIONS={partitions});"
-            f"CREATE TABLE {name}_all AS SELECT * FROM {name};")
+from tests.sql.support.server import EARLIEST, SqlTest, eventually, stream
+from tests.sql.support.statements import table
 
 
 def data_frames(port, body):

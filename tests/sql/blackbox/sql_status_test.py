@@ -5,8 +5,8 @@ import time
 import unittest
 from pathlib import Path
 
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import EARLIEST, eventually, stream
 
 TOTALS = "CREATE OR REPLACE TABLE {0} AS SELECT v, COUNT(*) AS n FROM {1} GROUP BY v;"
 

@@ -8,8 +8,8 @@ import unittest
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.waiting import PATIENCE
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import ResultsTest, table
-from tests.sql.blackbox.sql_server_test import eventually, stream
+from tests.sql.support.results import ResultsTest, table
+from tests.sql.support.server import eventually, stream
 
 # Each is selected for every row of a.
 VALUES = [

@@ -6,8 +6,8 @@ import unittest
 from pathlib import Path
 
 from tests.harness.cases.node_case import run
-from tests.sql.blackbox.sql_server_test import eventually, stream
-from tests.sql.blackbox.sql_topics import COPY, COUNT, TopicsTest
+from tests.sql.support.server import eventually, stream
+from tests.sql.support.topics import COPY, COUNT, TopicsTest
 
 # The state directory gets positions only at the start and the stop of a query.
 EXACTLY_ONCE = {"ksql.streams.processing.guarantee": "exactly_once_v2", "ksql.streams.state.checkpoint.interval.ms": 3_600_000,

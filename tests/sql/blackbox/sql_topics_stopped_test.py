@@ -4,8 +4,8 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.sql.blackbox.sql_server_test import EARLIEST, stream
-from tests.sql.blackbox.sql_topics import COUNT, TopicsTest
+from tests.sql.support.server import EARLIEST, stream
+from tests.sql.support.topics import COUNT, TopicsTest
 
 
 class WhileStopped(TopicsTest):

@@ -3,10 +3,10 @@
 import json
 import unittest
 
-from tests.sql.blackbox.sql_results import table
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually, stream
-from tests.sql.blackbox.sql_topics import TopicsTest
 from tests.sql.oracle.topics import Topics
+from tests.sql.support.results import table
+from tests.sql.support.server import EARLIEST, eventually, stream
+from tests.sql.support.topics import TopicsTest
 
 VIEW = "CREATE OR REPLACE MATERIALIZED VIEW {0}_v AS SELECT k, {1} FROM {0} {2} GROUP BY k {3};"
 ROWS = [[f"k{n:02}", n] for n in range(40)]

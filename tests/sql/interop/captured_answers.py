@@ -14,11 +14,11 @@ from tests.harness.databases.postgres import PASSWORD, USER, Postgres, literal
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
 from tests.harness.storage import tiering
-from tests.sql.blackbox.sql_answers_test import avro_converters
-from tests.sql.blackbox.sql_comparison_test import ZONES
 from tests.sql.interop.captured_view import Server, await_true
 from tests.sql.oracle.deployment import BROKER
 from tests.sql.oracle.topics import Topics
+from tests.sql.support.converters import avro_converters
+from tests.sql.support.postgres_client import ZONES
 
 DRIVERS = Path(__file__).with_name("drivers")
 SHORT_RETENTION = {"log.retention.ms": 2000, "log.retention.check.interval.ms": 200, "log.initial.task.delay.ms": 0}

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from tests.harness import downloads
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, USER, Postgres
-from tests.sql.blackbox.sql_postgres_test import PostgresTest
-from tests.sql.blackbox.sql_server_test import eventually
+from tests.sql.support.postgres_port import PostgresTest
+from tests.sql.support.server import eventually
 
 downloads.make_importable("postgres-drivers", first=True)
 import pandas  # noqa: E402

@@ -13,7 +13,7 @@ import unittest
 
 from tests.harness import downloads
 from tests.harness.wire.keyed_records import murmur2
-from tests.sql.blackbox.sql_results import ResultsTest
+from tests.sql.support.results import ResultsTest
 
 downloads.make_importable("duckdb-tpch")
 import duckdb  # noqa: E402

@@ -7,9 +7,9 @@ import unittest
 from collections import Counter
 
 from tests.harness.services import services_program
-from tests.sql.blackbox.sql_event_time_test import EXACTLY_ONCE, WINDOW, EventTime as EventTimeTests, counts, ten_days
-from tests.sql.blackbox.sql_server_test import EARLIEST, eventually
-from tests.sql.blackbox.sql_topics import TopicsTest
+from tests.sql.support.event_time import EXACTLY_ONCE, WINDOW, EventTimeTest, counts, ten_days
+from tests.sql.support.server import EARLIEST, eventually
+from tests.sql.support.topics import TopicsTest
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 PER_STEP = 30_000
@@ -17,7 +17,7 @@ PER_STEP = 30_000
 
 @unittest.skipUnless(EARLIER, "HIGHWATER_EARLIER is not set")
 class Upgrade(TopicsTest):
-    declare, write = EventTimeTests.declare, EventTimeTests.write
+    declare, write = EventTimeTest.declare, EventTimeTest.write
 
     def start_earlier(self):
         server = self.start({"ksql.streams.consumer.session.timeout.ms": 6000})
@@ -72,8 +72,6 @@ class Upgrade(TopicsTest):
         self.assert_rows("SELECT shop, WINDOWSTART, n FROM windows;", counts(events))
         self.assertEqual(self.explain(query)["lateRecords"], 0)
 
-
-del EventTimeTests  # not to be run here
 
 if __name__ == "__main__":
     unittest.main()

@@ -6,7 +6,7 @@ import os
 import time
 import unittest
 
-from tests.broker.blackbox.storage.log_directories_test import move
+from tests.broker.support.log_directories import move
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.paths import BINARY

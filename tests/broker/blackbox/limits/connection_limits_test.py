@@ -5,8 +5,8 @@ import struct
 import time
 import unittest
 
-from tests.broker.blackbox.limits.many_connections_test import API_VERSIONS, ask, connect
-from tests.broker.blackbox.limits.resource_usage_test import rss_mib
+from tests.broker.support.raw_connections import API_VERSIONS, ask, connect
+from tests.broker.support.resource_usage import rss_mib
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.messages import load_apis

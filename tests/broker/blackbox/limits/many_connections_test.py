@@ -4,12 +4,11 @@
 loopback addresses, because one has too few ports."""
 
 import resource
-import socket
-import struct
 import time
 import unittest
 
-from tests.broker.blackbox.limits.resource_usage_test import check_idle, rss_mib
+from tests.broker.support.raw_connections import API_VERSIONS, ask, connect
+from tests.broker.support.resource_usage import check_idle, rss_mib
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.cpu_time import loop_seconds_until_readable
 
@@ -18,8 +17,6 @@ SPARE_DESCRIPTORS = 500  # of the node, for what is not a client, and of this pr
 KIB_EACH = 16
 CPU_PERCENT = 1.0
 FIRST_ANSWER_MS = 10
-API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, 0)
-BIND_ADDRESS_NO_PORT = 24
 BACKLOG = 25  # half of what may wait to be accepted: beyond that the kernel drops SYNs, and a second is lost
 
 
@@ -36,20 +33,6 @@ def possible_connections():
     if hard - SPARE_DESCRIPTORS < CONNECTIONS * 3 // 4:
         print(f"NOT RUN: {CONNECTIONS} connections, because ulimit -n is {hard}")
     return min(CONNECTIONS, hard - SPARE_DESCRIPTORS)
-
-
-def connect(port, host="127.0.0.1"):
-    client = socket.socket()
-    client.setsockopt(socket.IPPROTO_IP, BIND_ADDRESS_NO_PORT, 1)
-    client.bind((host, 0))
-    client.connect(("127.0.0.1", port))
-    return client
-
-
-def ask(client):
-    client.sendall(API_VERSIONS)
-    size = struct.unpack(">i", client.recv(4, socket.MSG_WAITALL))[0]
-    return client.recv(size, socket.MSG_WAITALL)
 
 
 class ManyConnections(NodeTest):

@@ -7,6 +7,7 @@ import signal
 import struct
 import unittest
 
+from tests.broker.support.log_directories import move
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, delete_records, produce_when_led, record_batch, string
@@ -14,13 +15,6 @@ from tests.harness.wire.kafka_wire import UNKNOWN_TOPIC, delete_records, produce
 NONE, OUT_OF_RANGE, STORAGE_ERROR, DIRECTORY_NOT_FOUND = 0, 1, 56, 57
 # What a Fetch of an old version hears instead of KAFKA_STORAGE_ERROR.
 OLD_STORAGE_ERROR = 6
-
-
-def move(client, topic, partition, directory):
-    body = struct.pack(">i", 1) + string(directory) + struct.pack(">i", 1) + string(topic) + struct.pack(">ii", 1, partition)
-    answer = client.call(34, 1, body)
-    answer.take("ii"), answer.string(), answer.take("i")
-    return answer.take("ih")[1]
 
 
 def describe_directories(client):

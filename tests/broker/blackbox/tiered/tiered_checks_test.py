@@ -9,10 +9,11 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
+from tests.broker.support.cloud_bucket import CloudBucket
 from tests.harness.cases.node_case import run
 from tests.harness.cases.tiered_case import KEEPS_LOCAL, METADATA, SETTINGS, TOPIC, GuardTest, OneNodeTest, flip
 from tests.harness.clusters import Cluster
-from tests.harness.connect.connector_mocks import Bucket, Mock, Request, s3_error
+from tests.harness.connect.connector_mocks import Mock
 from tests.harness.node import BOTH, Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.cloud_mocks import isolated
@@ -31,35 +32,6 @@ def tiered(node: Node, *words: str) -> subprocess.CompletedProcess[str]:
 def delete_before(node: Node, offset: int) -> None:
     with Connection(node.port) as client:
         assert delete_records(client, TOPIC, 0, offset) == (0, offset)
-
-
-class CloudBucket(Bucket):
-    """Lists in pages and with storage classes. While `is_locked`, it neither replaces nor removes an object."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.archived: set[str] = set()
-        self.is_locked = False
-
-    def __call__(self, request: Request) -> tuple[object, ...]:
-        key, query = request.path.removeprefix("/bucket/"), request.query
-        if "list-type" in query:
-            after = query.get("continuation-token") or query.get("start-after", "")
-            found = sorted((name, len(body)) for name, body in dict(self.files).items() if name.startswith(query.get("prefix", "")) and name > after)
-            entries = "".join(f"<Contents><Key>{name}</Key><Size>{size}</Size><StorageClass>{'GLACIER' if name in self.archived else 'STANDARD'}"
-                              "</StorageClass></Contents>" for name, size in found[:1000])
-            token = f"<NextContinuationToken>{found[999][0]}</NextContinuationToken>" if len(found) > 1000 else ""
-            return 200, f"<ListBucketResult>{entries}{token}</ListBucketResult>"
-        if "Credential=lister/" in request.headers["Authorization"]:
-            return s3_error(403, "AccessDenied")
-        if request.method == "GET" and key in self.archived:
-            return s3_error(403, "InvalidObjectState")
-        if request.method in ("PUT", "DELETE") and self.is_locked and key in self.files:
-            return s3_error(403, "RetentionPolicyNotMet")
-        return super().__call__(request)
-
-    def keys(self, part: str) -> list[str]:
-        return sorted(key for key in list(self.files) if part in key)
 
 
 class InCloud(GuardTest):

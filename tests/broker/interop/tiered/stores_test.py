@@ -13,7 +13,7 @@ import urllib.parse
 from pathlib import Path
 
 from tests.broker.interop.tiered.tiered_fixture import TOPIC, s3_store
-from tests.connect.blackbox import connectors_iceberg_test as iceberg
+from tests.connect.support.iceberg_catalog import Table, sink
 from tests.harness.connect.connector_fixture import PLAIN, Lab, worker_settings
 from tests.harness.connect.connector_mocks import Mock, losing_response, numbered
 from tests.harness.node import Node
@@ -270,15 +270,15 @@ class Sinks(unittest.TestCase):
         self.assertEqual(list(self.lab.errors(self.azure_sink(self.azurite.url) | {"topics": "t", "azblob.sas.token": "hunter2"})), ["azblob.sas.token"])
         self.lab.produce("restricted", numbered(2))
         endpoints = {"iceberg.catalog.gcs.service.host": self.gcs.url, "iceberg.catalog.adls.connection-string.highwater": self.azurite.url}
-        tables = [iceberg.sink(self.catalog(location).url) | endpoints for location in ("gs://bucket/t", "abfss://bucket@highwater.dfs.core.windows.net/t")]
+        tables = [sink(self.catalog(location).url) | endpoints for location in ("gs://bucket/t", "abfss://bucket@highwater.dfs.core.windows.net/t")]
         for number, config in enumerate([self.gcs_sink(self.gcs.url), self.azure_sink(self.azurite.url), *tables]):
             self.lab.create(f"restricted-{number}", config | {"topics": "restricted", "highwater.restricted": "true"})
             self.assertIn("cannot use the worker's credentials", self.lab.wait_for_failure(f"restricted-{number}"))
-        self.lab.create("elsewhere", iceberg.sink(self.catalog("abfss://bucket@localhost/t").url) | {"topics": "restricted"})
+        self.lab.create("elsewhere", sink(self.catalog("abfss://bucket@localhost/t").url) | {"topics": "restricted"})
         self.assertIn("not one of Azure's", self.lab.wait_for_failure("elsewhere"))
 
     def catalog(self, location, access=dict):
-        return self.enterContext(Mock(iceberg.Table(location, access), []))
+        return self.enterContext(Mock(Table(location, access), []))
 
     def test_iceberg_tables_with_vended_credentials(self):
         google = Google(self.gcs, self.platform.folder)
@@ -288,7 +288,7 @@ class Sinks(unittest.TestCase):
                                                                          "adls.sas-token.highwater": self.azurite.sas()})]
         for name, store, root, vended in cases:
             catalog = self.catalog(f"{root}/{name}", lambda vended=vended: {"config": vended})
-            self.lab.create_sink(name, iceberg.sink(catalog.url))
+            self.lab.create_sink(name, sink(catalog.url))
             # The second commit reads the first one's list of manifests.
             for rows in (3, 6):
                 self.lab.produce(name, numbered(3))

@@ -7,9 +7,9 @@ from tests.harness.connect.connect_api import wait_for_states
 from tests.harness.paths import BINARY
 from tests.harness.security.ldap_platform import Company, directory_entries, installed_packages
 from tests.harness.services import services_program
-from tests.platform.blackbox.ldap_services_test import LOGIN, QUICK
 from tests.platform.interop.earlier_release import is_first_release
 from tests.platform.support.ldap_scenarios import PEOPLE, TEAMS, Departure, eventually
+from tests.platform.support.ldap_settings import LOGIN, QUICK
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 

@@ -1,12 +1,12 @@
-"""teams_matrix_test.py with every user in the directory, and every ALLOW and DENY given to a group. Team b's groups are nested."""
+"""teams_matrix.py with every user in the directory, and every ALLOW and DENY given to a group. Team b's groups are nested."""
 
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok
 from tests.harness.security.ldap_platform import Company, directory_entries
-from tests.platform.blackbox import teams_matrix_test
+from tests.platform.support import teams_matrix
 
 
-class TeamsByGroups(teams_matrix_test.TwoTeams):
+class TeamsByGroups(teams_matrix.TwoTeams):
     MECHANISM, LOGIN_MODULE = "PLAIN", "plain.PlainLoginModule"
 
     @classmethod

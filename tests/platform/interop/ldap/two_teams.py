@@ -11,8 +11,8 @@ from tests.harness.schema_registry import ok
 from tests.harness.security.ldap_platform import Company, directory_entries, package_index
 from tests.harness.services import Platform, write_properties
 from tests.harness.wire.sasl_client import jaas
-from tests.platform.blackbox.ldap_services_test import LOGIN, QUICK
 from tests.platform.support.ldap_scenarios import eventually
+from tests.platform.support.ldap_settings import LOGIN, QUICK
 
 AUTHORS, COLLEAGUES = {"pay": "ann", "shop": "eve"}, {"pay": "bob", "shop": "fay"}
 GROUPS = {"pay": ["pay-developers"], "pay-developers": ["ann", "bob"], "shop": ["eve", "fay"], "platform": ["oli"]}

@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from tests.sql.blackbox.sql_server_test import SqlTest, eventually
+from tests.sql.support.server import SqlTest, eventually
 
 QUICK = {"metadata.max.age.ms": 200, "ksql.query.retry.backoff.initial.ms": 200}
 COUNT = "CREATE TABLE {0}_n AS SELECT k, COUNT(*) AS n FROM {0} GROUP BY k;"

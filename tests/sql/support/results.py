@@ -5,7 +5,7 @@ import json
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.kafka_wire import Connection
 from tests.harness.wire.keyed_records import Record, batch_of
-from tests.sql.blackbox.sql_server_test import SqlTest
+from tests.sql.support.server import SqlTest
 
 MINUTE = 60_000
 TABLE = "CREATE {0} {1} (k STRING PRIMARY KEY, v INT, w INT) WITH (KAFKA_TOPIC='{1}', VALUE_FORMAT='JSON', PARTITIONS={2});"
