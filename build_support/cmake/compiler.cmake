@@ -21,6 +21,13 @@ add_compile_options(
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 add_link_options(-fuse-ld=lld -Wl,--build-id=sha1)
 
+# All processes of a program count in one mapped file (%m, %c), so the counts of a process that a test kills are kept.
+if(HIGHWATER_COVERAGE)
+  set(profiles -fprofile-instr-generate=${CMAKE_BINARY_DIR}/profiles/%m%c.profraw)
+  add_compile_options(${profiles} -fcoverage-mapping "SHELL:-mllvm -runtime-counter-relocation")
+  add_link_options(${profiles})
+endif()
+
 # The same results as on x86-64: there, char is signed, and a multiplication is rounded before an addition.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-fsigned-char -ffp-contract=off)

@@ -50,11 +50,12 @@ class Result:
 class Queue:
     """Starts the longest test whose programs exist, while the running tests leave some of the cores' capacity unused.
 
-    The test need not fit into what is left, so light tests never hold back a heavy one. Beside a build, tests get half of the capacity.
+    The test need not fit into what is left, so light tests never hold back a heavy one. Beside a build, and while
+    `is_half_load` holds, tests get half of the capacity.
     """
 
-    def __init__(self, builds: Sequence[Job], tests: Sequence[Job], cores: int, half_load: bool = False) -> None:
-        self.builds, self.cores, self.half_load = builds, cores, half_load
+    def __init__(self, builds: Sequence[Job], tests: Sequence[Job], cores: int, is_half_load: Callable[[], bool] = lambda: False) -> None:
+        self.builds, self.cores, self.is_half_load = builds, cores, is_half_load
         self.built = 0
         self.building: Job | None = None  # builds[built], while it runs
         self.has_failed_build = False
@@ -68,7 +69,7 @@ class Queue:
         if not self.building and self.built < len(self.builds):
             self.building = self.builds[self.built]
             return self.building
-        capacity = self.cores * LOAD_PER_CORE / (2 if self.building or self.half_load else 1)
+        capacity = self.cores * LOAD_PER_CORE / (2 if self.building or self.is_half_load() else 1)
         job = next((job for job in self.waiting if job.builds_needed <= self.built), None)
         if not job or sum(other.load for other in self.running) >= capacity or (job.is_serial and (self.running or self.building)):
             return None

@@ -48,6 +48,13 @@ class Order(unittest.TestCase):
         self.assertEqual(len(started(Queue([], [job("busy", 10, 10) for _ in range(99)], 2))), 3)
         self.assertEqual(len(started(Queue([], [job("idle", 10, 0) for _ in range(99)], 2))), 2 * LOAD_PER_CORE / MIN_LOAD)
 
+    def test_half_load_ends_with_the_other_work(self):
+        other_work = ["lint"]
+        queue = Queue([], [job("light", 8, 2) for _ in range(99)], 2, lambda: bool(other_work))
+        self.assertEqual(len(started(queue)), 5)
+        other_work.clear()
+        self.assertEqual(len(started(queue)), 5)
+
     def test_a_test_that_needs_more_than_the_machine_has_keeps_its_turn(self):
         heavy = job("heavy", 20, 80)
         queue = Queue([], [job("first", 30), heavy, job("last")], 1)
