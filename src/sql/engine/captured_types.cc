@@ -20,6 +20,9 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case none:
     case padded:
     case uuid:
+    case calendar_interval:
+    case precise_instant:
+    case precise_local_time:
     case instant:
     case local_time:
     case duration:

@@ -133,7 +133,7 @@ class SourceBuilder {
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
-      HW_TRY(context_.environment.check_captured_keys(source_));
+      HW_TRY(context_.environment.fit_captured_keys(source_));
     return finish();
   }
 

@@ -52,8 +52,9 @@ class Environment {
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
-  // Fails if one of the latest events of a captured table has a key that its columns would round.
-  virtual SqlResult<void> check_captured_keys(const Source&) { return {}; }
+  // The columns of a captured table, with microseconds in the timestamps of its key if its latest events need them.
+  // Fails if another column would round one of their keys.
+  virtual SqlResult<Columns> fit_captured_keys(const Source& source) { return source.columns; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

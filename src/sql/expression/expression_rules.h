@@ -22,6 +22,7 @@ struct ExpressionRules {
   bool exact_decimal_means = false;  // AVG sums decimals exactly
 
   // PostgreSQL's results.
+  bool calendar_intervals = false;  // an interval keeps its months, days and time apart
   bool postgres_types = false;      // instants, intervals and reals, and its operators and casts
   bool postgres_functions = false;  // its scalar functions and aggregates
 

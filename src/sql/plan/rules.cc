@@ -75,6 +75,7 @@ constexpr Rule<ExpressionRules> expression_rules[] = {
     {&ExpressionRules::coalesces_lazily, &Dialect::standard, PlanVersion::postgres},
     {&ExpressionRules::exact_decimal_means, &Dialect::standard, PlanVersion::postgres},
 
+    {&ExpressionRules::calendar_intervals, &Dialect::postgres, PlanVersion::captured},
     {&ExpressionRules::postgres_types, &Dialect::postgres, PlanVersion::typed},
     {&ExpressionRules::postgres_functions, &Dialect::postgres, PlanVersion::typed}};
 

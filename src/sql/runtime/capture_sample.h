@@ -8,7 +8,7 @@ namespace highwater::sql {
 // The source's own columns if no event can be read. Blocks.
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);
-// See Environment::check_captured_keys(). Blocks.
+// See Environment::fit_captured_keys(). Blocks.
 SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
                                    const RegistryPtr& registry);
 // A warning if none of the topic's last records has one of the value columns; otherwise, also after an error, nothing.

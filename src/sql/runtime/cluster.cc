@@ -230,10 +230,11 @@ SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Sou
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
-SqlResult<void> ClusterEnvironment::check_captured_keys(const Source& source) {
+SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
-  if (!extent || extent->starts == extent->ends) return {};
-  return check_sampled_keys(clients_, source, *extent, registry_);
+  if (!extent || extent->starts == extent->ends) return source.columns;
+  HW_TRY(check_sampled_keys(clients_, source, *extent, registry_));
+  return source.columns;
 }
 
 KeyPlacement ClusterEnvironment::key_placement(const Source& source) {

@@ -87,6 +87,7 @@ struct Expr {
   std::shared_ptr<const Query> query;
   std::int64_t calendar_days = 0;  // of an interval_literal: how much of it was written as days
   std::shared_ptr<OuterValue> outer = {};
+  std::string interval_text = {};  // of an interval_literal: as written, unless the planner has made it
 };
 
 ExprPtr make_expr(Expr node);

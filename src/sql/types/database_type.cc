@@ -11,10 +11,11 @@
 namespace highwater::sql {
 namespace {
 
-constexpr auto database_type_names =
-    std::to_array<std::string_view>({"", "unknown", "char", "uuid", "citext", "enum", "money", "interval", "opaque",
-                                     "mysql", "timestamp with time zone", "timestamp without time zone",
-                                     "interval in milliseconds", "single precision", "numeric without scale"});
+constexpr auto database_type_names = std::to_array<std::string_view>(
+    {"", "unknown", "char", "uuid", "citext", "enum", "money", "interval", "opaque", "mysql",
+     "interval with days and months", "timestamptz in microseconds", "timestamp in microseconds",
+     "timestamp with time zone", "timestamp without time zone", "interval in milliseconds", "single precision",
+     "numeric without scale"});
 constexpr std::uint32_t max_padded_length = 10 << 20;  // PostgreSQL's
 
 // PostgreSQL also reads upper case, braces and other places of the hyphens.

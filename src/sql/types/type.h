@@ -58,6 +58,10 @@ struct DatabaseType {
     opaque,  // the database compares what the text means
     mysql_text,
     // Under PostgreSQL's rules, computed values have these too.
+    calendar_interval,   // interval, as a DECIMAL with its days and months. See interval_value.h
+    precise_instant,     // timestamptz, as a STRING with microseconds. See precise_time.h
+    precise_local_time,  // the same for timestamp
+
     instant,        // timestamptz
     local_time,     // timestamp, in the session's zone. A TIMESTAMP that is neither is in UTC
     duration,       // interval, as a BIGINT of milliseconds
@@ -72,7 +76,7 @@ struct DatabaseType {
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
   std::uint32_t oid = 0;     // of a system type or a vector
 
-  bool is_computable() const { return kind >= Kind::instant; }
+  bool is_computable() const { return kind >= Kind::calendar_interval; }
   bool operator==(const DatabaseType&) const = default;
 };
 
