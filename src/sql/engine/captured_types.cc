@@ -28,6 +28,11 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case duration:
     case real:
     case varying_scale:
+    case json:
+    case jsonb:
+    case typed_uuid:
+    case smallint:
+    case ordered_enum:
     case system:
     case vector:
       break;

@@ -26,6 +26,10 @@ struct ExpressionRules {
   bool postgres_types = false;      // instants, intervals and reals, and its operators and casts
   bool postgres_functions = false;  // its scalar functions and aggregates
 
+  // The types of captured columns. See is_captured_type().
+  bool captured_types = false;  // json, jsonb, uuid and smallint
+  bool orders_enums = false;
+
   TimeZone zone;  // in which instants have dates and hours
 
   // The same with the first group of flags.

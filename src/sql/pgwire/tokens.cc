@@ -77,8 +77,10 @@ PgToken::Kind PgLexer::read(std::string& value) {
     while (continues_word(at(0)) || at(0) == '$') ++next_;
     return word;
   }
-  for (const std::string_view longer : {"::", "<>", "!=", "<=", ">=", "||", "!~*", "!~", "~*", ":="})
+  for (const std::string_view longer : {"::", "<>", "!=", "<=", ">=", "||", "!~*", "!~", "~*", ":=", "@>"})
     if (first == longer[0] && accept(longer)) return symbol;
+  // In STRUCT<@timestamp STRING>, the @ starts a name.
+  if (!continues_word(at(2)) && accept("<@")) return symbol;
   ++next_;
   return symbol;
 }

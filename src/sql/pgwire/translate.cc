@@ -157,6 +157,7 @@ class Translator {
     }
     const PgToken& token = in_.take();
     if (token.is("[")) brackets_.push_back(false);
+    if (token.is("@>")) return " @>";  // the engine's names may end with @
     if (token.text.starts_with('"') && !keeps_case_) return swap_case(token.text);
     return std::string(token.text);
   }

@@ -77,7 +77,10 @@ constexpr Rule<ExpressionRules> expression_rules[] = {
 
     {&ExpressionRules::calendar_intervals, &Dialect::postgres, PlanVersion::captured},
     {&ExpressionRules::postgres_types, &Dialect::postgres, PlanVersion::typed},
-    {&ExpressionRules::postgres_functions, &Dialect::postgres, PlanVersion::typed}};
+    {&ExpressionRules::postgres_functions, &Dialect::postgres, PlanVersion::typed},
+
+    {&ExpressionRules::captured_types, &Dialect::postgres, PlanVersion::captured},
+    {&ExpressionRules::orders_enums, &Dialect::any, PlanVersion::captured}};
 
 Rules rules_of(const Dialect& dialect, PlanVersion version, std::string_view cause) {
   Rules rules{.version = version, .cause = cause};

@@ -139,13 +139,15 @@ Token Lexer::next() {
   skip_blanks_and_comments();
   if (rest_.empty()) return take(TokenKind::end, 0);
   const char first = at(0);
+  // A name may start with @.
+  if (rest_.starts_with("@>") || (rest_.starts_with("<@") && end_of_word(2) == 2)) return take(TokenKind::symbol, 2);
   if (is_letter(first)) return take(TokenKind::word, end_of_word(0));
   if (is_digit(first) || (first == '.' && is_digit(at(1)))) return number();
   if (first == '\'' || first == '"' || first == '`') return quoted();
   if (rest_.starts_with("/*")) return take(TokenKind::unterminated, rest_.size());
   if (rest_.starts_with("${") && at(end_of_word(2)) == '}') return take(TokenKind::variable, end_of_word(2) + 1);
-  for (const std::string_view symbol :
-       {"<>", "!=", "<=", ">=", "||", "->>", "->", "=>", ":=", "::", "!~*", "!~", "~*"}) {
+  for (const std::string_view symbol : {"<>", "!=", "<=", ">=", "||", "->>", "->", "=>", ":=", "::", "!~*", "!~", "~*",
+                                        "#>>", "#>", "#-", "?|", "?&"}) {
     if (rest_.starts_with(symbol)) return take(TokenKind::symbol, symbol.size());
   }
   std::size_t size = 1;

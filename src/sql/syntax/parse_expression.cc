@@ -199,12 +199,31 @@ class ExpressionParser {
     return operator_call("SIMILAR", "REGEXP_LIKE", {text, regex}, at);
   }
 
+  // The operators that have the precedence of `||` in PostgreSQL.
   ExprPtr concatenation() {
-    const std::vector<ExprPtr> parts = separated(&ExpressionParser::bitwise_and, "||");
-    if (parts.size() == 1) return parts[0];
+    constexpr std::pair<const char*, const char*> json_operators[] = {
+        {"@>", "JSONB_CONTAINS"},   {"<@", "JSONB_CONTAINED"},  {"?", "JSONB_EXISTS"},
+        {"?|", "JSONB_EXISTS_ANY"}, {"?&", "JSONB_EXISTS_ALL"}, {"#-", "JSONB_DELETE_PATH"}};
+    ExprPtr left = concatenated(bitwise_and());
+    while (true) {
+      const auto* found = std::ranges::find_if(json_operators, [&](const auto& it) { return in_.peek().is(it.first); });
+      if (found == std::end(json_operators)) return left;
+      const Position at = in_.take().position;
+      left = concatenated(operator_call(found->first, found->second, {left, bitwise_and()}, at));
+    }
+  }
+
+  ExprPtr concatenated(const ExprPtr& first) {
     // The name tells the binder that a NULL makes the result NULL under the standard rules.
-    return finish(
-        {.kind = ExprKind::call, .text = "CONCAT", .args = parts, .names = {"||"}, .position = parts[0]->position});
+    Expr call{.kind = ExprKind::call, .text = "CONCAT", .args = {first}, .names = {"||"}, .position = first->position};
+    while (in_.accept("||")) {
+      const bool is_parenthesized = in_.peek().is("(");
+      const Expr& part = *call.args.emplace_back(bitwise_and());
+      // PostgreSQL would apply the arrow to the whole concatenation.
+      if (!is_parenthesized && part.kind == ExprKind::call && part.text.starts_with("JSON_GET"))
+        call.names = {"||", "->"};
+    }
+    return call.args.size() == 1 ? first : finish(std::move(call));
   }
 
   ExprPtr bitwise_and() {
@@ -245,8 +264,15 @@ class ExpressionParser {
   }
 
   bool at_json_member() const {
-    const TokenKind next = in_.peek(1).kind;
-    return in_.peek().is("->>") || (in_.peek().is("->") && (next == TokenKind::string || next == TokenKind::integer));
+    const Token& next = in_.peek(1);
+    const bool is_value = next.kind == TokenKind::string || next.kind == TokenKind::integer || next.is("(") ||
+                          next.is("-") || next.is("CAST") || next.is("NULL");
+    return in_.peek().is("->>") || (in_.peek().is("->") && is_value);
+  }
+
+  ExprPtr json_key() {
+    const Position at = in_.position();
+    return in_.peek().is("-") && is_number(in_.peek(1)) && in_.accept("-") ? number("-", at) : primary();
   }
 
   ExprPtr postfix() {
@@ -257,7 +283,11 @@ class ExpressionParser {
       const Position at = in_.position();
       if (at_json_member()) {
         const std::string_view function = in_.take().is("->") ? "JSON_GET" : "JSON_GET_TEXT";
-        base = node(ExprKind::call, at, function, {base, primary()});
+        base = node(ExprKind::call, at, function, {base, json_key()});
+      } else if (in_.peek().is("#>") || in_.peek().is("#>>")) {
+        const bool as_text = in_.take().is("#>>");
+        base = operator_call(as_text ? "#>>" : "#>", as_text ? "JSON_GET_PATH_TEXT" : "JSON_GET_PATH",
+                             {base, casts(primary())}, at);
       } else if (is_parenthesized && in_.accept(".")) {
         base = node(ExprKind::field, at, in_.identifier(), {base});
       } else if (in_.accept("[")) {
@@ -440,8 +470,8 @@ class ExpressionParser {
   void end_arguments(std::string_view name, bool is_distinct, std::vector<ExprPtr>& args) {
     if (in_.peek().is("ORDER") && !args.empty()) {
       const ExprPtr order = args.emplace_back(aggregate_order());
-      if (name != "STRING_AGG" && name != "ARRAY_AGG")
-        in_.fail("Only STRING_AGG and ARRAY_AGG take ORDER BY.", order->position);
+      if (name != "STRING_AGG" && name != "ARRAY_AGG" && !(name.starts_with("JSON") && name.ends_with("_AGG")))
+        in_.fail("Only STRING_AGG, ARRAY_AGG and the JSON aggregates take ORDER BY.", order->position);
       if (is_distinct && (order->args.size() > 1 || !same_expr(*order->args[0], *args[0])))
         in_.fail("With DISTINCT, ORDER BY can have only the aggregated value.", order->position);
     }

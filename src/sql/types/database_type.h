@@ -1,6 +1,7 @@
 // The names of database types, and the forms in which their values are compared.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,7 +11,7 @@ namespace highwater::sql {
 
 // The names are those of cdc::column_types_header, and are stored in commands. Any other name is opaque.
 DatabaseType parse_database_type(std::string_view name);
-std::string database_type_name(DatabaseType type);
+std::string database_type_name(const DatabaseType& type);
 
 inline bool has_kinds(const Type& type, TypeKind kind, DatabaseType::Kind in_database) {
   return type.is(kind) && type.database_type().kind == in_database;
@@ -29,6 +30,25 @@ inline bool has_varying_scale(const Type& type) {
   return has_kinds(type, TypeKind::decimal, DatabaseType::Kind::varying_scale);
 }
 
+inline bool is_jsonb(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::jsonb); }
+// json or jsonb.
+inline bool is_json_text(const Type& type) {
+  return is_jsonb(type) || has_kinds(type, TypeKind::string, DatabaseType::Kind::json);
+}
+inline bool is_uuid(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::typed_uuid); }
+inline bool is_smallint(const Type& type) { return has_kinds(type, TypeKind::integer, DatabaseType::Kind::smallint); }
+inline bool is_enum(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::ordered_enum); }
+// One of these five, or an array of them.
+bool is_captured_type(const Type& type);
+// What stands for such a type before plan version 6, and outside PostgreSQL's rules. Any other stays as it is.
+Type without_captured_type(const Type& type);
+// For two types that are equal but for their database types.
+Type common_captured_type(const Type& left, const Type& right);
+
+Type json_text_type();
+Type jsonb_type();
+Type uuid_type();
+Type smallint_type();
 Type instant_type();
 Type local_time_type();
 Type duration_type();
@@ -40,8 +60,10 @@ Type varying_decimal(int whole_digits = 38, int scale = 38);
 serde::Decimal significant_digits(const Value& value, const Type& type);
 
 // The form that rows have of a string, or of the strings in an array.
-Value canonical_value(const Value& value, DatabaseType type);
+Value canonical_value(const Value& value, const DatabaseType& type);
+// The standard form of any spelling that PostgreSQL accepts.
+std::optional<std::string> parse_uuid(std::string_view text);
 // The string as the database stores it.
-Value padded_value(const Value& value, DatabaseType type);
+Value padded_value(const Value& value, const DatabaseType& type);
 
 }  // namespace highwater::sql

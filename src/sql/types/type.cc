@@ -7,6 +7,7 @@
 #include <map>
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -80,7 +81,7 @@ Type Type::array(const Type& element) { return {TypeKind::array, {{"", element}}
 Type Type::map(const Type& key, const Type& value) { return {TypeKind::map, {{"", key}, {"", value}}}; }
 Type Type::structure(std::vector<Field> fields) { return {TypeKind::structure, std::move(fields)}; }
 
-Type Type::with_database_type(DatabaseType type) const {
+Type Type::with_database_type(const DatabaseType& type) const {
   const bool is_of_elements = is(TypeKind::array) && type.is_computable() && type.kind != DatabaseType::Kind::vector;
   Type copy = is_of_elements ? array(element().with_database_type(type)) : *this;
   copy.database_type_ = type;
@@ -175,6 +176,7 @@ SqlResult<Type> resolve_type(const TypeName& name, const CustomTypes& custom) {
 std::optional<Type> common_type(const Type& left, const Type& right) {
   if (left.is(TypeKind::null)) return right;
   if (right.is(TypeKind::null)) return left;
+  if (left == right && (is_captured_type(left) || is_captured_type(right))) return common_captured_type(left, right);
   if (left == right) return left.database_type() == right.database_type() ? left : left.with_database_type({});
   if (left.is_numeric() && right.is_numeric()) {
     const TypeKind wider = std::max(left.kind(), right.kind());

@@ -67,6 +67,12 @@ struct DatabaseType {
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
     varying_scale,  // numeric: the zeros at the end only fill the DECIMAL
+    // Since plan version 6. See is_captured_type().
+    json,          // a STRING with a JSON text
+    jsonb,         // the same, as PostgreSQL prints a jsonb
+    typed_uuid,    // a STRING in the standard form
+    smallint,      // an INTEGER
+    ordered_enum,  // a STRING that is ordered by `labels`
     // Only in queries of PostgreSQL's catalog, so these are never stored. See system_type.h.
     system,
     vector,
@@ -75,6 +81,7 @@ struct DatabaseType {
   Kind kind = Kind::none;
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
   std::uint32_t oid = 0;     // of a system type or a vector
+  std::string labels = {};   // of an ordered enum, separated by commas
 
   bool is_computable() const { return kind >= Kind::calendar_interval; }
   bool operator==(const DatabaseType&) const = default;
@@ -111,9 +118,9 @@ class Type {
   std::optional<std::size_t> field_index(std::string_view name) const;
 
   // Of a captured column, and of the columns that select it unchanged. Neither text() nor == depends on it.
-  DatabaseType database_type() const { return database_type_; }
+  const DatabaseType& database_type() const { return database_type_; }
   // The elements of an ARRAY get a computable one too, unless it is that of a vector.
-  Type with_database_type(DatabaseType type) const;
+  Type with_database_type(const DatabaseType& type) const;
 
   // As ksqlDB prints it: "STRUCT<`A` DECIMAL(4, 2)>".
   std::string text() const;
