@@ -139,7 +139,7 @@ class TableCopy {
     if (change.operation == cdc::Operation::truncate) return truncate(change, event.timestamp);
     if (truncate_ && truncate_->covers(change)) return;
     std::string name = "r";
-    append_row(name, event.key);
+    append_row(name, RowChange::of(event).key);
     if (change.operation == cdc::Operation::remove) return remove(name, change, event.timestamp);
     if (!change.key_change.is_null()) take_moved_row(name, change);
     if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)

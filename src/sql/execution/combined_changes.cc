@@ -10,7 +10,6 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
 using streams::TaskContext;
 
 constexpr std::size_t max_combined_bytes = 2 << 20;  // of one operator in one task
@@ -24,10 +23,10 @@ class ChangeCombiner {
     context_.on_flush([this] { flush(); });
   }
 
-  void process(const Event& event) {
-    if (!is_enabled_) return context_.forward(event);
-    const Slice before = append(event.key, event.old_value);
-    const auto found = event.old_value != nullptr ? by_new_row_.find(hash_of(before)) : by_new_row_.end();
+  void process(const RowChange& change) {
+    if (!is_enabled_) return forward(context_, change);
+    const Slice before = append(change.key, change.old_row);
+    const auto found = change.old_row != nullptr ? by_new_row_.find(hash_of(before)) : by_new_row_.end();
     std::size_t index = changes_.size();
     if (found != by_new_row_.end() && text_of(changes_[found->second].after) == text_of(before)) {
       index = found->second;
@@ -36,10 +35,10 @@ class ChangeCombiner {
     } else {
       changes_.push_back({.before = before});
     }
-    Change& change = changes_[index];
-    change.after = append(event.key, event.value);
-    change.timestamp = std::max(change.timestamp, event.timestamp);
-    if (event.value != nullptr) by_new_row_[hash_of(change.after)] = index;
+    Change& held = changes_[index];
+    held.after = append(change.key, change.new_row);
+    held.timestamp = std::max(held.timestamp, change.timestamp);
+    if (change.new_row != nullptr) by_new_row_[hash_of(held.after)] = index;
     if (bytes_.size() + (changes_.size() * combined_entry_overhead) > max_combined_bytes) flush();
   }
 
@@ -58,7 +57,7 @@ class ChangeCombiner {
   std::string_view text_of(Slice slice) const { return std::string_view(bytes_).substr(slice.start, slice.size); }
   std::size_t hash_of(Slice slice) const { return std::hash<std::string_view>()(text_of(slice)); }
 
-  Slice append(const void* key, const void* row) {
+  Slice append(const Row* key, const Row* row) {
     const std::size_t start = bytes_.size();
     if (row == nullptr) return {start, 0};
     append_row(bytes_, key);
@@ -66,20 +65,20 @@ class ChangeCombiner {
     return {start, bytes_.size() - start};
   }
 
-  const Row* decode(Slice slice, Row& row, Event& event) {
+  const Row* decode(Slice slice, Row& row, RowChange& change) {
     if (slice.size == 0) return nullptr;
     std::string_view in = text_of(slice);
-    event.key = take_row(in, input_.key_width, key_, context_);
+    change.key = take_row(in, input_.key_width, key_, context_);
     return take_row(in, input_.width, row, context_);
   }
 
   void flush() {
-    for (const Change& change : changes_) {
-      if (text_of(change.before) == text_of(change.after)) continue;
-      Event event{.timestamp = change.timestamp};
-      event.old_value = decode(change.before, old_, event);
-      event.value = decode(change.after, new_, event);
-      context_.forward(event);
+    for (const Change& held : changes_) {
+      if (text_of(held.before) == text_of(held.after)) continue;
+      RowChange change{.timestamp = held.timestamp};
+      change.old_row = decode(held.before, old_, change);
+      change.new_row = decode(held.after, new_, change);
+      forward(context_, change);
     }
     // An idle query keeps no buffers.
     changes_ = std::vector<Change>();
@@ -108,13 +107,13 @@ class ResultBuffer {
     if (!stored_names_.emplace(*store_, 'o').empty()) defer();
   }
 
-  void process(const Event& event) {
-    if (!task_.options().is_exactly_once && !must_store()) return context_.forward(event);
+  void process(const RowChange& change) {
+    if (!task_.options().is_exactly_once && !must_store()) return forward(context_, change);
     name_ = {StoredQueue::tag, 'v'};
-    streams::append_int64(name_, event.window.start);
-    streams::append_int64(name_, event.window.end);
-    append_row(name_, event.key);
-    if (!combines_per_commit(task_)) keep_version(event.timestamp);
+    streams::append_int64(name_, change.window.start);
+    streams::append_int64(name_, change.window.end);
+    append_row(name_, change.key);
+    if (!combines_per_commit(task_)) keep_version(change.timestamp);
     const auto [entry, is_new] = rows_.try_emplace(name_);
     std::string& value = entry->second;
     if (is_new) {
@@ -123,8 +122,8 @@ class ResultBuffer {
     }
     bytes_ -= value.size();
     value.clear();
-    append_number(value, event.timestamp);
-    append_row(value, event.value);
+    append_number(value, change.timestamp);
+    append_row(value, change.new_row);
     bytes_ += value.size();
     if (bytes_ > max_combined_bytes) context_.request_commit();
   }
@@ -145,12 +144,12 @@ class ResultBuffer {
   void emit(std::string_view name, std::string_view value) {
     constexpr std::size_t start_at = 2, end_at = 10, key_at = 18;
     if (name.size() < key_at) return context_.fail("A stored result is corrupt");
-    Event event{.window = {streams::int64_at(name, start_at), streams::int64_at(name, end_at)},
-                .timestamp = take_number(value)};
+    RowChange change{.timestamp = take_number(value),
+                     .window = {streams::int64_at(name, start_at), streams::int64_at(name, end_at)}};
     name.remove_prefix(key_at);
-    event.key = take_row(name, input_.key_width, key_, context_);
-    event.value = take_row(value, input_.width, row_, context_);
-    context_.forward(event);
+    change.key = take_row(name, input_.key_width, key_, context_);
+    change.new_row = take_row(value, input_.width, row_, context_);
+    forward(context_, change);
   }
 
   void flush() {

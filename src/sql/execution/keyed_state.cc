@@ -181,9 +181,9 @@ std::string_view take_text(std::string_view& in) {
   return text;
 }
 
-void append_row(std::string& out, const void* row) {
+void append_row(std::string& out, const Row* row) {
   const std::size_t start = out.size();
-  if (row != nullptr) encode_internal(row_at(row), out);
+  if (row != nullptr) encode_internal(*row, out);
   std::string size;
   append_number(size, static_cast<std::int64_t>(out.size() - start));
   out.insert(start, size);

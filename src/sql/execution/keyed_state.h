@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "sql/formats/row.h"
+#include "sql/execution/row_change.h"
 #include "sql/plan/relational_steps.h"
 
 namespace highwater::sql {
@@ -59,7 +59,7 @@ std::int64_t take_number(std::string_view& in);
 void append_text(std::string& out, std::string_view text);
 std::string_view take_text(std::string_view& in);
 // The row may be null. take_row() fails the query if the bytes are no such row.
-void append_row(std::string& out, const void* row);
+void append_row(std::string& out, const Row* row);
 const Row* take_row(std::string_view& in, std::size_t width, Row& row, streams::ProcessorContext& context);
 
 // 128 bits that stand for a row's bytes.
@@ -75,11 +75,18 @@ Step with_delay(Step step, const streams::Graph& graph, streams::NodeId input) {
 }
 
 // Each task gets an Operator, constructed from its context and copies of the arguments. An empty name gives no store.
+// Its process() takes a RowChange, or the Event if the objects of the input are no rows.
 template <class Operator, class... Arguments>
 streams::NodeId add_operator(streams::Graph& graph, streams::NodeId input, const std::string& store,
                              Arguments... arguments) {
   const auto create = [... held = std::move(arguments)](streams::ProcessorContext& context) {
-    return [own = std::make_shared<Operator>(context, held...)](const streams::Event& event) { own->process(event); };
+    return [own = std::make_shared<Operator>(context, held...)](const streams::Event& event) {
+      if constexpr (requires(Operator& it) { it.process(RowChange()); }) {
+        own->process(RowChange::of(event));
+      } else {
+        own->process(event);
+      }
+    };
   };
   if (store.empty()) return graph.process(input, create);
   return graph.process(input, create, {KeyedState::spec(store)});

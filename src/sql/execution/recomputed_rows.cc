@@ -12,18 +12,18 @@ class UpdateTimeOperator {
   UpdateTimeOperator(streams::ProcessorContext& context, const std::string& store)
       : context_(context), state_(context, store, std::nullopt) {}
 
-  void process(streams::Event event) {
-    if (event.key == nullptr) return context_.drop(streams::DropCause::null_key);
-    state_.open(row_at(event.key));
+  void process(RowChange change) {
+    if (change.key == nullptr) return context_.drop(streams::DropCause::null_key);
+    state_.open(*change.key);
     name_.clear();
-    append_number(name_, event.window.start);
-    append_number(name_, event.window.end);
+    append_number(name_, change.window.start);
+    append_number(name_, change.window.end);
     std::string_view stored = state_.get(name_);
-    take_later_time(event, take_number(stored), context_, std::nullopt);
+    take_later_time(change, take_number(stored), context_, std::nullopt);
     value_.clear();
-    append_number(value_, event.timestamp);
+    append_number(value_, change.timestamp);
     state_.put(name_, value_);
-    context_.forward(event);
+    forward(context_, change);
   }
 
  private:

@@ -1,7 +1,4 @@
-// The operators for the steps of plan/relational_steps.h.
-//
-// If a step's rows change, each event replaces `old_value` by `value`, and either may be null. The two need not have
-// anything in common. Otherwise `old_value` means nothing, and an event without a value is ignored.
+// The operators for the steps of plan/relational_steps.h. Each takes and emits a RowChange.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +9,7 @@
 #include <utility>
 
 #include "sql/execution/processing_log.h"
-#include "sql/formats/row.h"
+#include "sql/execution/row_change.h"
 #include "sql/plan/plan.h"
 
 namespace highwater::sql {
@@ -34,6 +31,8 @@ struct OperatorContext {
 
 // Applies the function to the old and the new row; null removes one. A change that changes nothing is dropped.
 streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, const streams::Mapper& function);
+// After CREATE OR REPLACE, any row may have passed the replaced condition, so each that fails is deleted.
+streams::NodeId add_revised_filter(streams::Graph& graph, streams::NodeId input, const RowCondition& condition);
 
 streams::NodeId add_rowtime(const StepInput& input, const OperatorContext& context);
 streams::NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context);
@@ -55,7 +54,7 @@ streams::NodeId add_union(std::span<const StepInput> inputs, streams::Graph& gra
 streams::NodeId add_identity(const IdentityStep& step, const StepInput& input, const OperatorContext& context);
 
 // Computes the values of ORDER BY.
-streams::Mapper sort_projector(std::span<const SortColumn> order, const ProcessingLog& log);
+RowProjector sort_projector(std::span<const SortColumn> order, const ProcessingLog& log);
 streams::Windows aggregate_windows(const WindowClause& window, Emit emit);
 // A RIGHT join runs as a LEFT join with its inputs exchanged.
 streams::JoinWindows join_windows(JoinKind kind, JoinWindow within);
@@ -64,18 +63,12 @@ streams::JoinKind library_join_kind(JoinKind kind);
 streams::NodeId await_table(streams::Graph& graph, streams::NodeId stream, streams::NodeId table,
                             streams::StoreSpec store);
 
-inline streams::Event with_change(streams::Event event, const void* old_row, const void* new_row) {
-  event.old_value = old_row;
-  event.value = new_row;
-  return event;
-}
-
 // A row's versions cannot go back in time, so a record that comes after a later one of its key takes that one's time.
 // That is normal among the results of one window, so it is counted only for keys without an expiry.
-inline void take_later_time(streams::Event& event, std::int64_t stored, streams::ProcessorContext& context,
+inline void take_later_time(RowChange& change, std::int64_t stored, streams::ProcessorContext& context,
                             const std::optional<Expiry>& expiry) {
-  if (event.timestamp >= stored) return;
-  event.timestamp = stored;
+  if (change.timestamp >= stored) return;
+  change.timestamp = stored;
   if (!expiry) context.count_out_of_order();
 }
 

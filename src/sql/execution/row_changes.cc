@@ -11,16 +11,15 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
 using streams::NodeId;
 using streams::Output;
 
-const void* map_row(const streams::Mapper& function, const Event& event, const void* row) {
-  return row != nullptr ? function(with_change(event, nullptr, row)) : nullptr;
+const Row* map_row(const streams::Mapper& function, const RowChange& change, const Row* row) {
+  return row != nullptr ? static_cast<const Row*>(function(change.adding(row).event())) : nullptr;
 }
 
-bool same_rows(const void* first, const void* second) {
-  return first == nullptr || second == nullptr ? first == second : row_at(first) == row_at(second);
+bool same_rows(const Row* first, const Row* second) {
+  return first == nullptr || second == nullptr ? first == second : *first == *second;
 }
 
 bool has_negative_zero(const Value& value) {
@@ -28,82 +27,83 @@ bool has_negative_zero(const Value& value) {
   return std::ranges::any_of(value.items(), has_negative_zero);
 }
 
-// Gives one row of an event its key and its columns.
+// Gives one row of a change its key and its columns.
 class RowRouter {
  public:
   RowRouter(const ExchangeStep& step, const ProcessingLog& log)
-      : key_(row_projector(step.key, log)), columns_(row_projector(step.columns, log)), nulls_(step.nulls) {}
+      : key_(step.key, log), columns_(step.columns, log), nulls_(step.nulls) {}
 
-  // The result has no value if the row is missing or skipped.
-  Event route(Event event, const void* row) {
-    event = with_change(event, nullptr, row);
-    event.window = {};
-    if (row == nullptr) return event;
-    event.key = key_(event);
-    if (std::ranges::any_of(row_at(event.key), has_negative_zero)) {
-      unsigned_key_ = row_at(event.key);
+  // The result has no new row if the row is missing or skipped.
+  RowChange route(RowChange change, const Row* row) {
+    change = change.adding(row);
+    change.window = {};
+    if (row == nullptr) return change;
+    change.key = &key_(*row);
+    if (std::ranges::any_of(*change.key, has_negative_zero)) {
+      unsigned_key_ = *change.key;
       unsign_zeros(unsigned_key_);
-      event.key = &unsigned_key_;
+      change.key = &unsigned_key_;
     }
-    if (nulls_ != ExchangeStep::Nulls::keep && std::ranges::any_of(row_at(event.key), &Value::is_null)) {
-      if (nulls_ != ExchangeStep::Nulls::clear_key) return with_change(event, nullptr, nullptr);
-      event.key = nullptr;
+    if (nulls_ != ExchangeStep::Nulls::keep && std::ranges::any_of(*change.key, &Value::is_null)) {
+      if (nulls_ != ExchangeStep::Nulls::clear_key) return change.adding(nullptr);
+      change.key = nullptr;
     }
-    event.value = columns_(event);
-    return event;
+    change.new_row = &columns_(*row);
+    return change;
   }
 
  private:
-  streams::Mapper key_;
-  streams::Mapper columns_;
+  RowProjector key_;
+  RowProjector columns_;
   ExchangeStep::Nulls nulls_;
   Row unsigned_key_;
 };
 
-streams::Transform row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log) {
+auto row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log) {
   return [of_old = RowRouter(step, log), of_new = RowRouter(step, log), changes, log,
-          logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const Event& event, Output& out) mutable {
-    Event added = of_new.route(event, event.value);
+          logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const RowChange& change, Output& out) mutable {
+    RowChange added = of_new.route(change, change.new_row);
     // Before a join, such a row only has no partner, which is no loss.
-    if (event.value != nullptr && added.value == nullptr && logs) {
+    if (change.new_row != nullptr && added.new_row == nullptr && logs) {
       log({.text = "A GROUP BY expression is NULL, so the row is not aggregated."});
       out.drop(streams::DropCause::null_key);
-    } else if (event.value == nullptr && !changes) {
+    } else if (change.new_row == nullptr && !changes) {
       out.drop(streams::DropCause::null_value);
     }
-    if (changes && event.old_value != nullptr) {
-      const Event removed = of_old.route(event, event.old_value);
-      if (added.value != nullptr && removed.value != nullptr && same_rows(added.key, removed.key)) {
-        added.old_value = removed.value;
-      } else if (removed.value != nullptr) {
-        out.forward(with_change(removed, removed.value, nullptr));
+    if (changes && change.old_row != nullptr) {
+      const RowChange removed = of_old.route(change, change.old_row);
+      if (added.new_row != nullptr && removed.new_row != nullptr && same_rows(added.key, removed.key)) {
+        added.old_row = removed.new_row;
+      } else if (removed.new_row != nullptr) {
+        forward(out, removed.removing(removed.new_row));
       }
     }
-    if (added.value != nullptr) out.forward(added);
+    if (added.new_row != nullptr) forward(out, added);
   };
 }
 
 // In a topic or a store, a change is a row of two structs.
 NodeId pack_changes(streams::Graph& graph, NodeId input) {
-  return graph.transform(input, [change = Row(2)](const Event& event, Output& out) mutable {
-    const auto pack = [](const void* row) { return row != nullptr ? Value::structure(row_at(row)) : Value(); };
-    change[0] = pack(event.old_value);
-    change[1] = pack(event.value);
-    out.forward(with_change(event, nullptr, &change));
+  return transform_rows(graph, input, [packed = Row(2)](const RowChange& change, Output& out) mutable {
+    const auto pack = [](const Row* row) { return row != nullptr ? Value::structure(*row) : Value(); };
+    packed[0] = pack(change.old_row);
+    packed[1] = pack(change.new_row);
+    forward(out, change.adding(&packed));
   });
 }
 
 NodeId unpack_changes(streams::Graph& graph, NodeId input, std::size_t width) {
-  return graph.transform(input, [old_row = Row(), new_row = Row(), width](const Event& event, Output& out) mutable {
-    if (event.key == nullptr || event.value == nullptr) return out.drop(streams::DropCause::null_value);
-    const auto unpack = [width](const Value& packed, Row& row) -> const void* {
+  const auto unpack_both = [old_row = Row(), new_row = Row(), width](const RowChange& change, Output& out) mutable {
+    if (change.key == nullptr || change.new_row == nullptr) return out.drop(streams::DropCause::null_value);
+    const auto unpack = [width](const Value& packed, Row& row) -> const Row* {
       row.assign(packed.items().begin(), packed.items().end());
       row.resize(width);
       return packed.is_null() ? nullptr : &row;
     };
-    const Row& change = row_at(event.value);
-    out.forward(with_change(event, unpack(change[0], old_row), unpack(change[1], new_row)));
-  });
+    const Row& both = *change.new_row;
+    forward(out, change.replacing(unpack(both[0], old_row), unpack(both[1], new_row)));
+  };
+  return transform_rows(graph, input, unpack_both);
 }
 
 NodeId repartition_changes(streams::Graph& graph, NodeId input, const ExchangeStep& step) {
@@ -118,34 +118,34 @@ class LatestOperator {
   LatestOperator(streams::ProcessorContext& context, const LatestStep& step, std::size_t width)
       : context_(context), state_(context, step.store, step.expiry), width_(width) {}
 
-  void process(Event event) {
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
+  void process(RowChange change) {
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
     stored_ = state_.get({});
     std::string_view in = stored_;
-    event.timestamp = std::max(event.timestamp, take_number(in));
+    change.timestamp = std::max(change.timestamp, take_number(in));
     rows_.clear();
     while (!in.empty()) rows_.push_back(take_text(in));
     const std::string_view before = newest();
-    if (event.old_value != nullptr) {
-      const auto found = std::ranges::find(rows_, encoded(event.old_value));
+    if (change.old_row != nullptr) {
+      const auto found = std::ranges::find(rows_, encoded(change.old_row));
       if (found != rows_.end()) rows_.erase(found);
     }
-    if (event.value != nullptr) rows_.push_back(encoded(event.value));
+    if (change.new_row != nullptr) rows_.push_back(encoded(change.new_row));
     updated_.clear();
-    if (!rows_.empty()) append_number(updated_, event.timestamp);
+    if (!rows_.empty()) append_number(updated_, change.timestamp);
     for (const std::string_view row : rows_) append_text(updated_, row);
     state_.put({}, updated_);
-    if (before != newest()) context_.forward(with_change(event, decoded(before, old_), decoded(newest(), new_)));
+    if (before != newest()) forward(context_, change.replacing(decoded(before, old_), decoded(newest(), new_)));
   }
 
  private:
   std::string_view newest() const { return rows_.empty() ? std::string_view() : rows_.back(); }
-  std::string_view encoded(const void* row) {
+  std::string_view encoded(const Row* row) {
     bytes_.clear();
-    encode_internal(row_at(row), bytes_);
+    encode_internal(*row, bytes_);
     return bytes_;
   }
-  const void* decoded(std::string_view bytes, Row& row) {
+  const Row* decoded(std::string_view bytes, Row& row) {
     return bytes.empty() ? nullptr : &state_.decode(bytes, width_, row);
   }
 
@@ -163,18 +163,18 @@ class RetractionTimeOperator {
   RetractionTimeOperator(streams::ProcessorContext& context, const std::string& store)
       : context_(context), state_(context, store, std::nullopt) {}
 
-  void process(Event event) {
-    state_.open(row_at(event.key));
-    if (event.old_value != nullptr) take_later_time(event, count(event.old_value, -1, 0), context_, std::nullopt);
-    if (event.value != nullptr) count(event.value, 1, event.timestamp);
-    context_.forward(event);
+  void process(RowChange change) {
+    state_.open(*change.key);
+    if (change.old_row != nullptr) take_later_time(change, count(change.old_row, -1, 0), context_, std::nullopt);
+    if (change.new_row != nullptr) count(change.new_row, 1, change.timestamp);
+    forward(context_, change);
   }
 
  private:
   // Returns the row's timestamp.
-  std::int64_t count(const void* row, int sign, std::int64_t time) {
+  std::int64_t count(const Row* row, int sign, std::int64_t time) {
     bytes_.clear();
-    encode_internal(row_at(row), bytes_);
+    encode_internal(*row, bytes_);
     name_.clear();
     append_digest(name_, bytes_);
     std::string_view stored = state_.get(name_);
@@ -211,25 +211,32 @@ void unsign_zeros(std::span<Value> values) {
 }
 
 NodeId add_change_mapper(streams::Graph& graph, NodeId input, const streams::Mapper& function) {
-  return graph.transform(input, [of_old = function, of_new = function](const Event& event, Output& out) {
-    const void* old_row = map_row(of_old, event, event.old_value);
-    const void* new_row = map_row(of_new, event, event.value);
-    if (!same_rows(old_row, new_row)) out.forward(with_change(event, old_row, new_row));
+  return transform_rows(graph, input, [of_old = function, of_new = function](const RowChange& change, Output& out) {
+    const Row* old_row = map_row(of_old, change, change.old_row);
+    const Row* new_row = map_row(of_new, change, change.new_row);
+    if (!same_rows(old_row, new_row)) forward(out, change.replacing(old_row, new_row));
+  });
+}
+
+NodeId add_revised_filter(streams::Graph& graph, NodeId input, const RowCondition& condition) {
+  return transform_rows(graph, input, [condition](const RowChange& change, Output& out) {
+    if (change.new_row == nullptr) return forward(out, change);
+    forward(out, condition(*change.new_row) ? change.adding(change.new_row) : change.removing(change.new_row));
   });
 }
 
 NodeId add_rowtime(const StepInput& input, const OperatorContext& context) {
-  return context.graph.transform(input.node, [row = Row()](const Event& event, Output& out) mutable {
-    if (event.value == nullptr) return out.forward(event);
-    row = row_at(event.value);
-    row.push_back(Value::int64(event.timestamp));
-    out.forward(with_change(event, nullptr, &row));
+  return transform_rows(context.graph, input.node, [row = Row()](const RowChange& change, Output& out) mutable {
+    if (change.new_row == nullptr) return forward(out, change);
+    row = *change.new_row;
+    row.push_back(Value::int64(change.timestamp));
+    forward(out, change.adding(&row));
   });
 }
 
 NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context) {
   streams::Graph& graph = context.graph;
-  NodeId node = graph.transform(input.node, row_exchanger(step, input.changes, context.log));
+  NodeId node = transform_rows(graph, input.node, row_exchanger(step, input.changes, context.log));
   if (input.changes && context.may_combine && !step.topic.empty())
     node = add_change_combiner({node, step.key.size(), step.columns.size(), true}, graph);
   if (input.changes) return step.topic.empty() ? node : repartition_changes(graph, node, step);
@@ -255,24 +262,25 @@ NodeId add_latest(const LatestStep& step, const StepInput& input, const Operator
 }
 
 NodeId add_result(const Step& step, const StepInput& input, const OperatorContext& context) {
-  return context.graph.transform(
-      input.node, [key = Row(step.key_width), value = Row(step.width), changes = input.changes, log = context.log,
-                   is_windowed = step.partitioning.window.has_value(),
-                   result = std::get<ResultStep>(step.operation)](Event event, Output& out) mutable {
-        if (event.value == nullptr && !changes) return out.drop(streams::DropCause::null_value);
-        const Row& row = row_at(event.value != nullptr ? event.value : event.old_value);
+  return transform_rows(
+      context.graph, input.node,
+      [key = Row(step.key_width), value = Row(step.width), changes = input.changes, log = context.log,
+       is_windowed = step.partitioning.window.has_value(),
+       result = std::get<ResultStep>(step.operation)](RowChange change, Output& out) mutable {
+        if (change.new_row == nullptr && !changes) return out.drop(streams::DropCause::null_value);
+        const Row& row = change.new_row != nullptr ? *change.new_row : *change.old_row;
         std::copy_n(row.begin(), key.size(), key.begin());
         if (changes) unsign_zeros(key);
         std::copy(row.end() - std::ssize(value), row.end(), value.begin());
-        event.key = key.empty() || (key.size() == 1 && key[0].is_null() && !result.keeps_null_key) ? nullptr : &key;
-        if (event.key == nullptr && result.is_stored) {
-          if (event.value != nullptr)
+        change.key = key.empty() || (key.size() == 1 && key[0].is_null() && !result.keeps_null_key) ? nullptr : &key;
+        if (change.key == nullptr && result.is_stored) {
+          if (change.new_row != nullptr)
             log({.text = "The key of a row is NULL, which only a MATERIALIZED VIEW can store."});
           return out.drop(streams::DropCause::null_key);
         }
-        event.window = {};
-        if (is_windowed) event.window = {row[key.size()].as_int(), row[key.size() + 1].as_int()};
-        out.forward(with_change(event, nullptr, event.value != nullptr ? &value : nullptr));
+        change.window = {};
+        if (is_windowed) change.window = {row[key.size()].as_int(), row[key.size() + 1].as_int()};
+        forward(out, change.adding(change.new_row != nullptr ? &value : nullptr));
       });
 }
 

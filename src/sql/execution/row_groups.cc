@@ -22,21 +22,21 @@ using streams::NodeId;
 // The expressions of a call.
 struct CallInputs {
   CallInputs(const GroupCall& call, const ProcessingLog& log)
-      : arguments(row_projector(call.aggregate.arguments, log)),
-        filter(call.filter ? row_predicate(call.filter, log) : nullptr),
+      : arguments(call.aggregate.arguments, log),
+        filter(call.filter, log),
         is_distinct(call.distinct_set.has_value()) {}
 
-  bool accepts(const void* row) const { return row != nullptr && (!filter || filter({.value = row})); }
-  const Row& arguments_of(const void* row) {
-    const Row& values = row_at(arguments({.value = row}));
+  bool accepts(const Row* row) const { return row != nullptr && filter(*row); }
+  const Row& arguments_of(const Row* row) {
+    const Row& values = arguments(*row);
     if (!is_distinct) return values;
     distinct_values = values;
     unsign_zeros(distinct_values);
     return distinct_values;
   }
 
-  streams::Mapper arguments;
-  streams::Predicate filter;
+  RowProjector arguments;
+  RowCondition filter;
   bool is_distinct;
   Row distinct_values;
 };
@@ -62,58 +62,58 @@ class GroupOperator {
         keeps_empty_(step.keeps_empty),
         expiry_(step.expiry) {}
 
-  void process(Event event) {
-    timers_.advance(event.timestamp, [&](const Row& key, std::int64_t horizon) {
-      return sweep({.key = &key, .timestamp = event.timestamp}, horizon);
+  void process(RowChange change) {
+    timers_.advance(change.timestamp, [&](const Row& key, std::int64_t horizon) {
+      return sweep({.key = &key, .timestamp = change.timestamp}, horizon);
     });
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
     std::string_view stored = state_.get({});
     const bool has_existed = !stored.empty();
     std::int64_t rows = take_number(stored);
-    take_later_time(event, take_number(stored), context_, expiry_);
-    const void* removed = changes_ && rows > 0 ? event.old_value : nullptr;
+    take_later_time(change, take_number(stored), context_, expiry_);
+    const Row* removed = changes_ && rows > 0 ? change.old_row : nullptr;
     if (has_existed) {
       state_.decode(stored, calls_.size(), states_);
     } else {
       states_.clear();
       for (const GroupCall& call : calls_) states_.push_back(call.aggregate.function->initial());
     }
-    if (rows == 0 && event.value != nullptr) timers_.start(row_at(event.key), event.timestamp);
-    const void* before = has_existed ? results(event, old_) : nullptr;
-    for (std::size_t i = 0; i < calls_.size(); ++i) update(i, removed, event.value);
-    rows += (event.value != nullptr ? 1 : 0) - (removed != nullptr ? 1 : 0);
+    if (rows == 0 && change.new_row != nullptr) timers_.start(*change.key, change.timestamp);
+    const Row* before = has_existed ? results(change, old_) : nullptr;
+    for (std::size_t i = 0; i < calls_.size(); ++i) update(i, removed, change.new_row);
+    rows += (change.new_row != nullptr ? 1 : 0) - (removed != nullptr ? 1 : 0);
     value_.clear();
     const bool exists = rows > 0 || keeps_empty_;
     if (exists) {
       append_number(value_, rows);
-      append_number(value_, event.timestamp);
+      append_number(value_, change.timestamp);
       encode_internal(states_, value_);
     }
     state_.put({}, value_);
-    const void* after = exists ? results(event, new_) : nullptr;
+    const Row* after = exists ? results(change, new_) : nullptr;
     if (before != nullptr && after != nullptr ? old_ != new_ : before != after)
-      context_.forward(with_change(event, before, after));
+      forward(context_, change.replacing(before, after));
   }
 
  private:
-  std::optional<std::int64_t> sweep(const Event& event, std::int64_t horizon) {
-    state_.open(row_at(event.key));
+  std::optional<std::int64_t> sweep(const RowChange& change, std::int64_t horizon) {
+    state_.open(*change.key);
     std::string_view stored = state_.get({});
     if (take_number(stored) == 0) return std::nullopt;
     if (const std::int64_t changed = take_number(stored); changed > horizon) return changed;
     state_.decode(stored, calls_.size(), states_);
     state_.clear();
-    context_.forward(with_change(event, results(event, old_), nullptr));
+    forward(context_, change.removing(results(change, old_)));
     return std::nullopt;
   }
 
-  const Row* results(const Event& event, Row& row) const {
-    row = row_at(event.key);
+  const Row* results(const RowChange& change, Row& row) const {
+    row = *change.key;
     for (std::size_t i = 0; i < calls_.size(); ++i) row.push_back(calls_[i].aggregate.function->result(states_[i]));
     return &row;
   }
 
-  void update(std::size_t call, const void* removed, const void* added) {
+  void update(std::size_t call, const Row* removed, const Row* added) {
     const bool removes = inputs_[call].accepts(removed);
     const bool adds = inputs_[call].accepts(added);
     if (changes_ && calls_[call].extreme != GroupCall::Extreme::none) {
@@ -197,33 +197,33 @@ class DistinctOperator {
     for (auto& [first, calls] : sets) sets_.push_back(std::move(calls));
   }
 
-  void process(const Event& event) {
-    row_ = row_at(event.value);
+  void process(const RowChange& change) {
+    row_ = *change.new_row;
     const std::size_t width = row_.size();
     row_.resize(width + inputs_.size());
     if (!window_) {
-      state_.open(row_at(event.key));
-      find_new(event.value, [&](std::size_t call) { row_[width + call] = Value::boolean(true); });
+      state_.open(*change.key);
+      find_new(change.new_row, [&](std::size_t call) { row_[width + call] = Value::boolean(true); });
     } else {
       std::vector<Row> starts(inputs_.size());
       const std::int64_t advance = window_->advance;
       const std::int64_t first =
-          std::max<std::int64_t>(0, event.timestamp - window_->size + advance) / advance * advance;
-      for (std::int64_t start = first; start <= event.timestamp; start += advance) {
+          std::max<std::int64_t>(0, change.timestamp - window_->size + advance) / advance * advance;
+      for (std::int64_t start = first; start <= change.timestamp; start += advance) {
         // The aggregate counts the row as late if its window has expired.
-        if (state_.open(row_at(event.key), start))
-          find_new(event.value, [&](std::size_t call) { starts[call].push_back(Value::int64(start)); });
+        if (state_.open(*change.key, start))
+          find_new(change.new_row, [&](std::size_t call) { starts[call].push_back(Value::int64(start)); });
       }
       for (std::size_t i = 0; i < starts.size(); ++i)
         if (!starts[i].empty()) row_[width + i] = Value::array(std::move(starts[i]));
     }
-    context_.forward(with_change(event, nullptr, &row_));
+    forward(context_, change.adding(&row_));
   }
 
  private:
   // Calls with the same arguments share an entry, which has a byte for each.
   template <class Report>
-  void find_new(const void* row, const Report& report) {
+  void find_new(const Row* row, const Report& report) {
     for (const std::vector<std::size_t>& calls : sets_) {
       name_.clear();
       append_number(name_, static_cast<std::int64_t>(calls[0]));
@@ -265,7 +265,7 @@ void select_window_marks(streams::Aggregator& aggregator, std::size_t width) {
     row = row_at(event.value);
     for (Value& mark : std::span(row).subspan(width))
       mark = Value::boolean(std::ranges::binary_search(mark.items(), event.window.start, {}, &Value::as_int));
-    add(with_change(event, nullptr, &row), state);
+    add(RowChange::of(event).adding(&row).event(), state);
   };
 }
 

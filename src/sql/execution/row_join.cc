@@ -21,29 +21,28 @@ using streams::Output;
 class RowPair {
  public:
   RowPair(const RowJoinStep& step, const StepInput& left, const StepInput& right, const ProcessingLog& log)
-      : row_(left.width + right.width),
-        left_width_(left.width),
-        condition_(step.condition ? row_predicate(step.condition, log) : nullptr) {}
+      : row_(left.width + right.width), left_width_(left.width), condition_(step.condition, log) {}
 
   // A missing row gives NULLs.
-  void set(bool is_right, const void* row) {
+  void set(bool is_right, const Row* row) {
     const std::span<Value> all = row_;
     const std::span<Value> side = is_right ? all.subspan(left_width_) : all.first(left_width_);
-    for (std::size_t i = 0; i < side.size(); ++i) side[i] = row != nullptr ? row_at(row)[i] : Value();
+    for (std::size_t i = 0; i < side.size(); ++i) side[i] = row != nullptr ? (*row)[i] : Value();
   }
-  bool matches() const { return !condition_ || condition_({.value = &row_}); }
+  bool matches() const { return condition_(row_); }
   const Row& row() const { return row_; }
 
  private:
   Row row_;
   std::size_t left_width_;
-  streams::Predicate condition_;
+  RowCondition condition_;
 };
 
-struct SidedChange {
+// The value of an event where the two inputs have been merged.
+struct SidedChange : RowChange {
   bool is_right = false;
-  const void* old_row = nullptr;
-  const void* new_row = nullptr;
+
+  static const SidedChange& in(const Event& event) { return *static_cast<const SidedChange*>(event.value); }
 };
 
 // Stores the rows of both sides as two numbered lists under their key, so that finding partners needs no scan. A change
@@ -71,10 +70,10 @@ class JoinOperator {
   }
 
   void process(const Event& event) {
-    SidedChange change = *static_cast<const SidedChange*>(event.value);
+    SidedChange change = SidedChange::in(event);
     Progress progress;
-    if (deferred_.empty() && apply(event, change, progress)) return;
-    deferred_.push(encode_deferred(event, change, progress));
+    if (deferred_.empty() && apply(change, progress)) return;
+    deferred_.push(encode_deferred(change, progress));
     defer();
   }
 
@@ -105,22 +104,22 @@ class JoinOperator {
   Side& own() { return sides_[is_right_ ? 1 : 0]; }
 
   // Returns whether it has finished. It removes an unknown old row from `change`.
-  bool apply(const Event& event, SidedChange& change, Progress& progress) {
+  bool apply(SidedChange& change, Progress& progress) {
     const bool starts = !std::exchange(progress.has_started, true);
     if (starts) {
-      timers_.advance(event.timestamp, [&](const Row& key, std::int64_t horizon) {
-        event_ = {.key = &key, .timestamp = event.timestamp};
+      timers_.advance(change.timestamp, [&](const Row& key, std::int64_t horizon) {
+        current_ = {.key = &key, .timestamp = change.timestamp};
         return sweep(horizon);
       });
     }
-    event_ = event;
+    current_ = change;
     is_right_ = change.is_right;
-    if (std::ranges::any_of(row_at(event.key), &Value::is_null)) {
+    if (std::ranges::any_of(*change.key, &Value::is_null)) {
       emit_alone(change.old_row, change.new_row);
       emit_held();
       return true;
     }
-    if (!state_.open(row_at(event.key))) {
+    if (!state_.open(*change.key)) {
       context_.drop(streams::DropCause::expired);
       return true;
     }
@@ -128,20 +127,20 @@ class JoinOperator {
     if (starts) {
       start(change, stored_time);
     } else {
-      event_.timestamp = stored_time;
+      current_.timestamp = stored_time;
     }
     const bool is_done = match(change.old_row, change.new_row, progress,
                                changes_ && may_defer_ ? Deferral::allowed : Deferral::forbidden);
     if (is_done && change.new_row != nullptr) add(change.new_row, progress.new_partners);
-    save_sizes(event_.timestamp);
+    save_sizes(current_.timestamp);
     emit_held();
     return is_done;
   }
 
   void start(SidedChange& change, std::int64_t stored_time) {
-    if (changes_) take_later_time(event_, stored_time, context_, expiry_);
+    if (changes_) take_later_time(current_, stored_time, context_, expiry_);
     if (expires(own()) && std::ranges::none_of(sides_, [this](const Side& it) { return expires(it) && it.size > 0; }))
-      timers_.start(row_at(event_.key), event_.timestamp);
+      timers_.start(*current_.key, current_.timestamp);
     if (change.old_row != nullptr && !retract(change.old_row)) change.old_row = nullptr;
   }
 
@@ -149,13 +148,13 @@ class JoinOperator {
     context_.defer(streams::TaskContext::Priority::before_parents, [this] { return resume(); });
   }
 
-  static std::string encode_deferred(const Event& event, const SidedChange& change, const Progress& progress) {
+  static std::string encode_deferred(const SidedChange& change, const Progress& progress) {
     std::string out;
     for (const std::int64_t number :
-         {event.timestamp, std::int64_t{change.is_right}, std::int64_t{progress.has_started}, progress.index,
+         {change.timestamp, std::int64_t{change.is_right}, std::int64_t{progress.has_started}, progress.index,
           progress.copy, progress.old_partners, progress.new_partners})
       append_number(out, number);
-    for (const void* row : {event.key, change.old_row, change.new_row}) append_row(out, row);
+    for (const Row* row : {change.key, change.old_row, change.new_row}) append_row(out, row);
     return out;
   }
 
@@ -163,8 +162,7 @@ class JoinOperator {
     for (Row key, old_row, new_row; !deferred_.empty() && task_.may_continue(); deferred_.pop()) {
       const std::string stored = deferred_.front();
       std::string_view in = stored;
-      const Event event{.key = &key, .timestamp = take_number(in)};
-      SidedChange change{.is_right = take_number(in) != 0};
+      SidedChange change{{.key = &key, .timestamp = take_number(in)}, take_number(in) != 0};
       Progress progress{take_number(in) != 0, take_number(in), take_number(in), take_number(in), take_number(in)};
       const std::size_t width = sides_[change.is_right ? 1 : 0].width;
       if (take_row(in, key_width_, key, context_) == nullptr)
@@ -172,8 +170,8 @@ class JoinOperator {
       change.old_row = take_row(in, width, old_row, context_);
       change.new_row = take_row(in, width, new_row, context_);
       if (task_.error()) return false;
-      if (apply(event, change, progress)) continue;
-      deferred_.replace_front(encode_deferred(event, change, progress));
+      if (apply(change, progress)) continue;
+      deferred_.replace_front(encode_deferred(change, progress));
       return false;
     }
     return deferred_.empty();
@@ -212,9 +210,9 @@ class JoinOperator {
   }
 
   std::optional<std::int64_t> sweep(std::int64_t horizon) {
-    state_.open(row_at(event_.key));
+    state_.open(*current_.key);
     const std::int64_t stored_time = load_sizes();
-    event_.timestamp = std::max(event_.timestamp, stored_time);
+    current_.timestamp = std::max(current_.timestamp, stored_time);
     std::optional<std::int64_t> oldest;
     for (const bool is_right : {false, true}) {
       is_right_ = is_right;
@@ -228,7 +226,7 @@ class JoinOperator {
         erase(index);
       }
     }
-    save_sizes(retracts_expired_ ? event_.timestamp : stored_time);
+    save_sizes(retracts_expired_ ? current_.timestamp : stored_time);
     emit_held();
     return oldest;
   }
@@ -259,11 +257,11 @@ class JoinOperator {
   }
 
   // Sets entry_ to that of the row, or to a new one.
-  std::optional<std::int64_t> find(const void* row) {
+  std::optional<std::int64_t> find(const Row* row) {
     entry_.row.clear();
-    encode_internal(row_at(row), entry_.row);
+    encode_internal(*row, entry_.row);
     entry_.copies = 0;
-    entry_.timestamp = event_.timestamp;
+    entry_.timestamp = current_.timestamp;
     std::string_view found = own().changes ? state_.get(index_name(entry_.row)) : std::string_view();
     if (found.empty()) return std::nullopt;
     const std::int64_t index = take_number(found);
@@ -271,7 +269,7 @@ class JoinOperator {
     return index;
   }
 
-  void add(const void* row, std::int64_t partners) {
+  void add(const Row* row, std::int64_t partners) {
     const std::optional<std::int64_t> known = find(row);
     const std::int64_t index = known ? *known : own().size++;
     if (!known && own().changes) save_index(index);
@@ -281,7 +279,7 @@ class JoinOperator {
   }
 
   // A row may be unknown if it is repeated after a crash without transactions.
-  bool retract(const void* row) {
+  bool retract(const Row* row) {
     const std::optional<std::int64_t> index = find(row);
     if (!index) return false;
     if (--entry_.copies > 0) {
@@ -304,10 +302,10 @@ class JoinOperator {
   }
 
   // Replaces the pairs of the old row by those of the new one, and returns whether it has finished.
-  bool match(const void* old_row, const void* new_row, Progress& progress, Deferral deferral) {
+  bool match(const Row* old_row, const Row* new_row, Progress& progress, Deferral deferral) {
     const Side& other = sides_[is_right_ ? 0 : 1];
     const auto must_stop = [&] { return deferral == Deferral::allowed && !task_.may_continue(); };
-    const auto pairs = [&](RowPair& pair, const void* row) {
+    const auto pairs = [&](RowPair& pair, const Row* row) {
       if (row == nullptr) return false;
       pair.set(is_right_, row);
       pair.set(!is_right_, &partner_row_);
@@ -338,14 +336,14 @@ class JoinOperator {
     return true;
   }
 
-  static const Row* alone(RowPair& pair, bool is_right, const void* row) {
+  static const Row* alone(RowPair& pair, bool is_right, const Row* row) {
     if (row == nullptr) return nullptr;
     pair.set(is_right, row);
     pair.set(!is_right, nullptr);
     return &pair.row();
   }
 
-  void emit_alone(const void* old_row, const void* new_row) {
+  void emit_alone(const Row* old_row, const Row* new_row) {
     if (own().is_kept) emit(alone(old_pair_, is_right_, old_row), alone(new_pair_, is_right_, new_row));
   }
 
@@ -359,13 +357,13 @@ class JoinOperator {
       return;
     }
     if (before == nullptr && std::exchange(is_holding_, false)) before = &held_;
-    Event event = with_change(event_, before, after);
-    if (!changes_) event.timestamp = std::max(event.timestamp, partner_.timestamp);
-    context_.forward(event);
+    RowChange change = current_.replacing(before, after);
+    if (!changes_) change.timestamp = std::max(change.timestamp, partner_.timestamp);
+    forward(context_, change);
   }
 
   void emit_held() {
-    if (std::exchange(is_holding_, false)) context_.forward(with_change(event_, &held_, nullptr));
+    if (std::exchange(is_holding_, false)) forward(context_, current_.removing(&held_));
   }
 
   streams::TaskContext& context_;
@@ -381,7 +379,7 @@ class JoinOperator {
   bool keeps_right_rows_;
   bool retracts_expired_;
   std::optional<Expiry> expiry_;
-  Event event_;
+  RowChange current_;
   bool is_right_ = false;
   Entry entry_, partner_;
   Row partner_row_, expired_row_;
@@ -403,11 +401,11 @@ class CurrentLookupOperator {
         keeps_left_(step.kind == JoinKind::left) {}
 
   void process(const Event& event) {
-    const SidedChange& change = *static_cast<const SidedChange*>(event.value);
-    state_.open(row_at(event.key));
+    const SidedChange& change = SidedChange::in(event);
+    state_.open(*change.key);
     if (change.is_right) {
       bytes_.clear();
-      if (change.new_row != nullptr) encode_internal(row_at(change.new_row), bytes_);
+      if (change.new_row != nullptr) encode_internal(*change.new_row, bytes_);
       return state_.put({}, bytes_);
     }
     const std::string_view found = state_.get({});
@@ -418,7 +416,7 @@ class CurrentLookupOperator {
       if (!keeps_left_) return;
       pair_.set(true, nullptr);
     }
-    context_.forward(with_change(event, nullptr, &pair_.row()));
+    forward(context_, change.adding(&pair_.row()));
   }
 
  private:
@@ -432,9 +430,12 @@ class CurrentLookupOperator {
 };
 
 NodeId add_side(streams::Graph& graph, const StepInput& input, bool is_right) {
-  return graph.transform(input.node, [is_right, changes = input.changes](const Event& event, Output& out) {
-    const SidedChange change{is_right, changes ? event.old_value : nullptr, event.value};
-    if (event.key != nullptr) out.forward(with_change(event, nullptr, &change));
+  return graph.transform(input.node, [is_right, changes = input.changes](Event event, Output& out) {
+    SidedChange change{RowChange::of(event), is_right};
+    if (!changes) change.old_row = nullptr;
+    event.old_value = nullptr;
+    event.value = &change;
+    if (event.key != nullptr) out.forward(event);
   });
 }
 
@@ -475,8 +476,8 @@ NodeId add_row_join(const RowJoinStep& step, const StepInput& left, const StepIn
   const bool exchanged = step.kind == JoinKind::right;
   const auto joiner = [pair = RowPair(step, left, right, context.log), exchanged, kind = step.kind](
                           const Event&, const void* first, const void* second) mutable -> const void* {
-    pair.set(exchanged, first);
-    pair.set(!exchanged, second);
+    pair.set(exchanged, static_cast<const Row*>(first));
+    pair.set(!exchanged, static_cast<const Row*>(second));
     if (second == nullptr || pair.matches()) return &pair.row();
     pair.set(true, nullptr);
     return kind == JoinKind::inner ? nullptr : &pair.row();

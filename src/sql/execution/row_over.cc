@@ -15,8 +15,6 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
-
 constexpr std::size_t max_touched_rows = 1'000'000;
 // In the partitions that wait for a commit, which must not take long.
 constexpr std::int64_t max_outdated_rows = 50'000;
@@ -48,7 +46,7 @@ class OverOperator {
         changes_(input.changes),
         sort_values_(sort_projector(step.order, log)) {
     for (const OverFunction& function : step.functions) {
-      arguments_.push_back(row_projector(function.arguments, log));
+      arguments_.emplace_back(function.arguments, log);
       const Frame& frame = function.frame;
       earlier_.extend(frame, -frame.start.value_or(frame.end.value_or(0)));
       later_.extend(frame, frame.end.value_or(0));
@@ -60,19 +58,19 @@ class OverOperator {
     own.on_flush([this] { flush(); });
   }
 
-  void process(Event event) {
-    batch_ = combines_ ? &batch_of(row_at(event.key)) : &single_;
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
+  void process(RowChange change) {
+    batch_ = combines_ ? &batch_of(*change.key) : &single_;
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
     std::string_view stored = state_.get({});
     std::int64_t size = take_number(stored);
-    take_later_time(event, take_number(stored), context_, step_.expiry);
-    const std::string removed = changes_ ? apply(event.old_value, -1) : "";
-    const std::string added = apply(event.value, 1);
+    take_later_time(change, take_number(stored), context_, step_.expiry);
+    const std::string removed = changes_ ? apply(change.old_row, -1) : "";
+    const std::string added = apply(change.new_row, 1);
     size += (added.empty() ? 0 : 1) - (removed.empty() ? 0 : 1);
     value_.clear();
     if (size > 0) {
       append_number(value_, size);
-      append_number(value_, event.timestamp);
+      append_number(value_, change.timestamp);
     }
     state_.put({}, value_);
     // An updated row is replaced, so that a table by its own key never lacks it.
@@ -81,10 +79,10 @@ class OverOperator {
       changes[added].before = std::exchange(changes[removed].before, std::nullopt);
     if (combines_) {
       outdated_rows_ += size + 1 - std::exchange(batch_->size, size + 1);
-      batch_->timestamp = std::max(batch_->timestamp, event.timestamp);
+      batch_->timestamp = std::max(batch_->timestamp, change.timestamp);
       return;
     }
-    for (const auto& [name, change] : changes) emit(event, change);
+    for (const auto& [name, result] : changes) emit(change, result);
     changes.clear();
   }
 
@@ -137,16 +135,16 @@ class OverOperator {
     }
     for (const bool adds : {false, true})
       for (const auto& [name, batch] : batches_)
-        for (const auto& [row, change] : batch.changes)
-          if (change.after.has_value() == adds) emit({.key = &batch.key, .timestamp = batch.timestamp}, change);
+        for (const auto& [row, result] : batch.changes)
+          if (result.after.has_value() == adds) emit({.key = &batch.key, .timestamp = batch.timestamp}, result);
     batches_.clear();
     outdated_rows_ = 0;
   }
 
-  void emit(const Event& event, const Change& change) {
+  void emit(const RowChange& change, const Change& result) {
     const auto pointer = [](const std::optional<Row>& row) { return row ? &*row : nullptr; };
-    if (change.before != change.after)
-      context_.forward(with_change(event, pointer(change.before), pointer(change.after)));
+    if (result.before != result.after)
+      forward(context_, change.replacing(pointer(result.before), pointer(result.after)));
   }
 
   static std::string reversed(std::string_view name) {
@@ -155,11 +153,9 @@ class OverOperator {
     return inverse;
   }
 
-  const Row& sort_values(const Row& row) { return row_at(sort_values_({.value = &row})); }
-
   RangePosition position_of(const Row& row) {
     if (step_.order.size() != 1) return 0;
-    return range_position(sort_values(row)[0], step_.order[0].order);
+    return range_position(sort_values_(row)[0], step_.order[0].order);
   }
 
   Entry decode(std::string_view name, std::string_view bytes) {
@@ -178,10 +174,10 @@ class OverOperator {
   }
 
   // Adds or removes a copy of the row, and returns its name; nothing if there is none.
-  std::string apply(const void* row, int sign) {
+  std::string apply(const Row* row, int sign) {
     if (row == nullptr) return {};
-    Entry own{.row = row_at(row), .position = position_of(row_at(row))};
-    Row values = sort_values(own.row);
+    Entry own{.row = *row, .position = position_of(*row)};
+    Row values = sort_values_(own.row);
     unsign_zeros(values);
     for (std::size_t i = 0; i < step_.order.size(); ++i) append_ordered(own.name, values[i], step_.order[i].order);
     value_.clear();
@@ -278,7 +274,7 @@ class OverOperator {
   void update(std::vector<Entry>& entries, std::size_t first, std::size_t end) {
     std::vector<OverRow> rows(entries.size());
     for (std::size_t i = 0; i < rows.size(); ++i) {
-      for (const streams::Mapper& of : arguments_) rows[i].arguments.push_back(row_at(of({.value = &entries[i].row})));
+      for (const RowProjector& of : arguments_) rows[i].arguments.push_back(of(entries[i].row));
       if (i > 0) rows[i].peer_group = rows[i - 1].peer_group + (entries[i - 1].sort_key() != entries[i].sort_key());
       rows[i].position = entries[i].position;
       rows[i].running = entries[i].running;
@@ -301,8 +297,8 @@ class OverOperator {
   KeyedState state_;
   OverStep step_;
   bool changes_;
-  streams::Mapper sort_values_;
-  std::vector<streams::Mapper> arguments_;
+  RowProjector sort_values_;
+  std::vector<RowProjector> arguments_;
   Reach earlier_, later_;
   bool has_running_state_ = false;
   bool combines_ = false;

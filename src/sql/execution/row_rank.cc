@@ -11,8 +11,6 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
-
 // An entry must fit into a record of the changelog.
 constexpr std::size_t max_listed_rows = 16;
 
@@ -34,17 +32,17 @@ class RankOperator {
         lists_rows_(!input.changes && limit_ <= max_listed_rows),
         expiry_(step.expiry) {}
 
-  void process(Event event) {
-    timers_.advance(event.timestamp, [&](const Row& key, std::int64_t horizon) {
-      return sweep({.key = &key, .timestamp = event.timestamp}, horizon);
+  void process(RowChange change) {
+    timers_.advance(change.timestamp, [&](const Row& key, std::int64_t horizon) {
+      return sweep({.key = &key, .timestamp = change.timestamp}, horizon);
     });
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
-    describe(event, event.value, added_);
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
+    describe(change, change.new_row, added_);
     const std::string_view stored = state_.get({});
     if (!input_.changes && ranks_beyond(stored)) return;
     const std::int64_t listed_time = load(stored);
-    if (before_.empty()) timers_.start(row_at(event.key), event.timestamp);
-    describe(event, input_.changes ? event.old_value : nullptr, removed_);
+    if (before_.empty()) timers_.start(*change.key, change.timestamp);
+    describe(change, input_.changes ? change.old_row : nullptr, removed_);
     identify(added_);
     identify(removed_);
     if (added_.row != nullptr) add();
@@ -52,11 +50,11 @@ class RankOperator {
     if (std::ranges::equal(before_, std::span(after_).first(std::min(after_.size(), limit_)), {}, &Listed::name,
                            &Listed::name))
       return;
-    take_later_time(event, listed_time, context_, expiry_);
+    take_later_time(change, listed_time, context_, expiry_);
     const std::string_view displaced = after_.size() > limit_ ? after_.back().name : std::string_view();
     after_.resize(std::min(after_.size(), limit_));
-    save(event.timestamp);
-    emit_changes(event);
+    save(change.timestamp);
+    emit_changes(change);
     if (!displaced.empty() && !input_.changes && !lists_rows_) count(displaced, {}, -1);
   }
 
@@ -66,40 +64,40 @@ class RankOperator {
     std::string_view bytes;
   };
   struct Candidate {
-    const void* row = nullptr;
+    const Row* row = nullptr;
     std::string name;
     std::string bytes;
     std::size_t sorted_size = 0;  // of the name without its digest
     bool is_by_time = false;      // a stream is deduplicated by its timestamps
   };
 
-  std::optional<std::int64_t> sweep(const Event& event, std::int64_t horizon) {
-    state_.open(row_at(event.key));
+  std::optional<std::int64_t> sweep(const RowChange& change, std::int64_t horizon) {
+    state_.open(*change.key);
     if (const std::int64_t changed = load(state_.get({})); changed > horizon) return changed;
     after_.clear();
     added_.name.clear();
-    emit_changes(event);
+    emit_changes(change);
     state_.clear();
     return std::nullopt;
   }
 
-  void describe(const Event& event, const void* row, Candidate& candidate) {
+  void describe(const RowChange& change, const Row* row, Candidate& candidate) {
     candidate.row = row;
     candidate.name.clear();
     if (row == nullptr) return;
-    const Row& values = row_at(sort_values_(with_change(event, nullptr, row)));
+    const Row& values = sort_values_(*row);
     candidate.name = "r";
     for (std::size_t i = 0; i < order_.size(); ++i) append_ordered(candidate.name, values[i], order_[i].order);
-    if (!input_.changes) append_ordered(candidate.name, Value::int64(event.timestamp), {});
+    if (!input_.changes) append_ordered(candidate.name, Value::int64(change.timestamp), {});
     candidate.sorted_size = candidate.name.size();
-    candidate.is_by_time = lists_rows_ && limit_ == 1 && order_.size() == 1 && is_time(values[0], event.timestamp);
+    candidate.is_by_time = lists_rows_ && limit_ == 1 && order_.size() == 1 && is_time(values[0], change.timestamp);
   }
 
   // Ties are broken by the row itself, so that the result does not depend on the order of arrival; but see add().
   static void identify(Candidate& candidate) {
     if (candidate.row == nullptr) return;
     candidate.bytes.clear();
-    encode_internal(row_at(candidate.row), candidate.bytes);
+    encode_internal(*candidate.row, candidate.bytes);
     append_digest(candidate.name, candidate.bytes);
   }
 
@@ -180,11 +178,11 @@ class RankOperator {
     });
   }
 
-  const void* numbered(const std::vector<Listed>& list, std::size_t index, Row& row) {
+  const Row* numbered(const std::vector<Listed>& list, std::size_t index, Row& row) {
     if (index >= list.size()) return nullptr;
     auto [name, bytes] = list[index];
     if (name == added_.name || name == removed_.name) {
-      row = row_at(name == added_.name ? added_.row : removed_.row);
+      row = name == added_.name ? *added_.row : *removed_.row;
     } else {
       if (!lists_rows_) take_number(bytes = state_.get(name));
       state_.decode(bytes, input_.width, row);
@@ -194,14 +192,14 @@ class RankOperator {
   }
 
   // A row that moves gets its new number before it loses the old one, so a table by the row's own key never lacks it.
-  void emit_changes(const Event& event) {
+  void emit_changes(const RowChange& change) {
     const auto first = std::ranges::mismatch(before_, after_, {}, &Listed::name, &Listed::name).in2;
     const bool moves_down = first != after_.end() && first->name == added_.name;
     const std::size_t size = std::max(before_.size(), after_.size());
     for (std::size_t step = 0; step < size; ++step) {
       const std::size_t i = moves_down ? size - 1 - step : step;
       if (i < before_.size() && i < after_.size() && before_[i].name == after_[i].name) continue;
-      context_.forward(with_change(event, numbered(before_, i, old_), numbered(after_, i, new_)));
+      forward(context_, change.replacing(numbered(before_, i, old_), numbered(after_, i, new_)));
     }
   }
 
@@ -209,7 +207,7 @@ class RankOperator {
   KeyedState state_;
   KeyTimers timers_;
   std::vector<SortColumn> order_;
-  streams::Mapper sort_values_;
+  RowProjector sort_values_;
   std::size_t limit_;
   StepInput input_;
   bool lists_rows_;
@@ -229,24 +227,24 @@ class FirstRowOperator {
         timers_(context, step.store, step.ttl, input.key_width),
         is_ordered_(!step.order.empty()) {}
 
-  void process(const Event& event) {
-    timers_.advance(event.timestamp, [this](const Row& key, std::int64_t) {
+  void process(const RowChange& change) {
+    timers_.advance(change.timestamp, [this](const Row& key, std::int64_t) {
       state_.open(key);
       state_.put({}, {});
       return std::optional<std::int64_t>();
     });
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
     if (std::string_view stored = state_.get({}); !stored.empty()) {
-      if (is_ordered_ && event.timestamp < take_number(stored)) context_.drop(streams::DropCause::late);
+      if (is_ordered_ && change.timestamp < take_number(stored)) context_.drop(streams::DropCause::late);
       return;
     }
     std::string time;
-    append_number(time, event.timestamp);
+    append_number(time, change.timestamp);
     state_.put({}, time);
-    timers_.start(row_at(event.key), event.timestamp);
-    row_ = row_at(event.value);
+    timers_.start(*change.key, change.timestamp);
+    row_ = *change.new_row;
     row_.push_back(Value::int64(1));
-    context_.forward(with_change(event, nullptr, &row_));
+    forward(context_, change.adding(&row_));
   }
 
  private:
@@ -259,10 +257,10 @@ class FirstRowOperator {
 
 }  // namespace
 
-streams::Mapper sort_projector(std::span<const SortColumn> order, const ProcessingLog& log) {
+RowProjector sort_projector(std::span<const SortColumn> order, const ProcessingLog& log) {
   BoundExprs expressions;
   for (const SortColumn& column : order) expressions.push_back(column.expr);
-  return row_projector(expressions, log);
+  return {expressions, log};
 }
 
 streams::NodeId add_rank(const RankStep& step, const StepInput& input, const OperatorContext& context) {

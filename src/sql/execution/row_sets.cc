@@ -31,16 +31,16 @@ class RowCollector final : public Output {
 // Makes a function that repeats the rows of a stream work on changes. The n-th old row is replaced by the n-th new one.
 NodeId add_repetition(const StepInput& input, streams::Transform function, streams::Graph& graph) {
   if (!input.changes) return graph.transform(input.node, std::move(function));
-  return graph.transform(input.node, [repeat = std::move(function)](const Event& event, Output& out) {
+  return transform_rows(graph, input.node, [repeat = std::move(function)](const RowChange& change, Output& out) {
     RowCollector before, after;
-    if (event.old_value != nullptr) repeat(with_change(event, nullptr, event.old_value), before);
-    if (event.value != nullptr) repeat(event, after);
+    if (change.old_row != nullptr) repeat(change.adding(change.old_row).event(), before);
+    if (change.new_row != nullptr) repeat(change.event(), after);
     if (after.cause) out.drop(*after.cause);
     const auto nth = [](const RowCollector& all, std::size_t n) {
       return n < all.rows.size() ? &all.rows[n] : nullptr;
     };
     for (std::size_t n = 0; n < std::max(before.rows.size(), after.rows.size()); ++n)
-      out.forward(with_change(event, nth(before, n), nth(after, n)));
+      forward(out, change.replacing(nth(before, n), nth(after, n)));
   });
 }
 
@@ -50,10 +50,10 @@ class IdentityOperator {
   IdentityOperator(streams::ProcessorContext& context, const IdentityStep& step)
       : context_(context), state_(context, step.store, std::nullopt) {}
 
-  void process(const Event& event) {
-    const bool adds = event.value != nullptr;
-    if (adds && event.old_value != nullptr) return;
-    row_ = row_at(event.key);
+  void process(const RowChange& change) {
+    const bool adds = change.new_row != nullptr;
+    if (adds && change.old_row != nullptr) return;
+    row_ = *change.key;
     bytes_.clear();
     encode_internal(row_, bytes_);
     digest_.clear();
@@ -68,7 +68,7 @@ class IdentityOperator {
     bytes_.clear();
     for (const char byte : digest_) bytes_ += fmt::format("{:02x}", static_cast<std::uint8_t>(byte));
     row_.push_back(Value::string(fmt::format("{}-{}", bytes_, adds ? copies : copies + 1)));
-    context_.forward(adds ? with_change(event, nullptr, &row_) : with_change(event, &row_, nullptr));
+    forward(context_, adds ? change.adding(&row_) : change.removing(&row_));
   }
 
  private:
@@ -81,14 +81,14 @@ class IdentityOperator {
 }  // namespace
 
 NodeId add_windows(const WindowsStep& step, const StepInput& input, const OperatorContext& context) {
-  const auto repeat = [time_of = row_projector({step.time}, context.log), window = step.window, row = Row()](
-                          const Event& event, Output& out) mutable {
-    if (event.value == nullptr) return out.drop(streams::DropCause::null_value);
-    const Value& value = row_at(time_of(event))[0];
+  const auto repeat = [time_of = RowProjector({step.time}, context.log), window = step.window, row = Row()](
+                          const RowChange& change, Output& out) mutable {
+    if (change.new_row == nullptr) return out.drop(streams::DropCause::null_value);
+    const Value& value = time_of(*change.new_row)[0];
     const std::int64_t time = value.as_int();
     if (value.is_null() || time < -max_window_time || time > max_window_time)
       return out.drop(streams::DropCause::invalid_time);
-    row = row_at(event.value);
+    row = *change.new_row;
     const std::size_t width = row.size();
     const std::int64_t earliest = time - window.size + 1;
     for (std::int64_t start = earliest + datetime::floor_mod(window.offset - earliest, window.slide); start <= time;
@@ -96,10 +96,10 @@ NodeId add_windows(const WindowsStep& step, const StepInput& input, const Operat
       row.resize(width);
       for (const std::int64_t bound : {start, start + window.size, start + window.size - 1})
         row.push_back(Value::timestamp(bound));
-      out.forward(with_change(event, nullptr, &row));
+      forward(out, change.adding(&row));
     }
   };
-  return add_repetition(input, repeat, context.graph);
+  return add_repetition(input, row_transform(repeat), context.graph);
 }
 
 NodeId add_explode(const ExplodeStep& step, const StepInput& input, const OperatorContext& context) {
@@ -109,9 +109,9 @@ NodeId add_explode(const ExplodeStep& step, const StepInput& input, const Operat
 NodeId add_union(std::span<const StepInput> inputs, streams::Graph& graph) {
   const auto as_changes = [&](const StepInput& input) {
     if (input.changes) return input.node;
-    return graph.transform(input.node, [](const Event& event, Output& out) {
-      if (event.value == nullptr) return out.drop(streams::DropCause::null_value);
-      out.forward(with_change(event, nullptr, event.value));
+    return transform_rows(graph, input.node, [](const RowChange& change, Output& out) {
+      if (change.new_row == nullptr) return out.drop(streams::DropCause::null_value);
+      forward(out, change.adding(change.new_row));
     });
   };
   NodeId all = as_changes(inputs[0]);

@@ -13,8 +13,6 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
-
 constexpr streams::Milliseconds clock_interval{250};
 constexpr std::int64_t never = std::int64_t{1} << 62;
 
@@ -25,7 +23,7 @@ class TimeFilterOperator {
       : context_(context),
         state_(context, step.store, std::nullopt),
         timers_(context, step.store),
-        times_(row_projector(step.times, log)),
+        times_(step.times, log),
         bounds_(step.bounds),
         input_(input) {
     state_.open({});
@@ -34,13 +32,13 @@ class TimeFilterOperator {
     context.schedule(clock_interval, streams::Clock::wall_clock, [this](std::int64_t now) { advance(now); });
   }
 
-  void process(const Event& event) {
-    if (event.value == nullptr && !input_.changes) return context_.drop(streams::DropCause::null_value);
+  void process(const RowChange& change) {
+    if (change.new_row == nullptr && !input_.changes) return context_.drop(streams::DropCause::null_value);
     advance(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1));
     save_clock();
-    const void* before = input_.changes && update(event.old_value, -1) ? event.old_value : nullptr;
-    const void* after = update(event.value, 1) ? event.value : nullptr;
-    if (before != nullptr || after != nullptr) context_.forward(with_change(event, before, after));
+    const Row* before = input_.changes && update(change.old_row, -1) ? change.old_row : nullptr;
+    const Row* after = update(change.new_row, 1) ? change.new_row : nullptr;
+    if (before != nullptr || after != nullptr) forward(context_, change.replacing(before, after));
   }
 
  private:
@@ -49,8 +47,8 @@ class TimeFilterOperator {
     std::int64_t end = never;
   };
 
-  Lifetime lifetime_of(const void* row) {
-    const Row& times = row_at(times_({.value = row}));
+  Lifetime lifetime_of(const Row* row) {
+    const Row& times = times_(*row);
     Lifetime lifetime;
     for (std::size_t i = 0; i < bounds_.size(); ++i) {
       if (times[i].is_null() || std::isnan(times[i].as_double())) return {0, 0};
@@ -66,13 +64,13 @@ class TimeFilterOperator {
   }
 
   // Adds or removes copies of a row. Returns whether it is in the result now.
-  bool update(const void* row, std::int64_t count) {
+  bool update(const Row* row, std::int64_t count) {
     if (row == nullptr) return false;
     const auto [start, end] = lifetime_of(row);
     if (end <= std::max(start, clock_)) return false;
     const bool is_present = start <= clock_;
     const std::int64_t next = is_present ? end : start;
-    return (next == never || count_copies(next, row_at(row), count)) && is_present;
+    return (next == never || count_copies(next, *row, count)) && is_present;
   }
 
   // Returns false if there is no copy to remove, as for a repeat after a crash without transactions.
@@ -102,7 +100,7 @@ class TimeFilterOperator {
       const bool appears = time == lifetime_of(row).start;
       if (appears && !update(row, copies)) return;
       for (std::int64_t copy = 0; copy < copies; ++copy)
-        context_.forward(with_change({.timestamp = time}, appears ? nullptr : row, appears ? row : nullptr));
+        forward(context_, {.old_row = appears ? nullptr : row, .new_row = appears ? row : nullptr, .timestamp = time});
     });
   }
 
@@ -117,7 +115,7 @@ class TimeFilterOperator {
   streams::ProcessorContext& context_;
   KeyedState state_;
   TimerQueue timers_;
-  streams::Mapper times_;
+  RowProjector times_;
   std::vector<ClockBound> bounds_;
   StepInput input_;
   std::int64_t clock_ = 0;  // all timers up to it have fired

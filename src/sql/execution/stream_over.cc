@@ -11,8 +11,6 @@
 namespace highwater::sql {
 namespace {
 
-using streams::Event;
-
 constexpr std::string_view frames_name = "f";
 
 std::string stored_row_name(std::int64_t number) {
@@ -27,32 +25,32 @@ class RowLogOperator {
  public:
   RowLogOperator(streams::ProcessorContext& context, const OverStep& step, const ProcessingLog& log)
       : context_(context), state_(context, step.store, step.expiry) {
-    for (const OverFunction& function : step.functions) arguments_.push_back(row_projector(function.arguments, log));
+    for (const OverFunction& function : step.functions) arguments_.emplace_back(function.arguments, log);
   }
 
-  void process(Event event) {
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
+  void process(RowChange change) {
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
     std::string_view stored = state_.get({});
     const std::int64_t number = take_number(stored);
-    take_later_time(event, take_number(stored), context_, std::nullopt);
+    take_later_time(change, take_number(stored), context_, std::nullopt);
     value_.clear();
     append_number(value_, number + 1);
-    append_number(value_, event.timestamp);
+    append_number(value_, change.timestamp);
     state_.put({}, value_);
-    row_.assign(1, Value::int64(event.timestamp));
-    for (const streams::Mapper& arguments : arguments_) row_.push_back(Value::structure(row_at(arguments(event))));
+    row_.assign(1, Value::int64(change.timestamp));
+    for (const RowProjector& arguments : arguments_) row_.push_back(Value::structure(arguments(*change.new_row)));
     value_.clear();
     encode_internal(row_, value_);
     state_.put(stored_row_name(number), value_);
-    row_ = row_at(event.value);
+    row_ = *change.new_row;
     row_.push_back(Value::int64(number));
-    context_.forward(with_change(event, nullptr, &row_));
+    forward(context_, change.adding(&row_));
   }
 
  private:
   streams::ProcessorContext& context_;
   KeyedState state_;
-  std::vector<streams::Mapper> arguments_;
+  std::vector<RowProjector> arguments_;
   Row row_;
   std::string value_;
 };
@@ -67,16 +65,16 @@ class FrameOperator {
         functions_(step.functions),
         ttl_(step.ttl) {}
 
-  void process(const Event& event) {
-    timers_.advance(event.timestamp, [this](const Row& key, std::int64_t horizon) { return sweep(key, horizon); });
-    if (!state_.open(row_at(event.key))) return context_.drop(streams::DropCause::expired);
-    row_ = row_at(event.value);
+  void process(const RowChange& change) {
+    timers_.advance(change.timestamp, [this](const Row& key, std::int64_t horizon) { return sweep(key, horizon); });
+    if (!state_.open(*change.key)) return context_.drop(streams::DropCause::expired);
+    row_ = *change.new_row;
     number_ = row_.back().as_int();
     row_.pop_back();
-    time_ = event.timestamp;
+    time_ = change.timestamp;
     std::string_view stored = state_.get({});
     count_ = take_number(stored);
-    if (number_ == 0) timers_.start(row_at(event.key), time_);
+    if (number_ == 0) timers_.start(*change.key, time_);
     frames_.assign(2 + functions_.size(), Value());
     if (stored = state_.get(frames_name); !stored.empty()) state_.decode(stored, frames_.size(), frames_);
     // This row has kept the timer from dropping the partition.
@@ -95,7 +93,7 @@ class FrameOperator {
     value_.clear();
     encode_internal(frames_, value_);
     state_.put(frames_name, value_);
-    context_.forward(with_change(event, nullptr, &row_));
+    forward(context_, change.adding(&row_));
   }
 
  private:

@@ -1,0 +1,167 @@
+#include "sql/execution/topic_steps.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/internal/default_partitioners.h"
+#include "sql/execution/captured_table.h"
+#include "sql/execution/recomputed_rows.h"
+#include "sql/execution/source_reader.h"
+#include "sql/execution/union_cycles.h"
+#include "sql/formats/change_event_format.h"
+#include "sql/plan/change_events.h"
+#include "sql/plan/shared_topics.h"
+#include "streams/operators/topics.h"
+
+namespace highwater::sql {
+namespace {
+
+using streams::Event;
+using streams::Milliseconds;
+using streams::NodeId;
+
+// A delayed version would meet later rows of the other tables, and take their time.
+Milliseconds common_table_delay(const PlanGraph& part) {
+  Milliseconds delay{};
+  if (part.use != ResultUse::recomputed || part.plan.analysis.joins.empty()) return delay;
+  for (const Step& step : part.plan.steps) {
+    const Source* source = source_of(step);
+    if (source == nullptr) continue;
+    if (source->kind == SourceKind::stream) return {};
+    const auto built = part.shared.tables.find(source->name);
+    delay = std::max(
+        delay, built != part.shared.tables.end() ? part.graph.disorder(built->second) : Milliseconds(source->disorder));
+  }
+  return delay;
+}
+
+// It must be in the task of the join: alone, a table without updates would never release its last ones.
+NodeId with_table_delay(const PlanGraph& part, NodeId updates, const streams::StoreSpec& rows) {
+  const Milliseconds delay = common_table_delay(part);
+  return delay.count() > 0 ? add_update_delay(part.graph, updates, rows, delay) : updates;
+}
+
+SqlResult<StepOutput> route(const PlanGraph& part, NodeId rows, const Source& source, const Step& step) {
+  const std::string_view name = part.shared.query.routes.at(source.topic);
+  const auto* partitioner = std::ranges::find(client::default_partitioners, name, &client::DefaultPartitioner::name);
+  if (partitioner == client::default_partitioners.end()) return invalid(fmt::format("Unknown partitioner {}.", name));
+  // Neither a replacement in place nor another route changes this number.
+  const auto reads = std::count_if(part.plan.steps.data(), &step, [](const Step& it) { return is_any<ReadStep>(it); });
+  const NodeId routed =
+      streams::route_by_input_key(part.graph, rows, {fmt::format("routed-{}", reads + 1), part.stored_format(step)},
+                                  source.partitions, partitioner->partition);
+  if (source.kind == SourceKind::table) part.graph.require_order(routed);
+  return StepOutput{routed};
+}
+
+// The earlier reads of change events number the store.
+std::string captured_table_name(const PlanGraph& part, const Step& step) {
+  const auto is_captured = [&](const Step& other) {
+    const Source* source = source_of(other);
+    return source != nullptr && !part.shared.tables.contains(source->name) && reads_change_events(part.plan, *source);
+  };
+  return fmt::format("capture-{}", std::count_if(part.plan.steps.data(), &step, is_captured) + 1);
+}
+
+SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, const Step& step) {
+  const Plan& plan = part.plan;
+  const Source& source = *read.source;
+  const RegistryPtr& registry = part.shared.context.registry;
+  const Columns decoded = decoded_columns(source, read.columns);
+  HW_ASSIGN(auto timestamp, timestamp_extractor(source, decoded));
+  const bool is_captured = reads_change_events(plan, source);
+  if (is_captured) timestamp = for_change_events(std::move(timestamp));
+  if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
+  const ExtraDigits digits = plan.rules.rounds_extra_digits ? ExtraDigits::rounded : ExtraDigits::refused;
+  const streams::Format format = is_captured
+                                     ? change_event_format(source, registry, decoded)
+                                     : with_pass_through(topic_format(source, registry, &decoded, digits), part.passed);
+  NodeId node = part.graph.source(source.topic, format, std::move(timestamp));
+  if (source.disorder > 0 && plan.rules.waits_for_delayed_rows && !read.ignores_time)
+    part.graph.declare_disorder(node, Milliseconds(source.disorder));
+  if (!part.shared.query.recomputed.empty()) part.graph.start_at(node, start_positions(plan, source.topic));
+  if (is_captured) {
+    const CapturedTable table{read.source, captured_table_name(part, step), row_reader(source, decoded, read.columns),
+                              read.columns.size(), part.stored_format(step)};
+    return StepOutput{add_captured_table(table, node, part.operators())};
+  }
+  streams::Mapper reader;
+  if (schema_text(decoded) != schema_text(read.columns)) reader = row_reader(source, decoded, read.columns);
+  if (reader) node = map_stream(part.graph, node, reader);
+  if (part.shared.query.routes.contains(source.topic)) return route(part, node, source, step);
+  return StepOutput{.node = node, .source_reader = std::make_optional(std::move(reader))};
+}
+
+SqlResult<StepOutput> read_rows(const PlanGraph& part, const ReadStep& read, const Step& step) {
+  const Source& source = *read.source;
+  const auto built = part.shared.tables.find(source.name);
+  if (built == part.shared.tables.end()) return read_topic(part, read, step);
+  return StepOutput{
+      map_stream(part.graph, built->second, row_reader(source, source.columns_of(RecordPart::value), read.columns))};
+}
+
+}  // namespace
+
+SqlResult<StepOutput> add_read(const PlanGraph& part, const ReadStep& read, const Step& step) {
+  const Plan& plan = part.plan;
+  HW_ASSIGN(StepOutput output, read_rows(part, read, step));
+  // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
+  if (part.shared.query.recomputed.empty() &&
+      (!plan.rules.waits_for_delayed_rows || !meets_own_repartition(plan, *read.source)) &&
+      !closes_union_cycle(plan, part.index()))
+    return output;
+  const streams::StoreSpec rows{fmt::format("source-{}", part.index()), part.stored_format(step)};
+  const NodeId moved = part.graph.repartition(output.node, rows.name, rows.format, read.source->partitions);
+  const auto is_moved_again = [&](const Step& next) {
+    const auto* repartition = std::get_if<RepartitionStep>(&next.operation);
+    return repartition != nullptr && repartition->of_source && !plan.omits(*repartition) &&
+           next.inputs[0] == part.index();
+  };
+  return StepOutput{std::ranges::any_of(plan.steps, is_moved_again) ? moved : with_table_delay(part, moved, rows)};
+}
+
+StepOutput add_repartition(const PlanGraph& part, const RepartitionStep& repartition, const Step& step) {
+  const Plan& plan = part.plan;
+  if (plan.omits(repartition)) {
+    if (part.shared.query.recomputed.empty() && !plan.routes.contains(repartition.of_source->topic) &&
+        !reads_change_events(plan, *repartition.of_source))
+      part.graph.check_partitioning(repartition.of_source->topic, repartition.accepts_other_partitioners);
+    return part.input(step);
+  }
+  const streams::StoreSpec rows{repartition.name, part.stored_format(step)};
+  const NodeId moved = part.graph.repartition(part.input(step).node, rows.name, rows.format, repartition.partitions);
+  if (repartition.merges_table()) part.graph.require_order(moved);
+  const bool follows_read = repartition.of_source && is_any<ReadStep>(plan.steps[step.inputs[0]]);
+  return {follows_read ? with_table_delay(part, moved, rows) : moved};
+}
+
+SqlResult<NodeId> with_result_time(const PlanGraph& part, NodeId rows, const Source& target) {
+  HW_ASSIGN(const auto extract, timestamp_extractor(target, target.columns_of(RecordPart::value)));
+  if (!extract) return rows;
+  return part.graph.transform(rows, [extract, log = part.log](Event event, streams::Output& out) {
+    const auto time = extract(event);
+    if (!time) {
+      log({.text = time.error().text});
+      return out.drop(streams::DropCause::invalid_time);
+    }
+    event.timestamp = *time;
+    out.forward(event);
+  });
+}
+
+SqlResult<void> add_sink(const PlanGraph& part, NodeId rows, const Source& target) {
+  const ExecutionContext& context = part.shared.context;
+  HW_ASSIGN(const NodeId node, with_result_time(part, rows, target));
+  const streams::Format format = with_pass_through(topic_format(target, context.registry), part.passed);
+  const std::string& topic = context.sink_topic.empty() ? target.topic : context.sink_topic;
+  const NodeId sink = part.graph.name(part.graph.sink(node, topic, format), "SINK");
+  // Otherwise one record from the future would stop the query. In a table, all later results of its key would be
+  // skipped.
+  if (part.plan.fails_on_production_error || (target.kind == SourceKind::table && !target.window))
+    part.graph.lower_refused_timestamps(sink);
+  return {};
+}
+
+}  // namespace highwater::sql
