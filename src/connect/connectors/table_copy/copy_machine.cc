@@ -63,10 +63,9 @@ TaskResult<> CopyMachine::put(std::span<Record> records) {
   return {};
 }
 
-TaskResult<> CopyMachine::flush(kafka::Offsets& offsets) {
+void CopyMachine::hold_back(kafka::Offsets& offsets) {
   waiting_.hold_back(offsets);
   removals_.hold_back(offsets);
-  return {};
 }
 
 void CopyMachine::close(const kafka::Partitions& removed) {
@@ -248,7 +247,8 @@ bool CopyMachine::forget_before(const std::string& table, const Record& truncate
     const Place place{origins::partition_of(entry.record), entry.record.origin->offset, entry.origin};
     return entry.row.first == table && place.precedes(truncate, origin, boundary);
   };
-  return !waiting_.take_if(is_removed).empty();
+  const bool was_waiting = !waiting_.take_if(is_removed).empty();
+  return target_.forget_incomplete(table, truncate, boundary) || was_waiting;
 }
 
 // A truncate event reaches only the task that has partition 0, whose removal waits for our commit. So this looks there,

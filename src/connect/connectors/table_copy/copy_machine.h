@@ -1,4 +1,4 @@
-// The task of every sink that keeps tables. It has the target write the changes of each batch in order, and decides
+// A member of every sink that keeps tables. It has the target write the changes of each batch in order, and decides
 // what waits, what is skipped and what is a gap. It has no clock and does no I/O but through the target and the
 // context. docs/decisions/0041-copy-machine.md has the design.
 //
@@ -29,17 +29,19 @@ inline Time system_time() { return {monotonic_ms(), wall_clock_ms()}; }
 // An error that errors.tolerance does not skip.
 std::unexpected<TaskError> cannot_write(const Record& record, std::string_view reason);
 
-class CopyMachine : public SinkTask, private origins::RemovalTargets {
+class CopyMachine final : private origins::RemovalTargets {
  public:
   // The context and the target outlive it.
   CopyMachine(const CopyOptions& options, TableSinkContext& context, Target& target, Clock clock)
       : options_(options), context_(context), target_(target), clock_(std::move(clock)) {}
 
-  TaskResult<> put(std::span<Record> records) final;
-  Milliseconds idle_limit() const override;
-  TaskResult<> flush(kafka::Offsets& offsets) override;
-  TaskResult<> drain(const kafka::Partition& partition) override;
-  void close(const kafka::Partitions& removed) override;
+  // -- For the task, as in SinkTask --
+
+  TaskResult<> put(std::span<Record> records);
+  Milliseconds idle_limit() const;
+  void hold_back(kafka::Offsets& offsets);  // in flush()
+  TaskResult<> drain(const kafka::Partition& partition);
+  void close(const kafka::Partitions& removed);
 
   // -- For the target --
 
@@ -75,7 +77,7 @@ class CopyMachine : public SinkTask, private origins::RemovalTargets {
   origins::Effect effect_of(const Record& record, const std::string& table) override;
   std::unique_ptr<origins::RemovalTarget> open_target(const std::string& table, const Record& truncate,
                                                       std::span<const std::int64_t> boundary) override;
-  virtual bool forget_before(const std::string& table, const Record& truncate, std::span<const std::int64_t> boundary);
+  bool forget_before(const std::string& table, const Record& truncate, std::span<const std::int64_t> boundary);
   TaskResult<> write_rows(std::size_t end);
   TaskResult<std::size_t> complete_from_conflicts(std::size_t count);
   TaskResult<RowChange> plan_again(const Record& record);

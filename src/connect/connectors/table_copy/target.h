@@ -66,6 +66,12 @@ class Target {
   virtual TaskResult<bool> widen(const RowChange& /*change*/, const Refusal& /*refusal*/) { return false; }
   // Once all earlier changes are written: whether write() takes this truncate event. Otherwise it is a removal.
   virtual TaskResult<bool> writes_truncate(const RowChange& /*change*/) { return false; }
+  // For one that keeps changes with missing values until a commit: drops those that the truncate event removes.
+  // Returns whether there were any.
+  virtual bool forget_incomplete(const std::string& /*table*/, const Record& /*truncate*/,
+                                 std::span<const std::int64_t> /*boundary*/) {
+    return false;
+  }
   // The event outlives the result.
   virtual std::unique_ptr<origins::RemovalTarget> open_remover(const std::string& table, const Record& truncate) = 0;
 

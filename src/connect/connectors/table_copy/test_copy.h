@@ -262,7 +262,7 @@ class Task final : public origins::TestContext {
 
   void commit() {
     kafka::Offsets offsets = next_;
-    REQUIRE(machine_.flush(offsets));
+    machine_.hold_back(offsets);
     for (const auto& [partition, offset] : offsets) world_.committed[partition] = offset;
   }
 

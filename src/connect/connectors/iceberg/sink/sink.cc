@@ -32,13 +32,13 @@ CopyOptions copy_options(const Config& config) {
           .truncate_remedy = truncate_remedy};
 }
 
-class IcebergSink final : private table_copy::Target, public table_copy::CopyMachine {
+class IcebergSink final : public SinkTask, private table_copy::Target {
  public:
   IcebergSink(const Config& config, TableSinkContext& context, std::unique_ptr<Catalog> catalog,
               table_copy::Clock clock)
-      : CopyMachine(copy_options(config), context, *this, std::move(clock)),
+      : machine_(copy_options(config), context, *this, std::move(clock)),
         config_(config),
-        task_{.context = context, .machine = *this},
+        task_{.context = context, .machine = machine_},
         catalog_(std::move(catalog)),
         router_(config),
         reader_(record_format(config)),
@@ -55,9 +55,11 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     return {};
   }
 
+  TaskResult<> put(std::span<Record> records) override { return machine_.put(records); }
+
   Milliseconds idle_limit() const override {
     const Milliseconds next = is_change_mode_ ? std::min(due_, check_at_) : due_;
-    const Milliseconds limit = std::min(catalog_->idle_limit(), CopyMachine::idle_limit());
+    const Milliseconds limit = std::min(catalog_->idle_limit(), machine_.idle_limit());
     if (next == Milliseconds::max()) return limit;
     return std::clamp(next - now(), Milliseconds(0), limit);
   }
@@ -68,7 +70,8 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     if (!is_interrupted_ && now() >= due_) HW_TRY(commit_ready_tables(Reading::paused));
     catalog_->keep_alive();
     for (const auto& [name, writer] : writers_) writer.hold_back(offsets);
-    return CopyMachine::flush(offsets);
+    machine_.hold_back(offsets);
+    return {};
   }
 
   std::string mark(const kafka::Partition& partition, const std::string& topic_id) const override {
@@ -80,7 +83,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
   TaskResult<> prepare_close() override { return commit(); }
 
   void close(const kafka::Partitions& removed) override {
-    CopyMachine::close(removed);
+    machine_.close(removed);
     for (const kafka::Partition& partition : removed) {
       task_.assigned.erase(partition);
       task_.marks.erase(partition);
@@ -93,7 +96,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
  private:
   enum class Reading : std::uint8_t { active, paused };  // a pause restarts the wait for a missing row
 
-  Milliseconds now() const { return Milliseconds(steady_ms()); }
+  Milliseconds now() const { return Milliseconds(machine_.steady_ms()); }
 
   TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
     HW_TRY(failure_);
@@ -118,8 +121,8 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     return open_row_remover(truncate, buffer_bytes_, [this, table]() -> TableWriter& { return writer_of(table); });
   }
 
-  bool forget_before(const std::string& table, const Record& truncate,
-                     std::span<const std::int64_t> boundary) override {
+  bool forget_incomplete(const std::string& table, const Record& truncate,
+                         std::span<const std::int64_t> boundary) override {
     Changes* const changes = writers_.contains(table) ? writer_of(table).pending_changes() : nullptr;
     return changes != nullptr && changes->remove_lacking(truncate, boundary);
   }
@@ -324,7 +327,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     HW_TRY(failure_);
     for (auto& [name, writer] : writers_) {
       HW_TRY(writer.commit());
-      HW_TRY(wait_for_row(name, std::nullopt));
+      HW_TRY(machine_.wait_for_row(name, std::nullopt));
     }
     due_ = Milliseconds::max();
     return {};
@@ -334,11 +337,11 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     bool waits = false;
     for (auto& [name, writer] : writers_) {
       HW_ASSIGN(const std::optional<std::string> lacking, writer.lacking_value());
-      TaskResult<> waited = wait_for_row(name, reading == Reading::active ? lacking : std::nullopt);
+      TaskResult<> waited = machine_.wait_for_row(name, reading == Reading::active ? lacking : std::nullopt);
       // After a replay, the row may be one that a truncate event in another task's partition removes.
       for (auto next = task_.assigned.begin(); !waited && next != task_.assigned.end(); ++next) {
-        HW_ASSIGN(const bool has_forgotten, forget_truncated(next->topic, oldest_ms_));
-        if (has_forgotten) waited = wait_for_row(name, std::nullopt);
+        HW_ASSIGN(const bool has_forgotten, machine_.forget_truncated(next->topic, oldest_ms_));
+        if (has_forgotten) waited = machine_.wait_for_row(name, std::nullopt);
       }
       HW_TRY(waited);
       if (!lacking) HW_TRY(writer.commit());
@@ -348,6 +351,7 @@ class IcebergSink final : private table_copy::Target, public table_copy::CopyMac
     return {};
   }
 
+  table_copy::CopyMachine machine_;
   const Config& config_;
   TaskState task_;
   std::unique_ptr<Catalog> catalog_;

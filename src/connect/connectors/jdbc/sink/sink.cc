@@ -52,18 +52,27 @@ CopyOptions copy_options(const Options& options) {
           "Take a new snapshot of the source table into a topic with one partition, and let the sink read that topic"};
 }
 
-class TableSink final : private table_copy::Target, public table_copy::CopyMachine {
+class TableSink final : public SinkTask, private table_copy::Target {
  public:
   TableSink(Options options, TableSinkContext& context)
-      : CopyMachine(copy_options(options), context, *this, table_copy::system_time),
+      : machine_(copy_options(options), context, *this, table_copy::system_time),
         options_(std::move(options)),
         context_(context) {}
 
   TaskResult<> connect() {
     HW_ASSIGN(auto database, dialect_of(options_).open(options_, context_));
-    writer_.emplace(std::move(database), options_, context_, gaps());
+    writer_.emplace(std::move(database), options_, context_, machine_.gaps());
     return {};
   }
+
+  TaskResult<> put(std::span<Record> records) override { return machine_.put(records); }
+  Milliseconds idle_limit() const override { return machine_.idle_limit(); }
+  TaskResult<> flush(kafka::Offsets& offsets) override {
+    machine_.hold_back(offsets);
+    return {};
+  }
+  TaskResult<> drain(const kafka::Partition& partition) override { return machine_.drain(partition); }
+  void close(const kafka::Partitions& removed) override { machine_.close(removed); }
 
  private:
   TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
@@ -92,7 +101,7 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
   std::vector<Value> key_of(const RowChange& change) const override { return change_of(change).key(); }
 
   std::unique_ptr<origins::RemovalTarget> open_remover(const std::string& table, const Record& truncate) override {
-    return open_row_remover(table, truncate, options_, context_, gaps());
+    return open_row_remover(table, truncate, options_, context_, machine_.gaps());
   }
 
   // -- Columns --
@@ -114,7 +123,7 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
     if (refusal.column.empty() || !options_.adds_columns || !refused.is_captured || !writer_) return false;
     auto is_wider = writer_->widen(change, refusal.column, Widening::same_kind);
     if (is_wider && !*is_wider) {
-      const auto has_changed = had_other_type(refused, field_of(refused, refusal.column));
+      const auto has_changed = machine_.had_other_type(refused, field_of(refused, refusal.column));
       is_wider =
           has_changed && *has_changed ? writer_->widen(change, refusal.column, Widening::also_to_text) : has_changed;
     }
@@ -149,7 +158,7 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
         first.spelling == RowChange::Spelling::takes_over && options_.deletes && first.is_captured &&
         !first.origin.is_repair && std::ranges::count(changes.front().key(), Type::string, &Value::type) > 0) {
       report = [&](std::span<const Change> /*changes*/, const Outcome& outcome) {
-        return outcome.unmatched.empty() ? gaps().report_respelling(given.front().table) : TaskResult<>();
+        return outcome.unmatched.empty() ? machine_.gaps().report_respelling(given.front().table) : TaskResult<>();
       };
     }
     HW_ASSIGN(Outcome outcome, write_transaction(changes, report));
@@ -218,12 +227,13 @@ class TableSink final : private table_copy::Target, public table_copy::CopyMachi
         is_repeated = repeated.contains(partition);
       }
       if (is_repeated)
-        HW_TRY(
-            gaps().report_surplus(change.statement->table, change.origin.name, "may have written some records twice"));
+        HW_TRY(machine_.gaps().report_surplus(change.statement->table, change.origin.name,
+                                              "may have written some records twice"));
     }
     return {};
   }
 
+  table_copy::CopyMachine machine_;
   Options options_;
   TableSinkContext& context_;
   InferredSchemas inferred_;

@@ -46,10 +46,10 @@ CopyOptions copy_options(const Config& config) {
           .truncate_remedy = "Copy the table into a new index, through a topic with one partition"};
 }
 
-class BulkSink final : private table_copy::Target, public table_copy::CopyMachine {
+class BulkSink final : public SinkTask, private table_copy::Target {
  public:
   BulkSink(const Config& config, TableSinkContext& context, Servers servers)
-      : CopyMachine(copy_options(config), context, *this, table_copy::system_time),
+      : machine_(copy_options(config), context, *this, table_copy::system_time),
         config_(config),
         context_(context),
         servers_(std::move(servers)),
@@ -60,8 +60,17 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
                        ? SIZE_MAX
                        : static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {
     if (!options_.ignores_keys) context.keep_change_events();
-    gaps().use_repair(rebuild_advice);
+    machine_.gaps().use_repair(rebuild_advice);
   }
+
+  TaskResult<> put(std::span<Record> records) override { return machine_.put(records); }
+  Milliseconds idle_limit() const override { return machine_.idle_limit(); }
+  TaskResult<> flush(kafka::Offsets& offsets) override {
+    machine_.hold_back(offsets);
+    return {};
+  }
+  TaskResult<> drain(const kafka::Partition& partition) override { return machine_.drain(partition); }
+  void close(const kafka::Partitions& removed) override { machine_.close(removed); }
 
  private:
   using FieldsBySchema = std::unordered_map<Schema, IndexFields, serde::SchemaHash>;
@@ -105,9 +114,10 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
   TaskResult<bool> writes_truncate(const RowChange& change) override {
     const auto written = index_of_topic_.find(std::string(change.record->origin->topic));
     if (written != index_of_topic_.end() && written->second != change.table)
-      HW_TRY(gaps().report_rows(written->first, "routed",
-                                "Old documents may remain after a truncate event: the event was routed to a different "
-                                "index than the topic's other records"));
+      HW_TRY(machine_.gaps().report_rows(
+          written->first, "routed",
+          "Old documents may remain after a truncate event: the event was routed to a different "
+          "index than the topic's other records"));
     return false;
   }
 
@@ -132,7 +142,7 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     const auto& [schema, row] = record.value;
     const IndexFields* fields = known_fields(change.table, schema);
     auto action = fields != nullptr ? make_action(record, options_, fields->dates) : make_action(record, options_);
-    if (!action) return refuse(change, invalid(action.error().text));
+    if (!action) return machine_.refuse(change, invalid(action.error().text));
     if (!row.is_null() && fields == nullptr) {
       HW_TRY(learn_fields(change.table, record));
       return add_action(change);
@@ -153,10 +163,11 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     }
     const auto field = fields.changed_field(record.value.value);
     if (!field) return {};
-    return gaps().report_rows(change.table, "type",
-                              fmt::format("Indexed values of {} differ from the documents: the field's mapped type "
-                                          "drops leading zeros or fractions, so use a new index with a different type",
-                                          printable(record.value.schema.fields()[*field].name)));
+    return machine_.gaps().report_rows(
+        change.table, "type",
+        fmt::format("Indexed values of {} differ from the documents: the field's mapped type "
+                    "drops leading zeros or fractions, so use a new index with a different type",
+                    printable(record.value.schema.fields()[*field].name)));
   }
 
   TaskResult<> fill_pending() {
@@ -183,9 +194,9 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     if (has_remedy)
       reason +=
           fmt::format(". The index needs a mapping that takes the column's old and new values. {}", rebuild_advice);
-    return refuse(change, {.reason = std::move(reason),
-                           .has_remedy = has_remedy,
-                           .is_discarded = config_.text("behavior.on.malformed.documents") != "fail"});
+    return machine_.refuse(change, {.reason = std::move(reason),
+                                    .has_remedy = has_remedy,
+                                    .is_discarded = config_.text("behavior.on.malformed.documents") != "fail"});
   }
 
   // -- Indexes --
@@ -273,8 +284,9 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     }
     const RowChange& change = batch_[pending_.front().change];
     pending_.pop_front();
-    return refuse(change, {.reason = fmt::format(
-                               "{} refuses a request of {} bytes as too large; raise its http.max_content_length",
+    return machine_.refuse(
+        change,
+        {.reason = fmt::format("{} refuses a request of {} bytes as too large; raise its http.max_content_length",
                                server, bytes)});
   }
 
@@ -304,6 +316,7 @@ class BulkSink final : private table_copy::Target, public table_copy::CopyMachin
     return repeatable(reason);
   }
 
+  table_copy::CopyMachine machine_;
   const Config& config_;
   TableSinkContext& context_;
   Servers servers_;
