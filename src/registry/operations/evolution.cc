@@ -89,4 +89,16 @@ Problems evolution_problems(const State& state, std::string_view subject, const 
   return {};
 }
 
+bool may_follow_table(const State& state, std::string_view subject, const Candidate& candidate) {
+  const Json config = state.effective_config(subject);
+  const auto own = state.configs().find(subject);
+  const NumberedVersion* latest = latest_of(state.versions(subject), Show::live);
+  if (latest == nullptr || config["compatibilityLevel"] != "BACKWARD" ||
+      (own != state.configs().end() && own->second.contains("compatibilityLevel")) ||
+      (config["validateFields"] == true && !reserved_field_problems(candidate, latest).empty()))
+    return false;
+  const auto old = parse_stored_schema(state, context_of(subject), *latest->second.schema);
+  return old && (*old)->format() == candidate.parsed->format() && (*old)->name() == candidate.parsed->name();
+}
+
 }  // namespace highwater::registry

@@ -168,6 +168,31 @@ TEST_CASE("null removes a key of a config, or a mode") {
   CHECK(registry.state.modes().empty());
 }
 
+TEST_CASE("a changed table passes only an inherited BACKWARD, and only with the same record") {
+  const auto row = [](const std::string& name, const std::string& type) {
+    return schema_body("AVRO", "{'type':'record','name':'" + name + "','fields':[{'name':'a','type':'" + type + "'}]}");
+  };
+  const auto code_for = [&](const char* inherited, const char* own, const Json& next, bool is_changed_table = true) {
+    TestRegistry registry{State({.compatibility = inherited})};
+    REQUIRE(registry.add("t", row("Value", "int")));
+    if (own != nullptr)
+      REQUIRE(registry.state.apply(R"({"keytype":"CONFIG","subject":"t","magic":0})",
+                                   Json::object({{"compatibilityLevel", own}}).dump(), 0));
+    SchemaRequest request = SchemaRequest::read("t", next).value();
+    request.is_changed_table = is_changed_table;
+    return code_of(register_schema(registry.state, request));
+  };
+  constexpr int refused = static_cast<int>(Code::incompatible);
+  const Json wider = row("Value", "string");
+  CHECK(code_for("BACKWARD", nullptr, wider) == 0);
+  CHECK(code_for("BACKWARD", nullptr, wider, false) == refused);
+  CHECK(code_for("BACKWARD", "BACKWARD", wider) == refused);
+  CHECK(code_for("FULL", nullptr, wider) == refused);
+  CHECK(code_for("BACKWARD_TRANSITIVE", nullptr, wider) == refused);
+  CHECK(code_for("BACKWARD", nullptr, row("Other", "string")) == refused);
+  CHECK(code_for("BACKWARD", nullptr, schema_body("JSON", "{'title':'Value'}")) == refused);
+}
+
 TEST_CASE("qualifying a subject name twice changes nothing") {
   for (const char* name : {"", "a", ":.:a", ":.x", ":.x:", ":.x:a:b", ":.::.x:a", ":a:", ":*:a"})
     CHECK(qualify(qualify(name)) == qualify(name));

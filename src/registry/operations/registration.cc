@@ -241,7 +241,8 @@ class Registration {
       return refuse(Code::not_permitted,
                     "The new version would inherit sensitive metadata that cannot be decrypted: send its metadata, or "
                     "set the registry's metadata.encoder.secret");
-    if (const auto found = problems(nullptr); !found.empty())
+    if (const auto found = problems(nullptr);
+        !found.empty() && !(request_.is_changed_table && may_follow_table(state_, subject_, candidate_)))
       return refuse(Code::incompatible,
                     fmt::format("Schema being registered is incompatible with an earlier schema for subject \"{}\" at "
                                 "level {}, details: [{}]",

@@ -19,7 +19,8 @@ struct SchemaRequest {
   std::optional<Form> form;    // nothing: as the subject's config says
   std::string format;          // of the text in the response
   TagChanges tag_changes;
-  bool propagates_tags = false;  // from the latest version
+  bool propagates_tags = false;   // from the latest version
+  bool is_changed_table = false;  // see may_follow_table()
 
   static Outcome<SchemaRequest> read(std::string subject, const Json& body);
 };

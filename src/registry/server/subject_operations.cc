@@ -34,6 +34,7 @@ Outcome<SchemaRequest> read_request(const Call& call, const Outcome<std::string>
   // Clients always send normalize=false, so it does not override the config.
   if (call.request.query_flag("normalize")) request->form = Form::normalized;
   request->format = call.format();
+  request->is_changed_table = call.request.query_flag("tableChanged");
   return request;
 }
 

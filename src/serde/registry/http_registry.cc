@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <tuple>
 
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
@@ -14,6 +15,7 @@
 #include "serde/registry/references.h"
 #include "serde/registry/stored_schema.h"
 #include "serde/registry/subject_index.h"
+#include "serde/registry/table_schemas.h"
 
 namespace highwater::serde {
 namespace {
@@ -90,7 +92,7 @@ Result<Json> read_response(const Server& server, const http::Response& response)
                   code);
 }
 
-class HttpRegistry final : public Registry, public SubjectIndex {
+class HttpRegistry final : public Registry, public SubjectIndex, public TableSchemas {
  public:
   HttpRegistry(std::vector<Server> servers, http::Client client, std::size_t cached_schemas)
       : servers_(std::move(servers)), client_(std::move(client)), capacity_(cached_schemas) {}
@@ -195,7 +197,39 @@ class HttpRegistry final : public Registry, public SubjectIndex {
     return target.starts_with(default_context) ? target.substr(default_context.size()) : target;
   }
 
+  Result<void> add_changed_table(std::string_view subject, const SchemaText& schema) override {
+    const std::string path = subject_path(subject) + "/versions" + normalize_query(schema);
+    Result<Json> added = call("POST", path + "&tableChanged=true", request_body(schema));
+    if (!added && added.error().kind == Error::Kind::incompatible) {
+      const Result<bool> is_allowed = may_skip_check(subject, schema);
+      if (!is_allowed) return std::unexpected(is_allowed.error());
+      if (!*is_allowed) return std::unexpected(added.error());
+      const std::string config = "/config/" + http::escape(subject);
+      if (const auto set = call("PUT", config, R"({"compatibility":"NONE"})"); !set)
+        return std::unexpected(set.error());
+      added = call("POST", path, request_body(schema));
+      std::ignore = call("DELETE", config);  // otherwise the level stays NONE, which stops nothing
+    }
+    if (!added) return std::unexpected(added.error());
+    return {};
+  }
+
  private:
+  // The rule by which Highwater's registry decides on tableChanged, for one that ignores that parameter.
+  Result<bool> may_skip_check(std::string_view subject, const SchemaText& schema) {
+    const std::string config = "/config/" + http::escape(subject);
+    const auto own = call("GET", config);
+    if (own) return false;
+    if (own.error().kind != Error::Kind::not_found) return std::unexpected(own.error());
+    const auto inherited = call("GET", config + "?defaultToGlobal=true");
+    if (!inherited) return std::unexpected(inherited.error());
+    const auto latest = by_version(subject, latest_version);
+    if (!latest) return std::unexpected(latest.error());
+    const auto next = parse(in_context_of(subject, schema));
+    return (*inherited)["compatibilityLevel"] == "BACKWARD" && next && latest->schema->format() == schema.format &&
+           latest->schema->name() == (*next)->name();
+  }
+
   Result<SchemaText> text_of(std::string_view subject, int version) override {
     const auto body = call("GET", version_path(subject, version) + (version == latest_version ? "" : "?deleted=true"));
     if (!body) return std::unexpected(body.error());

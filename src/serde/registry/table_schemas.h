@@ -1,0 +1,21 @@
+// Registers the schema of a captured table, which follows the table whether or not the change is backward compatible.
+// Every registry over HTTP is also a TableSchemas. Thread-safe; calls block.
+#pragma once
+
+#include <highwater/serde/registry.h>
+
+#include <string_view>
+
+namespace highwater::serde {
+
+class TableSchemas {
+ public:
+  virtual ~TableSchemas() = default;
+
+  // For a schema that Registry::add() has refused, and finds afterwards. Fails unless the subject inherits the level
+  // BACKWARD, and its latest version has the same format and name: any other level is somebody's decision. Highwater's
+  // registry needs only the right to register. In another, the subject has the level NONE for one request.
+  virtual Result<void> add_changed_table(std::string_view subject, const SchemaText& schema) = 0;
+};
+
+}  // namespace highwater::serde
