@@ -16,7 +16,7 @@ highwater_compile_together(connect_verify connect/verify*)
 highwater_module(connect/api PARSER
   DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/cdc serde/datetime
     serde/plain)
-highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json connect/api serde/plain serde/registry)
+highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json connect/api serde/plain serde/protobuf serde/registry)
 highwater_module(connect/runtime/transforms
   DEPS common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
@@ -78,8 +78,8 @@ highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
   COLD_FILES added_tables chunk_query connector definition.* history.* obstacles options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
-  DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/postgres/catalog
-    connect/connectors/postgres/client serde/cdc serde/datetime
+  DEPS common/foundation/crypto common/foundation/json common/http common/io/linux connect/api connect/connectors/capture
+    connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc serde/datetime
   COLD_FILES catalog connector handover history obstacles options publication table_watch)
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)

@@ -174,6 +174,9 @@ class FileWriter {
     if (schema.type() == Type::int8 || schema.type() == Type::int16) add("connect.type", type_name(schema.type()));
     if (schema.type() == Type::decimal && schema.precision() > 0) add("precision", schema.precision());
     if (schema.type() == Type::decimal) add("scale", schema.scale());
+    if (const auto name = schema.parameter(name_parameter);
+        name && std::ranges::all_of(*name, [](char c) { return is_name_character(c) || c == '.'; }))
+      add(name_parameter, *name);
     if (entries.empty()) return "";
     imports_.insert(meta_file);
     return fmt::format(" [(confluent.field_meta) = {{ params: [{}] }}]", entries);

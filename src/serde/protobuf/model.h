@@ -17,6 +17,8 @@ inline constexpr std::string_view type_parameter = "io.confluent.connect.protobu
 inline constexpr std::string_view enum_parameter = "io.confluent.connect.protobuf.Enum";
 inline constexpr std::string_view union_name_prefix = "io.confluent.connect.protobuf.Union.";
 inline constexpr std::string_view general_union_parameter = "org.apache.kafka.connect.data.Union";
+// Highwater's own: the Connect name of a field's type, which its (confluent.field_meta) keeps.
+inline constexpr std::string_view name_parameter = "connect.name";
 
 // The type of one value of a scalar, enum, timestamp, date or time field, and of a decimal field that declares its
 // scale. Otherwise none.

@@ -86,6 +86,12 @@ class ModelBuilder {
   }
 
   Schema single(const pb::FieldDescriptor& field, std::size_t depth) {
+    const Schema schema = unnamed(field, depth);
+    const std::string_view name = meta_parameter(field, name_parameter);
+    return name.empty() || !schema ? schema : schema.with_parameter(std::string(name_parameter), std::string(name));
+  }
+
+  Schema unnamed(const pb::FieldDescriptor& field, std::size_t depth) {
     if (field.enum_type() != nullptr) return enumeration(*field.enum_type());
     Schema scalar = scalar_schema(field);
     if (const pb::Descriptor* message = field.message_type(); message != nullptr && !scalar) {

@@ -71,6 +71,12 @@ class Capture(ResultsTest):
         self.assert_rows("SELECT price FROM seen;", [[4]])
         self.ksql(declare)
         self.assert_rows("SELECT total FROM fees;", [[5.0004]])
+        # The registry's default level would refuse each of these.
+        database.run("ALTER TABLE orders ALTER fee SET NOT NULL; UPDATE orders SET fee = 2")
+        self.assert_rows("SELECT total FROM fees;", [[8]])
+        database.run("ALTER TABLE orders ADD size int NOT NULL DEFAULT 1; ALTER TABLE orders ALTER size DROP DEFAULT, ALTER id TYPE bigint;"
+                     "UPDATE orders SET fee = 3")
+        self.assert_rows("SELECT total FROM fees;", [[12]])
 
     def check_means_and_a_renamed_column(self, database):
         view = ("CREATE OR REPLACE MATERIALIZED VIEW means {} AS SELECT {} AS mean FROM orders o "

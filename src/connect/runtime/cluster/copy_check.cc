@@ -34,11 +34,18 @@ std::string find_compacted_topic(const TaskEnvironment& environment, const Conne
 
 void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed) {
   if (!declares_copy(parsed.own)) return;
-  if (const ConverterClass* converter = parsed.value_converter.type; converter != nullptr && converter->uses_registry)
+  if (const ConverterClass* converter = parsed.value_converter.type;
+      converter != nullptr && converter->uses_registry && !parsed.own.has(copy_key))
     parsed.warnings.emplace("value.converter",
                             "Unless its subjects have the compatibility NONE, the registry refuses some changes of a "
                             "table, such as a new NOT NULL column without a default. The source then fails until you "
-                            "set the compatibility to NONE and restart the connector.");
+                            "set highwater.copy=true, or set the compatibility to NONE and restart the connector.");
+  if (const auto& [type, settings] = parsed.value_converter;
+      type != nullptr && type->name.ends_with(".ProtobufConverter") && !settings.flag("optional.for.nullables") &&
+      !settings.flag("wrapper.for.nullables"))
+    parsed.warnings.emplace("value.converter.optional.for.nullables",
+                            "In Protobuf, consumers read NULL as zero or as empty text. Set "
+                            "value.converter.optional.for.nullables=true to keep it.");
   if (may_merge_tables(parsed))
     parsed.warnings.emplace("highwater.merged.tables",
                             "The transforms may merge tables. If another product's sink writes them to one target "

@@ -24,6 +24,8 @@ class Converter {
   virtual TaskResult<TypedValue> decode(NullableBytes bytes, const kafka::Received& source) = 0;
   // A header that the record of the last encode() needs.
   virtual std::optional<kafka::Header> header() const { return std::nullopt; }
+  // The records are those of a copy, so a schema may change as its table does; see serde/registry/table_schemas.h.
+  virtual void follow_tables() {}
   // Ends blocking calls. Any thread may call it.
   virtual void cancel() {}
 };

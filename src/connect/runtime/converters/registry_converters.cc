@@ -2,14 +2,20 @@
 #include <fmt/core.h>
 #include <highwater/serde/serializer.h>
 
+#include <unordered_map>
+
 #include "connect/api/change_headers.h"
 #include "connect/runtime/converters/converter.h"
+#include "connect/runtime/converters/protobuf_events.h"
+#include "serde/registry/table_schemas.h"
 
 namespace highwater::connect {
 namespace {
 
 using serde::Format;
 using serde::RecordPart;
+
+constexpr std::size_t max_renamed = 10'000;
 
 // The first two are frequent misspellings of schemas.enable, which has no meaning here either.
 constexpr const char* unused_keys[] = {"schema.enable", "schemas.enabled", "schema.cache.size",
@@ -39,7 +45,7 @@ class RegistryConverter final : public Converter {
   RegistryConverter(const std::shared_ptr<serde::Registry>& registry, const serde::SerializerOptions& options,
                     const serde::SerializerOptions& captured)
       : registry_(registry),
-        part_(options.part),
+        options_(options),
         header_key_(options.part == RecordPart::key ? serde::key_schema_header : serde::value_schema_header),
         ordinary_(registry, options),
         captured_(registry, captured) {}
@@ -48,9 +54,15 @@ class RegistryConverter final : public Converter {
     bytes_.clear();
     header_.clear();
     if (value.value.is_null()) return NullableBytes();
-    const auto serialized =
-        codec_for(value.schema).serializer.serialize(topic, value.schema, value.value, bytes_, &header_);
-    if (!serialized) return encoding_error(serialized.error(), topic, part_);
+    const Schema& schema = states_names_ ? renamed(stated_, value.schema, with_stated_names) : value.schema;
+    serde::Serializer& serializer = codec_for(schema).serializer;
+    auto serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
+    if (!serialized && serialized.error().kind == serde::Error::Kind::incompatible && table_schemas_ != nullptr) {
+      const auto added = add_changed_table(topic, schema);
+      if (!added && added.error().is_retriable()) return task_error(added.error());
+      if (added) serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
+    }
+    if (!serialized) return encoding_error(serialized.error(), topic, options_.part);
     return bytes_;
   }
 
@@ -59,12 +71,13 @@ class RegistryConverter final : public Converter {
     std::string_view guid;
     for (const kafka::Header& header : source.headers)
       if (header.key == header_key_) guid = header.value.value_or("");
-    auto value = last_->deserializer.deserialize(*bytes, guid, {source.topic, part_});
+    auto value = last_->deserializer.deserialize(*bytes, guid, {source.topic, options_.part});
     if (value && last_ != &codec_for(value->schema)) {
       last_ = &codec_for(value->schema);
-      value = last_->deserializer.deserialize(*bytes, guid, {source.topic, part_});
+      value = last_->deserializer.deserialize(*bytes, guid, {source.topic, options_.part});
     }
     if (!value) return task_error(value.error());
+    if (options_.format == Format::protobuf && options_.part == RecordPart::value) restore_names(*value, source.topic);
     return std::move(*value);
   }
 
@@ -72,6 +85,11 @@ class RegistryConverter final : public Converter {
     return header_.empty() ? std::nullopt : std::optional(kafka::Header{header_key_, header_});
   }
 
+  void follow_tables() override {
+    table_schemas_ = dynamic_cast<serde::TableSchemas*>(registry_.get());
+    // A key with another schema id would move to another partition, and a schema that must exist would not be found.
+    states_names_ = options_.format == Format::protobuf && options_.part == RecordPart::value && options_.auto_register;
+  }
   void cancel() override { registry_->cancel(); }
 
  private:
@@ -87,12 +105,40 @@ class RegistryConverter final : public Converter {
 
   Codec& codec_for(const Schema& schema) { return is_captured_schema(schema.name()) ? captured_ : ordinary_; }
 
+  using Renamed = std::unordered_map<Schema, Schema, serde::SchemaHash>;
+
+  template <class Rename>
+  static const Schema& renamed(Renamed& known, const Schema& schema, const Rename& rename) {
+    if (const auto found = known.find(schema); found != known.end()) return found->second;
+    if (known.size() >= max_renamed) known.clear();
+    return known.emplace(schema, rename(schema)).first->second;
+  }
+
+  void restore_names(TypedValue& value, std::string_view topic) {
+    if (value.schema.name() != "Envelope" && value.schema.name() != "Value") return;
+    if (restored_.size() >= max_renamed) restored_.clear();
+    value.schema = renamed(restored_[std::string(topic)], value.schema,
+                           [&](const Schema& read) { return with_restored_names(read, topic); });
+  }
+
+  serde::Result<void> add_changed_table(std::string_view topic, const Schema& schema) {
+    const auto parsed = serde::ParsedSchema::from_model(options_.format, schema, options_.translation);
+    if (!parsed) return std::unexpected(parsed.error());
+    return table_schemas_->add_changed_table(
+        serde::subject_name(options_.strategy, topic, options_.part, (*parsed)->name()),
+        {.format = options_.format, .text = (*parsed)->canonical(), .normalize = options_.normalize});
+  }
+
   std::shared_ptr<serde::Registry> registry_;
-  RecordPart part_;
+  serde::TableSchemas* table_schemas_ = nullptr;  // the registry, for a copy
+  serde::SerializerOptions options_;
   std::string_view header_key_;
   Codec ordinary_, captured_;
   Codec* last_ = &ordinary_;  // for the last value that was read
   std::string bytes_, header_;
+  bool states_names_ = false;
+  Renamed stated_;
+  std::unordered_map<std::string, Renamed> restored_;  // by topic
 };
 
 template <Format format>
