@@ -25,6 +25,7 @@ struct Current {
   std::string state;
   std::string owner;
   Json problem;
+  std::string deletion_note;
 };
 
 using services::ConnectCluster;
@@ -61,7 +62,7 @@ Result<std::map<std::string, Current>> read_connectors(const Service& connect) {
     // With a trace, the worker has paused it for its owner's rights.
     const bool is_wanted = state == "stopped" || (state == "paused" && !status.contains("trace"));
     connectors[name] = {entry["info"]["config"], is_wanted ? state : "running", entry["status"]["owner"].text(),
-                        services::connector_problem(entry["status"])};
+                        services::connector_problem(entry["status"]), entry["status"]["deletion_note"].text()};
   }
   return connectors;
 }
@@ -299,6 +300,8 @@ void prune_connectors(Planner& planner, const Site& site) {
                    [connect = site.service, name] { return connect.change("DELETE", path_of(name)); });
     planner.removals.back().details = site.with_cluster({});
     if (!connector.owner.empty()) planner.removals.back().details.push_back(owner_detail("", connector.owner));
+    if (!connector.deletion_note.empty())
+      planner.removals.back().details.push_back("warning: " + connector.deletion_note);
   }
   if (kept.empty()) return;
   planner.findings.note(

@@ -45,6 +45,13 @@ struct OtherConnector {
   std::vector<SourceOffset> offsets;
 };
 
+// Another connector of the task's class in the worker's cluster.
+struct SimilarConnector {
+  Config config;
+  bool is_running = false;
+  std::vector<SourceOffset> offsets;  // empty if they cannot be read
+};
+
 // Every SourceContext of a worker is one.
 class KafkaSourceContext : public SourceContext {
  public:
@@ -58,6 +65,8 @@ class KafkaSourceContext : public SourceContext {
   // For a mirror, which moves the offsets of source connectors. They block, and use the worker's own offset store.
   virtual Result<OtherConnector> other_connector(const std::string& name) = 0;
   virtual Result<void> write_offsets_of(const std::string& connector, std::span<const SourceOffset> offsets) = 0;
+  // Those with the task's value of this key. It blocks.
+  virtual std::vector<SimilarConnector> connectors_with_same(std::string_view key) = 0;
   // Empty if the worker is standalone.
   virtual std::string offsets_topic() const = 0;
   // Whether transforms may drop records or send them to other topics.

@@ -334,9 +334,16 @@ Result<void> control(const Endpoint& endpoint, const Arguments& arguments) {
                                        {"delete", "DELETE", "", "Deleted"}};
   const Action& action = *std::ranges::find(actions, arguments.command(), &Action::command);
   const std::string name = arguments.text("name").value_or("");
+  const Json status =
+      action.command == "delete" ? endpoint.call("GET", path_of(name) + "/status").value_or(Json()) : Json();
   HW_TRY(endpoint.call(action.method, path_of(name).append(action.suffix)));
+  const std::string& note = status["deletion_note"].text();
+  if (wants_json(arguments) && !note.empty()) {
+    fmt::print("{}\n", Json::object({{"connector", name}, {"action", action.command}, {"note", note}}).dump());
+    return {};
+  }
   print_result(arguments, name, "action", std::string(action.command),
-               fmt::format("{} connector {}.", action.done, name));
+               fmt::format("{} connector {}.{}{}", action.done, name, note.empty() ? "" : " ", note));
   return {};
 }
 
@@ -517,7 +524,7 @@ int connector_command(std::span<const std::string> words) {
        "Change a connector's owner. Its offsets remain.\nhighwater connector hand-over sink --to Group:payments",
        owner_rules},
       {"delete",
-       "Delete a connector. Its offsets remain.\n"
+       "Delete a connector. Its offsets remain, and so does its replication slot in PostgreSQL.\n"
        "highwater connector delete sink",
        name_rules},
       {"verify",

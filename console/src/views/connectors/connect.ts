@@ -34,6 +34,7 @@ export interface Status {
   is_apache?: boolean; // likewise
   owner?: string; // only with login
   orphaned?: boolean; // the owner has left
+  deletion_note?: string; // what would stay in the database
   problem?: WorkProblem | null;
   connector: Job;
   tasks: (Job & { id: number })[];

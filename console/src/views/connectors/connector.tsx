@@ -131,6 +131,7 @@ function Actions({ status }: { status: Status }) {
             onClose={close}
           >
             <b>{status.name}</b> stops, and its configuration is deleted. Its topics and offsets stay.
+            {status.deletion_note && ` ${status.deletion_note}`}
           </Confirm>
         )}
       >

@@ -1,8 +1,10 @@
 #include "connect/runtime/cluster/server_check.h"
 
+#include <algorithm>
+
 #include "connect/runtime/cluster/check_context.h"
 #include "connect/runtime/cluster/copy_check.h"
-#include "connect/runtime/config/connector_classes.h"
+#include "connect/runtime/config/capture_advice.h"
 #include "connect/runtime/tasks/source_offsets.h"
 
 namespace highwater::connect {
@@ -28,30 +30,23 @@ void add_errors(const TaskEnvironment& environment, const Properties& given, con
   }
 }
 
-// The server and the name of the replication slot that a connector reads; empty for a connector without one.
-std::vector<std::string_view> slot_of(const Properties& config) {
-  const auto value = [&](std::string_view key, std::string_view fallback = {}) {
-    const std::string_view given = trimmed_value(config, key);
-    return given.empty() ? fallback : given;
-  };
-  const ConnectorClass* type = find_connector_class(value("connector.class"));
-  if (type == nullptr || !type->name.ends_with(".PostgresConnector") || value("snapshot.mode") == "initial_only")
-    return {};
-  return {value("database.hostname"), value("database.port", "5432"), value("slot.name", "debezium")};
-}
-
-// Only a warning, since a stopped connector may be meant to replace the other one. That one may be another team's, so
-// it is not named.
-void warn_of_shared_slot(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed) {
+// A new connector may be meant to replace the other one, and its task refuses to start while that exists. The task of
+// one that has run cannot tell that its offset is from another slot. The other may be another team's, so it is not
+// named.
+void check_shared_slot(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed) {
   const auto slot = slot_of(given);
-  if (slot.empty()) return;
-  const ConfigStore::Snapshot stored = environment.configs.snapshot();
-  for (const auto& [name, other] : stored.connectors)
-    if (name != parsed.common.text("name") && slot_of(other->config) == slot)
-      parsed.warnings.emplace(
-          "slot.name",
-          "Another connector has the same slot.name on this server. Whichever reads the slot discards "
-          "the changes that the other needs, so give each connector its own slot.name.");
+  const std::string& name = parsed.common.text("name");
+  const auto shares_slot = [&](const auto& other) {
+    return other.first != name && slot_of(other.second->config) == slot;
+  };
+  if (!slot || std::ranges::none_of(environment.configs.snapshot().connectors, shares_slot)) return;
+  const ConnectorPtr stored = environment.configs.find(name);
+  const bool is_moved = stored && trimmed_value(stored->config, "slot.name") != trimmed_value(given, "slot.name") &&
+                        slot_of(stored->config) != slot;
+  (is_moved ? parsed.errors : parsed.warnings)
+      .emplace("slot.name",
+               "Another connector has the same slot.name on this server. A slot has one reader, and the task of a "
+               "second one fails; give each connector its own slot.name, or delete the other connector.");
 }
 
 }  // namespace
@@ -68,7 +63,7 @@ void check_server(const TaskEnvironment& environment, const Properties& given, C
   for (const auto& [key, text] : config.warnings()) parsed.warnings.emplace(key, parsed.secrets.redact(text));
   if (!config.errors().empty()) add_errors(environment, given, config.errors(), parsed);
   add_copy_risks(environment, parsed);
-  warn_of_shared_slot(environment, given, parsed);
+  check_shared_slot(environment, given, parsed);
 }
 
 }  // namespace highwater::connect

@@ -5,6 +5,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/runtime/config/capture_advice.h"
 #include "connect/runtime/rest/api.h"
 #include "service/host/work_problem.h"
 
@@ -33,7 +34,7 @@ Json to_json(const JobId& id, const JobStatus& status) {
   return json;
 }
 
-Json gap_problem(const std::string& word, const Json& status) {
+Json gap_problem(const std::string& word, const Properties& config, const Json& status) {
   const Json* first = nullptr;
   std::int64_t count = 0;
   for (const Json& task : status["tasks"].items()) {
@@ -48,7 +49,8 @@ Json gap_problem(const std::string& word, const Json& status) {
       status["type"].text() == "sink"
           ? fmt::format("Repair the target table with: highwater connector verify {} --repair", word)
           : "Repair the tables of each sink with: highwater connector verify SINK --repair. If no sink copies the "
-            "table, send the signal 'close-gaps' to clear this status");
+            "table, send the signal 'close-gaps' to clear this status. To do so, " +
+                how_to_close_gaps(config, (*first)["table"].text()));
 }
 
 // Null if there is none. `status` has the connector and its tasks.
@@ -81,7 +83,7 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
     if ((*job)["retrying"] == true && (*job)["state"].text() == state_name(JobState::running))
       return services::work_problem("retrying", (*job)["last_error"].text(),
                                     "It continues when the cause is resolved. See: highwater connector show " + word);
-  return gap_problem(word, status);
+  return gap_problem(word, state.config, status);
 }
 
 // Apache words the 404 differently for different routes.
@@ -206,6 +208,7 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
   if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
   if (owner_has_left(state)) status.add("orphaned", true);
   if (const std::string phase = migration_phase(api, name); !phase.empty()) status.add("migration", phase);
+  if (const std::string note = deletion_note(state.config); !note.empty()) status.add("deletion_note", note);
   if (Json problem = problem_of(name, state, status); !problem.is_null()) status.add("problem", std::move(problem));
   return status;
 }

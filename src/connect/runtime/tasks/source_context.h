@@ -3,7 +3,9 @@
 #pragma once
 
 #include "connect/api/kafka_source.h"
+#include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/tasks/source_commits.h"
+#include "connect/runtime/tasks/source_offsets.h"
 #include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
@@ -61,11 +63,24 @@ class WorkerSourceContext : public TaskRunner, public KafkaSourceContext {
   }
   Result<OtherConnector> other_connector(const std::string& name) override {
     HW_ASSIGN(const SourceOffsets stored, environment_.offsets.read(name));
-    OtherConnector other{.topics = environment_.statuses.topics(name)};
+    OtherConnector other{.is_running = has_running_task(name), .topics = environment_.statuses.topics(name)};
     for (const auto& entry : stored) other.offsets.push_back(entry.second);
-    for (const auto& [job, status] : environment_.statuses.of_connector(name))
-      other.is_running |= job.is_task() && status.state != JobState::failed && status.state != JobState::stopped;
     return other;
+  }
+  std::vector<SimilarConnector> connectors_with_same(std::string_view key) override {
+    std::vector<SimilarConnector> found;
+    for (const auto& [name, state] : environment_.configs.snapshot().connectors) {
+      if (name == connector_name() ||
+          find_connector_class(trimmed_value(state->config, "connector.class")) != config().type)
+        continue;
+      const ConnectorConfig other = parse_connector_config(state->config, worker());
+      if (!other.errors.empty() || other.own.text(key) != config().own.text(key)) continue;
+      found.push_back({other.own, state->target != TargetState::stopped && has_running_task(name)});
+      if (const auto store = open_offset_store(environment_, other))
+        for (const auto& entry : (*store)->read(name).value_or(SourceOffsets()))
+          found.back().offsets.push_back(entry.second);
+    }
+    return found;
   }
   Result<void> write_offsets_of(const std::string& connector, std::span<const SourceOffset> offsets) override {
     return environment_.offsets.write(connector, offsets);
@@ -89,6 +104,13 @@ class WorkerSourceContext : public TaskRunner, public KafkaSourceContext {
   SourceCommits commits_{boundary()};
 
  private:
+  bool has_running_task(const std::string& connector) const {
+    bool is_running = false;
+    for (const auto& [job, status] : environment_.statuses.of_connector(connector))
+      is_running |= job.is_task() && status.state != JobState::failed && status.state != JobState::stopped;
+    return is_running;
+  }
+
   Boundary boundary() const {
     if (worker().exactly_once != ExactlyOnce::enabled) return Boundary::none;
     const std::string& name = config().common.text("transaction.boundary");

@@ -173,8 +173,16 @@ TaskResult<> drop_member(Connection& connection, const Relation& table, const Op
 
 TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables, bool is_via_root, Start start,
                             const Options& options, const Logger& log) {
-  if (std::ranges::none_of(tables, &CatalogTable::is_captured))
-    return fatal("no table matches the include and exclude lists; they name tables as SCHEMA.TABLE");
+  if (std::ranges::none_of(tables, &CatalogTable::is_captured)) {
+    constexpr char problem[] = "no table matches the include and exclude lists; they name tables as SCHEMA.TABLE";
+    // A migration may have dropped or renamed them. If the lists are wrong instead, only a copy reads the tables again.
+    const auto is_left_out = [&](const CatalogTable& table) {
+      return table.is_member && !is_signal_table(table, options);
+    };
+    if (start == Start::first || (!options.is_copy && std::ranges::any_of(tables, is_left_out))) return fatal(problem);
+    log.warn("At present, {}", problem);
+    return {};
+  }
   const auto belongs = [&](const CatalogTable& table) { return belongs_in_filtered(table, options, is_via_root); };
   // A table may be published through its schema or parent. Tables are added first, so that none is ever missing.
   for (const CatalogTable& table : tables) {

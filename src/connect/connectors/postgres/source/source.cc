@@ -12,6 +12,7 @@
 #include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/postgres/source/change_stream.h"
 #include "connect/connectors/postgres/source/obstacles.h"
+#include "connect/connectors/postgres/source/slot_owner.h"
 #include "connect/connectors/postgres/source/snapshot.h"
 #include "connect/connectors/postgres/source/table_watch.h"
 
@@ -51,7 +52,9 @@ class ChangeSource final : public CaptureTask {
     HW_ASSIGN(postgres::Connection connection, open_database(options_, context_));
     HW_ASSIGN(const std::string level_problem, check_wal_level(connection));
     if (!level_problem.empty()) return fatal(level_problem);
-    HW_ASSIGN(Replication replication, open_replication(options_, context_));
+    // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
+    if (stored) stored->is_own = stored->is_own || may_repeat_snapshot();
+    HW_ASSIGN(Replication replication, open_own_slot(connection, stored, options_, context_));
     // An edited offset may be of a server with other ids.
     if (stored && stored->last) {
       watch_.load(offset);
@@ -60,8 +63,6 @@ class ChangeSource final : public CaptureTask {
     }
     bool has_gap = false;
     if (stored) {
-      // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
-      stored->is_own = stored->is_own || may_repeat_snapshot();
       if (const std::string gap = find_gap(*stored, replication.server, options_.slot); !gap.empty()) {
         HW_TRY(allow_new_snapshot(gap, find_earlier_slot(connection, *stored, replication.server)));
         stored.reset();
