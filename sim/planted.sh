@@ -101,6 +101,11 @@ second_writer_ignored               tiered_second_writer
 content_unchecked                   tiered_losses
 foreign_claim_ignored               tiered_claims
 marker_ignored                      tiered_claims
+
+chunk_keeps_changed_rows            connect_connectors_capture_test
+chunk_older_than_its_truncate       connect_connectors_capture_test
+event_overtakes_whole_read          connect_connectors_capture_test
+empty_last_chunk_empties_table      connect_connectors_capture_test
 '
 place_of() { awk -v bug="$1" '$1 == bug { print $2 }' <<< "$bugs_and_places"; }
 bugs=${*:3}

@@ -57,6 +57,7 @@ part_upgrades() {
   python3 -m tests.connect.interop.verify_old_copies_test
   python3 -m tests.connect.interop.mysql_upgrade_test
   python3 -m tests.connect.interop.postgres_upgrade_test
+  python3 -m tests.connect.interop.snapshot_upgrade_test
 }
 
 part_pipelines() {

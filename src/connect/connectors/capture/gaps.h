@@ -26,7 +26,7 @@ class Gaps {
   Gaps(const Json& offset, const Options& options, TaskContext& context);
 
   // `problem` is a sentence about the table, without a full stop. An error is the decision to stop. The caller sends
-  // the truncate event, and passes the reread to SnapshotQueue::require().
+  // the truncate event, and passes the reread to SnapshotMachine::require().
   TaskResult<Decision> on_event(const std::string& table, TableEvent event, HasKey key, const std::string& problem);
   // For what the source cannot heal: a failure or a gap. `left_by` tells which read would close that gap.
   TaskResult<> report(const std::string& table, const std::string& problem,

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/snapshot_machine.h"
 
 namespace highwater::connect::capture {
 
@@ -42,6 +43,14 @@ TaskResult<std::vector<Signal>> SignalTopic::read() {
   }
   has_more_ = !records.empty();
   return signals;
+}
+
+TaskResult<> read_signals(std::optional<SignalTopic>& topic, SnapshotMachine& machine) {
+  HW_TRY(machine.take_signals());
+  if (!topic) return {};
+  HW_ASSIGN(const std::vector<Signal> signals, topic->read());
+  for (const Signal& signal : signals) HW_TRY(machine.on_signal(signal));
+  return {};
 }
 
 SignalPositions signal_positions_of(const Json& offset) {

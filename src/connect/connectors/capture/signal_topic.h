@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "connect/connectors/capture/options.h"
@@ -36,5 +37,10 @@ class SignalTopic {
   bool has_more_ = false;
   bool knows_partitions_ = false;  // until then the topic may not exist, and partition 0 is assigned
 };
+
+class SnapshotMachine;
+
+// Between transactions: gives the machine the new signals of the worker, and of the topic if there is one.
+TaskResult<> read_signals(std::optional<SignalTopic>& topic, SnapshotMachine& machine);
 
 }  // namespace highwater::connect::capture

@@ -32,7 +32,7 @@ bool may_have_rows(mysql::Connection& connection, const TableId& id) {
 
 TaskResult<> follow_filters(const capture::StoredFilters& filters, const Position& position,
                             mysql::Connection& connection, const Server& server, const Schemas& schemas,
-                            IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps,
+                            IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
                             SourceContext& context) {
   using enum capture::TableEvent;
   if (!filters.have_changed()) return {};

@@ -2,14 +2,14 @@
 #pragma once
 
 #include "connect/connectors/capture/stored_filters.h"
-#include "connect/connectors/mysql/source/incremental_snapshot.h"
+#include "connect/connectors/mysql/source/incremental_reader.h"
 
 namespace highwater::connect::mysql_source {
 
 // Reads them or lists their gaps. `schemas` are those of `position`.
 TaskResult<> follow_filters(const capture::StoredFilters& filters, const Position& position,
                             mysql::Connection& connection, const Server& server, const Schemas& schemas,
-                            IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps,
+                            IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
                             SourceContext& context);
 
 }  // namespace highwater::connect::mysql_source

@@ -9,14 +9,14 @@
 
 #include "connect/connectors/mysql/binlog/row_reader.h"
 #include "connect/connectors/mysql/schema/cascades.h"
-#include "connect/connectors/mysql/source/incremental_snapshot.h"
+#include "connect/connectors/mysql/source/incremental_reader.h"
 
 namespace highwater::connect::mysql_source {
 
 class Cascades {
  public:
   // The references outlive it.
-  Cascades(const Server& server, const Schemas& schemas, IncrementalSnapshot& incremental, const Options& options,
+  Cascades(const Server& server, const Schemas& schemas, IncrementalReader& incremental, const Options& options,
            capture::Gaps& gaps, const TaskContext& context)
       : server_(server),
         schemas_(schemas),
@@ -53,7 +53,7 @@ class Cascades {
 
   const Server& server_;
   const Schemas& schemas_;
-  IncrementalSnapshot& incremental_;
+  IncrementalReader& incremental_;
   const Options& options_;
   capture::Gaps& gaps_;
   const TaskContext& context_;

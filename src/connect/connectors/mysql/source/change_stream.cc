@@ -23,7 +23,7 @@ constexpr std::size_t max_bindings = 1024;
 }  // namespace
 
 ChangeStream::ChangeStream(LogReader log, Offset offset, const Server& server, Schemas& schemas,
-                           IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps,
+                           IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
                            SourceContext& context)
     : options_(options),
       gaps_(gaps),

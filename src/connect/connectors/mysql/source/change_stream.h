@@ -12,7 +12,7 @@
 
 #include "connect/connectors/capture/metadata_records.h"
 #include "connect/connectors/mysql/binlog/row_reader.h"
-#include "connect/connectors/mysql/source/incremental_snapshot.h"
+#include "connect/connectors/mysql/source/incremental_reader.h"
 #include "connect/connectors/mysql/source/logged_statements.h"
 #include "connect/connectors/mysql/source/transaction_reader.h"
 
@@ -21,7 +21,7 @@ namespace highwater::connect::mysql_source {
 class ChangeStream {
  public:
   // `log` has started at the offset, and `schemas` are those of the offset.
-  ChangeStream(LogReader log, Offset offset, const Server& server, Schemas& schemas, IncrementalSnapshot& incremental,
+  ChangeStream(LogReader log, Offset offset, const Server& server, Schemas& schemas, IncrementalReader& incremental,
                const Options& options, capture::Gaps& gaps, SourceContext& context);
 
   // Precedes read().
@@ -73,7 +73,7 @@ class ChangeStream {
   capture::Gaps& gaps_;
   SourceContext& context_;
   Schemas& schemas_;
-  IncrementalSnapshot& incremental_;
+  IncrementalReader& incremental_;
   TransactionReader reader_;
   PreparedTransactions prepared_;
   std::optional<capture::TransactionRecords> bounds_;

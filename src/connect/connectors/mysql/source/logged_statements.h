@@ -14,7 +14,7 @@ namespace highwater::connect::mysql_source {
 class LoggedStatements {
  public:
   // The references outlive it.
-  LoggedStatements(const Schemas& schemas, const Cascades& cascades, IncrementalSnapshot& incremental,
+  LoggedStatements(const Schemas& schemas, const Cascades& cascades, IncrementalReader& incremental,
                    const Options& options, const TaskContext& context)
       : schemas_(schemas), cascades_(cascades), incremental_(incremental), options_(options), context_(context) {}
 
@@ -30,7 +30,7 @@ class LoggedStatements {
 
   const Schemas& schemas_;
   const Cascades& cascades_;
-  IncrementalSnapshot& incremental_;
+  IncrementalReader& incremental_;
   const Options& options_;
   const TaskContext& context_;
   // What the server has said since the last statement of another kind.

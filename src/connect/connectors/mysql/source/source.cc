@@ -346,7 +346,7 @@ class BinlogSource final : public CaptureTask {
   capture::Gaps gaps_;
   Server server_;
   std::optional<Schemas> schemas_;
-  std::optional<IncrementalSnapshot> incremental_;
+  std::optional<IncrementalReader> incremental_;
   capture::EarlierRows earlier_;
   Offset offset_;  // where the stream starts
   bool owes_first_offset_ = false;

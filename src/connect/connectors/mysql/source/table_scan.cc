@@ -12,10 +12,10 @@
 namespace highwater::connect::mysql_source {
 
 TaskResult<TableScan> TableScan::open(std::shared_ptr<const Table> table, const Position& streamed, Lock lock,
-                                      const Options& options, capture::Gaps& gaps, SourceContext& context) {
+                                      const Options& options, SourceContext& context) {
   HW_ASSIGN(mysql::Connection rows, open_beside_stream(options, context));
   HW_ASSIGN(mysql::Connection other, open_beside_stream(options, context));
-  TableScan scan(std::move(table), std::move(rows), gaps, context);
+  TableScan scan(std::move(table), std::move(rows));
   for (mysql::Connection* connection : {&scan.connection_, &other}) {
     HW_ASSIGN(const Server server, Server::read(*connection));
     if (server.identity != streamed.server) return scan;
@@ -64,16 +64,9 @@ std::optional<Coordinates> TableScan::stream_limit() const {
   return phase_ == Phase::in_doubt ? std::optional(end_) : std::nullopt;
 }
 
-void TableScan::on_batch(const Position& position, SourceBatch& batch) {
-  std::vector<Record>& records = batch.records;
+void TableScan::on_batch(const Position& position, const SourceBatch& batch) {
+  const std::vector<Record>& records = batch.records;
   const auto is_other = [&](const Record& record) { return record.topic != table_->events().topic(); };
-  if (phase_ == Phase::reading) {
-    for (Record& record : std::exchange(records, {})) {
-      const bool passes = is_other(record);
-      if (!passes) held_bytes_ += capture::event_overhead_bytes + record.value.value.memory_bytes();
-      (passes ? records : held_).push_back(std::move(record));
-    }
-  }
   if (phase_ == Phase::before_query && position.at > start_) phase_ = Phase::in_doubt;
   if (phase_ == Phase::in_doubt && !error_ && !std::ranges::all_of(records, is_other)) phase_ = Phase::spoiled;
   if (!batch.ends_transaction) return;
@@ -85,35 +78,21 @@ void TableScan::on_unlogged_change() {
   if (phase_ == Phase::in_doubt) phase_ = Phase::spoiled;
 }
 
-TaskResult<bool> TableScan::read(std::vector<Record>& records) {
-  phase_ = Phase::reading;
+TaskResult<bool> TableScan::read(std::vector<Record>& records, std::vector<std::string>& bad_rows) {
   const std::int64_t now_us = wall_clock_us();
   const Origin origin{.time_us = now_us,
                       .now_us = now_us,
                       .snapshot = Value::string("incremental"),
                       .file = Value::string(end_.file),
                       .position = end_.position};
-  const std::size_t first = records.size();
-  if (last_row_) records.push_back(*std::exchange(last_row_, std::nullopt));
   for (std::size_t bytes = 0; bytes < batch_bytes; bytes += capture::event_overhead_bytes) {
     HW_ASSIGN(const std::span<const mysql::TextCell> row, connection_.next_row());
     if (row.empty()) return true;
     for (const mysql::TextCell& cell : row) bytes += sizeof(Value) + cell.value_or("").size();
     if (const auto appended = table_->append_read(row, origin, records); !appended)
-      HW_TRY(capture::reject_row(table_->full_name(),
-                                 fmt::format("a row of {}: {}", table_->full_name(), appended.error().text), *gaps_,
-                                 *context_));
-  }
-  if (records.size() > first) {
-    last_row_ = std::move(records.back());
-    records.pop_back();
+      bad_rows.push_back(fmt::format("a row of {}: {}", table_->full_name(), appended.error().text));
   }
   return false;
-}
-
-std::vector<Record> TableScan::take_held() {
-  held_bytes_ = 0;
-  return std::exchange(held_, {});
 }
 
 }  // namespace highwater::connect::mysql_source

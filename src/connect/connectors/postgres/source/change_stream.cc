@@ -23,7 +23,7 @@ std::string transaction_id(const Origin& origin, Lsn lsn) { return fmt::format("
 }  // namespace
 
 ChangeStream::ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
-                           IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps,
+                           IncrementalReader& incremental, const Options& options, capture::Gaps& gaps,
                            SourceContext& context)
     : connection_(std::move(connection)),
       incremental_(&incremental),
@@ -37,9 +37,8 @@ ChangeStream::ChangeStream(postgres::Connection connection, const Position& posi
   if (!options.transaction_topic.empty()) transactions_.emplace(options.transaction_topic);
 }
 
-TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position position,
-                                             IncrementalSnapshot& incremental, const Options& options,
-                                             capture::Gaps& gaps, SourceContext& context) {
+TaskResult<ChangeStream> ChangeStream::start(Replication replication, Position position, IncrementalReader& incremental,
+                                             const Options& options, capture::Gaps& gaps, SourceContext& context) {
   const Lsn confirmed = replication.server.slot->confirmed;
   position.lsn = std::max(position.lsn, confirmed);  // after Debezium
   position.timeline = replication.server.timeline;
@@ -211,7 +210,7 @@ TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& re
     StreamTable* table = tables_.find(id);
     if (table == nullptr) return fatal("PostgreSQL sent a change of a table that it did not describe");
     if (table->has_signals && operation == 'c' && !is_delivered_)
-      HW_TRY(incremental_->on_signal(signal_of_row(message_.after)));
+      HW_TRY(incremental_->machine().on_signal(signal_of_row(message_.after)));
     if (std::exchange(table->was_altered, false)) release_rows(id, records);
     if (operation == 't' || !described_.empty()) note_table(*table, operation);
     if (table->events) HW_TRY(handle_captured(*table, operation, records));
@@ -235,15 +234,13 @@ void ChangeStream::note_table(const StreamTable& table, char operation) {
 TaskResult<> ChangeStream::handle_captured(StreamTable& table, char operation, std::vector<Record>& records) {
   const std::string& name = table.events->full_name();
   if (incremental_->read_points().includes(name, position_.last->id, commit_lsn_)) return {};
-  const std::size_t first = records.size();
   if (!is_delivered_ || transactions_ || table.has_deferrable_key) HW_TRY(append_events(table, operation, records));
   if (is_delivered_) return {};
   if (commit_lsn_ < repeats_end_ && incremental_->repeats().on_change(table.events->events())) {
     HW_ASSIGN(const capture::Decision decision, gaps_->on_event(name, capture::TableEvent::repeated_rows,
                                                                 capture::HasKey::no, capture::Repeats::describe(name)));
-    HW_TRY(incremental_->require(name, decision.reread));
+    HW_TRY(incremental_->machine().require(name, decision.reread));
   }
-  if (WholeRead* whole = incremental_->whole_read_of(name)) whole->hold(message_, records, first);
   if (table.events->has_loss() && origin_.now_us >= table.next_loss_report_us) {
     table.next_loss_report_us = origin_.now_us + loss_report_interval_us;
     gaps_->on_unsent(name, table.events->take_loss());

@@ -8,7 +8,7 @@
 
 #include "connect/connectors/capture/metadata_records.h"
 #include "connect/connectors/postgres/source/deferred_rows.h"
-#include "connect/connectors/postgres/source/incremental_snapshot.h"
+#include "connect/connectors/postgres/source/incremental_reader.h"
 #include "connect/connectors/postgres/source/replication.h"
 #include "connect/connectors/postgres/source/stream_tables.h"
 #include "connect/connectors/postgres/source/streamed_tables.h"
@@ -18,7 +18,7 @@ namespace highwater::connect::postgres_source {
 class ChangeStream {
  public:
   // The server has the slot, and find_gap() has found none. The references outlive the stream.
-  static TaskResult<ChangeStream> start(Replication replication, Position position, IncrementalSnapshot& incremental,
+  static TaskResult<ChangeStream> start(Replication replication, Position position, IncrementalReader& incremental,
                                         const Options& options, capture::Gaps& gaps, SourceContext& context);
 
   // Returns whether the position is worth an offset even without records. If the server had nothing to send, the batch
@@ -37,7 +37,7 @@ class ChangeStream {
 
  private:
   ChangeStream(postgres::Connection connection, const Position& position, const ReplayCheck& replay,
-               IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context);
+               IncrementalReader& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context);
 
   TaskResult<> read_messages(SourceBatch& batch);
   TaskResult<> check_silence();
@@ -54,7 +54,7 @@ class ChangeStream {
   std::unexpected<TaskError> diverged(Lsn lsn);
 
   postgres::Connection connection_;
-  IncrementalSnapshot* incremental_;
+  IncrementalReader* incremental_;
   const Options* options_;
   capture::Gaps* gaps_;
   SourceContext* context_;

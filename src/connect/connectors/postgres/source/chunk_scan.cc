@@ -77,7 +77,7 @@ std::string ChunkScan::whole_query() const {
 }
 
 // A condition for the request's keys. The first chunk begins with the deletes of those that have no row.
-TaskResult<std::string> ChunkScan::look_for_keys(postgres::Connection& connection, Chunk& chunk) {
+TaskResult<std::string> ChunkScan::look_for_keys(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk) {
   const capture::KeyList& keys = request_.keys;
   if (keys.columns.empty()) return "";
   const std::span<const capture::Column> columns = table_->events().key_columns();
@@ -91,12 +91,12 @@ TaskResult<std::string> ChunkScan::look_for_keys(postgres::Connection& connectio
             connection.query(fmt::format("SELECT DISTINCT {} FROM {} WHERE {} AND ({})",
                                          quoted_list(names, postgres::quote_name), captured_.source(), condition,
                                          captured_.condition())));
-  HW_TRY(or_fatal(table_->append_deletes(keys, existing, Origin::incremental(chunk.lsn), chunk.records)));
+  HW_TRY(or_fatal(table_->append_deletes(keys, existing, Origin::incremental(lsn), chunk.records)));
   return condition;
 }
 
 // The query gives the cells of a tuple, then the columns of the order. Empty if the table has no rows.
-TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connection, Chunk& chunk) {
+TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk) {
   if (order_.empty()) {
     HW_ASSIGN(const postgres::Rows any, connection.query(whole_query() + " LIMIT 1"));
     if (any.size() == 0 && request_.is_required) return "";
@@ -106,7 +106,7 @@ TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connectio
                      ? "it has no key, so consumers would get rows twice if the table were read again"
                      : "it has no key; name a column as the signal's surrogate-key");
   }
-  HW_ASSIGN(const std::string listed, look_for_keys(connection, chunk));
+  HW_ASSIGN(const std::string listed, look_for_keys(connection, lsn, chunk));
   const std::string key = quoted_list(order_, postgres::quote_name);
   capture::SnapshotProgress& progress = chunk.progress;
   HW_ASSIGN(std::string definition, postgres_catalog::read_column_versions(connection, relation_.id, order_));
@@ -128,12 +128,12 @@ TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connectio
                      select_list(relation_, *table_), key, captured_.source(), conditions, chunk_rows_);
 }
 
-TaskResult<> ChunkScan::read(postgres::Connection& connection, Chunk& chunk) {
-  HW_ASSIGN(const std::string query, prepare_query(connection, chunk));
+TaskResult<> ChunkScan::read(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk) {
+  HW_ASSIGN(const std::string query, prepare_query(connection, lsn, chunk));
   chunk.is_last = query.empty();
   if (query.empty()) return {};
   HW_TRY(connection.query_one(query));
-  const Origin origin = Origin::incremental(chunk.lsn);
+  const Origin origin = Origin::incremental(lsn);
   const std::size_t cell_count = relation_.columns.size();
   std::string buffer;
   Tuple cells;

@@ -6,20 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "connect/connectors/capture/signals.h"
+#include "connect/connectors/capture/snapshot_reader.h"
 #include "connect/connectors/postgres/source/publication.h"
-#include "connect/connectors/postgres/source/visibility.h"
 
 namespace highwater::connect::postgres_source {
-
-struct Chunk {
-  Visibility visibility;
-  Lsn lsn = 0;  // the end of the log at the query
-  std::vector<Record> records;
-  std::vector<std::string> bad_rows;   // why each has no record
-  capture::SnapshotProgress progress;  // after them
-  bool is_last = false;
-};
 
 // The connection that its functions take has locked the table.
 class ChunkScan {
@@ -40,13 +30,13 @@ class ChunkScan {
   bool has_order() const { return !order_.empty(); }
   // Selects the cells of all published rows.
   std::string whole_query() const;
-  // Continues after the chunk's progress.
-  TaskResult<> read(postgres::Connection& connection, Chunk& chunk);
+  // Continues after the chunk's progress. `lsn` is the end of the log at the query.
+  TaskResult<> read(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk);
 
  private:
   TaskResult<> follow_publication(postgres::Connection& connection, const Attributes& attributes);
-  TaskResult<std::string> prepare_query(postgres::Connection& connection, Chunk& chunk);
-  TaskResult<std::string> look_for_keys(postgres::Connection& connection, Chunk& chunk);
+  TaskResult<std::string> prepare_query(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk);
+  TaskResult<std::string> look_for_keys(postgres::Connection& connection, Lsn lsn, capture::Chunk& chunk);
 
   const Options* options_;
   CapturedTable captured_;

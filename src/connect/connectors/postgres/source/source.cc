@@ -37,7 +37,7 @@ class ChangeSource final : public CaptureTask {
         partition_(Json::object({{"server", options_.prefix}})),
         gaps_(context.offset(partition_), options_, context),
         incremental_(context.offset(partition_), options_, gaps_, context),
-        watch_(incremental_, options_, gaps_, context) {}
+        watch_(incremental_.machine(), options_, gaps_, context) {}
 
   TaskResult<> start() {
     const Json offset = context_.offset(partition_);
@@ -248,16 +248,17 @@ class ChangeSource final : public CaptureTask {
     HW_ASSIGN(const bool has_moved, read_stream(batch));
     watch_.on_streamed(stream_->take_streamed());
     Clock::time_point due = stream_->due();
+    capture::SnapshotMachine& machine = incremental_.machine();
+    if (batch.ends_transaction) HW_TRY(capture::read_signals(signal_topic_, machine));
+    HW_TRY(incremental_.advance(stream_->position().lsn, batch));
     if (batch.ends_transaction) {
-      HW_TRY(read_signals());
-      HW_TRY(incremental_.advance(stream_->position().lsn, batch.records));
       // After the chunk, whose rows a truncate event must follow.
       HW_TRY(watch_.advance(stream_->position().lsn, batch.records));
       HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
-      due = std::min({due, watch_.due(), incremental_.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
+      due = std::min({due, watch_.due(), machine.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
       if (signal_topic_ && signal_topic_->has_more()) due = {};
     }
-    incremental_.on_batch(batch.records);
+    machine.on_batch(batch.records);
     // Within a transaction, an offset would open a Kafka transaction that nothing ends.
     const bool has_new_state = batch.ends_transaction && take_changed();
     if (has_moved || has_new_state || !batch.records.empty()) add_offset(batch, stream_->position());
@@ -269,27 +270,14 @@ class ChangeSource final : public CaptureTask {
   bool take_changed() {
     const bool has_other_gaps = gaps_.take_changed();
     const bool has_other_tables = watch_.take_changed();
-    return incremental_.take_changed() || has_other_gaps || has_other_tables;
+    return incremental_.machine().take_changed() || has_other_gaps || has_other_tables;
   }
 
   TaskResult<bool> read_stream(SourceBatch& batch) {
-    if (!incremental_.blocks_stream()) return stream_->read(batch);
+    if (!incremental_.machine().blocks_stream()) return stream_->read(batch);
     HW_TRY(stream_->send_status());
-    HW_TRY(incremental_.advance(stream_->position().lsn, batch.records));
     batch.ends_transaction = stream_->is_between_transactions();
     return false;
-  }
-
-  TaskResult<> read_signals() {
-    while (incremental_.has_room()) {
-      const std::optional<Json> given = context_.take_signal();
-      if (!given) break;
-      HW_TRY(incremental_.on_signal(capture::signal_of_json(*given)));
-    }
-    if (!signal_topic_) return {};
-    HW_ASSIGN(const std::vector<capture::Signal> signals, signal_topic_->read());
-    for (const capture::Signal& signal : signals) HW_TRY(incremental_.on_signal(signal));
-    return {};
   }
 
   void add_offset(SourceBatch& batch, const Position& position) {
@@ -308,7 +296,7 @@ class ChangeSource final : public CaptureTask {
   Position position_;    // where the next stream starts
   Position slot_start_;  // where it would after a new snapshot
   capture::Gaps gaps_;
-  IncrementalSnapshot incremental_;
+  IncrementalReader incremental_;
   TableWatch watch_;
   capture::EarlierRows earlier_;
   std::optional<Json> first_offset_;  // that is committed before any change

@@ -15,7 +15,7 @@
 #include "connect/connectors/capture/earlier_rows.h"
 #include "connect/connectors/capture/stored_filters.h"
 #include "connect/connectors/postgres/source/column_state.h"
-#include "connect/connectors/postgres/source/incremental_snapshot.h"
+#include "connect/connectors/postgres/source/incremental_reader.h"
 #include "connect/connectors/postgres/source/streamed_tables.h"
 
 namespace highwater::connect::postgres_source {
@@ -23,7 +23,7 @@ namespace highwater::connect::postgres_source {
 class TableWatch {
  public:
   // The references outlive it.
-  TableWatch(IncrementalSnapshot& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context)
+  TableWatch(capture::SnapshotMachine& incremental, const Options& options, capture::Gaps& gaps, SourceContext& context)
       : incremental_(incremental), options_(options), gaps_(gaps), context_(context) {}
 
   // Takes the tables of an offset.
@@ -105,7 +105,7 @@ class TableWatch {
   Json partition_of(std::size_t part) const;
   void remember();
 
-  IncrementalSnapshot& incremental_;
+  capture::SnapshotMachine& incremental_;
   const Options& options_;
   capture::Gaps& gaps_;
   SourceContext& context_;

@@ -2,9 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <iterator>
-
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/source/log_end.h"
 
@@ -39,43 +36,19 @@ TaskResult<std::optional<WholeRead>> WholeRead::begin(postgres::Connection conne
   return WholeRead(std::move(connection), std::move(table), std::move(*point));
 }
 
-TaskResult<bool> WholeRead::read(std::vector<Record>& records, std::vector<std::string>& bad_rows, MayEnd may_end) {
+TaskResult<bool> WholeRead::read(std::vector<Record>& records, std::vector<std::string>& bad_rows) {
   const Origin origin = Origin::incremental(point_.end);
-  const std::size_t first = records.size();
-  if (last_row_) records.push_back(std::move(*last_row_));
-  last_row_.reset();
   std::string buffer;
   Tuple cells;
-  for (std::size_t bytes = 0; !has_all_rows_ && bytes < capture::batch_bytes;) {
+  for (std::size_t bytes = 0; bytes < capture::batch_bytes;) {
     HW_ASSIGN(const auto data, connection_.read_copy(row_wait));
-    has_all_rows_ = data.is_end;
-    if (data.bytes.empty()) break;
+    if (data.bytes.empty()) return data.is_end;
     bytes += data.bytes.size() + capture::event_overhead_bytes;
     parse_copy_row(data.bytes, buffer, cells);
     if (const auto appended = table_.append_events({.after = &cells}, origin, records); !appended)
       bad_rows.push_back(fmt::format("a row of {}: {}", table_.full_name(), appended.error().text));
   }
-  if (has_all_rows_ && may_end == MayEnd::yes) {
-    std::ranges::move(held_, std::back_inserter(records));
-    return true;
-  }
-  if (records.size() == first) return false;
-  last_row_ = std::move(records.back());
-  records.pop_back();
   return false;
-}
-
-// An insert refers to no row, so a table that only grows needs no memory.
-void WholeRead::hold(const Message& change, std::vector<Record>& records, std::size_t first) {
-  if (change.kind == Message::Kind::insert && held_.empty() && last_row_) return;
-  // The record that begins a transaction may precede them.
-  const auto own = std::ranges::find(records.begin() + static_cast<std::ptrdiff_t>(first), records.end(),
-                                     table_.events().topic(), &Record::topic);
-  std::move(own, records.end(), std::back_inserter(held_));
-  records.erase(own, records.end());
-  held_bytes_ += capture::event_overhead_bytes;
-  for (const Tuple* tuple : {&change.before, &change.after})
-    for (const Cell& cell : *tuple) held_bytes_ += cell.text.size() + sizeof(Value);
 }
 
 }  // namespace highwater::connect::postgres_source
