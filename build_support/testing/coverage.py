@@ -80,13 +80,15 @@ def programs() -> list[str]:
 
 def write_report() -> None:
     subprocess.run([llvm("llvm-profdata"), "merge", "--sparse", "--failure-mode=all", "-o", MERGED, *PROFILES.glob("*.profraw")], check=True)
-    options = [*programs(), f"--instr-profile={MERGED}", f"--compilation-dir={TREE}", f"--ignore-filename-regex={NOT_PRODUCT}",
+    options = [*programs(), f"--instr-profile={MERGED}", f"--compilation-dir={ROOT}", f"--ignore-filename-regex={NOT_PRODUCT}",
                "--sources", str(ROOT / "src")]
     export = subprocess.run([llvm("llvm-cov"), "export", "--summary-only", *options], check=True, stdout=subprocess.PIPE).stdout
     shutil.rmtree(TREE / "html", ignore_errors=True)
     subprocess.run([llvm("llvm-cov"), "show", "--format=html", "--show-branches=count", "--show-directory-coverage", "--show-instantiations=false",
                     f"--output-dir={TREE / 'html'}", *options], check=True)
-    text = summary(counts_by_file(json.loads(export), ROOT / "src"))
+    if not (files := counts_by_file(json.loads(export), ROOT / "src")):
+        sys.exit("llvm-cov has found no file of src/ in the programs.")
+    text = summary(files)
     (TREE / "summary.txt").write_text(text + "\n")
     print(f"\n{text}\n\nTo browse the sources, open {TREE.relative_to(ROOT)}/html/index.html")
 
