@@ -1,6 +1,7 @@
 #include "sql/catalog/catalog.h"
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 
@@ -24,9 +25,13 @@ CustomTypes Catalog::custom_types() const {
 SqlResult<Type> Catalog::resolve(const TypeName& name) const { return resolve_type(name, custom_types()); }
 
 SqlResult<Columns> Catalog::resolve(const std::vector<ColumnDefinition>& definitions) const {
+  // A custom type may have had the name first.
+  const auto with_instant = [this](const std::string& name) {
+    return name == "TIMESTAMPTZ" && !types.contains(name) ? instant_type() : custom_types()(name);
+  };
   Columns columns;
   for (const ColumnDefinition& column : definitions) {
-    HW_ASSIGN(const Type type, resolve(column.type));
+    HW_ASSIGN(const Type type, resolve_type(column.type, with_instant));
     columns.push_back(
         {column.name, type, column.role == ColumnRole::primary_key ? ColumnRole::key : column.role, column.header_key});
   }

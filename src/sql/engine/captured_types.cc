@@ -9,6 +9,8 @@
 #include "sql/engine/compatibility.h"
 #include "sql/plan/change_events.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -49,9 +51,9 @@ std::string_view difference_of(DatabaseType::Kind kind) {
       return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
              "results, use ROUND().";
     case interval:
-      return "the months of an interval are converted to a fixed number of days, so intervals may compare differently "
-             "than in the database. Except in materialized views and in queries over PostgreSQL's protocol, an "
-             "interval is a number of microseconds or a string.";
+      return "the source sends only the length of an interval, so 36 hours are read as 1 day 12 hours, and months as a "
+             "fixed number of days. To keep the parts, set its interval.handling.mode=string. Except in materialized "
+             "views and in queries over PostgreSQL's protocol, an interval is a number of microseconds or a string.";
     case opaque:
       return "the database compares these values by the rules of their data type, but this server compares them as "
              "text.";
@@ -65,6 +67,7 @@ std::string_view difference_of(DatabaseType::Kind kind) {
 std::vector<std::string> column_warnings(const Source& table, const Columns& columns) {
   std::map<std::string_view, std::string> names;
   for (const Column& column : columns) {
+    if (is_interval_text(column.type)) continue;
     const std::string_view difference = difference_of(column.type.database_type().kind);
     if (!difference.empty()) names[difference] += ", " + quote_identifier(column.name);
   }
@@ -81,6 +84,10 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
     if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
         before != nullptr && !column.type.database_type().is_computable())
       column.type = column.type.with_database_type(before->type.database_type());
+  for (Column& column : table.columns)
+    if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
+        before != nullptr && is_precise_time(before->type) && column.type.is(TypeKind::timestamp))
+      column.type = before->type;
   HW_ASSIGN(const std::optional<Columns> sampled, environment.captured_columns(table));
   table.columns = sampled.value_or(table.columns);
   for (Column& column : table.columns)

@@ -9,7 +9,6 @@
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
 #include "sql/syntax/parser.h"
-#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -118,10 +117,7 @@ class SourceBuilder {
     if (statement_.read_only && statement_.or_replace && !(existing && existing->read_only))
       return invalid("A SOURCE stream or table can be created with OR REPLACE only if it already exists as a SOURCE.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
-    // A custom type may have had the name first.
-    Catalog types{.types = context_.catalog.types};
-    types.types.emplace("TIMESTAMPTZ", instant_type());
-    HW_ASSIGN(source_.columns, types.resolve(statement_.columns));
+    HW_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
     HW_TRY(read_envelope());
@@ -132,8 +128,10 @@ class SourceBuilder {
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
-    if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
-      HW_TRY(context_.environment.fit_captured_keys(source_));
+    if (source_.has_envelope && !existing && !rounded_keys(source_).empty()) {
+      const bool are_open = statement_.columns.empty() && !with_.has("TIMESTAMP");
+      HW_ASSIGN(source_.columns, context_.environment.fit_captured_keys(source_, are_open));
+    }
     return finish();
   }
 

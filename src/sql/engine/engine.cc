@@ -19,6 +19,7 @@
 #include "sql/plan/shared_topics.h"
 #include "sql/plan/step_order.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -338,6 +339,8 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
     command.source = std::make_shared<Source>(definition->source);
     if (needs_new_format(catalog_.find_source(statement.name), *command.source))
       command.format = std::max(command.format, Command::Format::postgres_sql);
+    if (command.source->has_envelope && std::ranges::any_of(command.source->columns, is_precise_time, &Column::type))
+      command.format = std::max(command.format, Command::Format::captured_types);
   }
   // Nothing is created for a command that could not be read back and applied.
   HW_ASSIGN(const Command stored, Command::from_json(command.to_json()));

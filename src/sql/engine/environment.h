@@ -53,8 +53,8 @@ class Environment {
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
   // The columns of a captured table, with microseconds in the timestamps of its key if its latest events need them.
-  // Fails if another column would round one of their keys.
-  virtual SqlResult<Columns> fit_captured_keys(const Source& source) { return source.columns; }
+  // Without an event, `by_default` decides. Fails if another column would round one of their keys.
+  virtual SqlResult<Columns> fit_captured_keys(const Source& source, bool /*by_default*/) { return source.columns; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

@@ -8,8 +8,10 @@
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
 #include "sql/expression/database_operands.h"
+#include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
+#include "sql/expression/precise_times.h"
 #include "sql/functions/exact_sums.h"
 #include "sql/functions/postgres_aggregates.h"
 #include "sql/functions/registry.h"
@@ -18,6 +20,7 @@
 #include "sql/functions/system_functions.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -171,7 +174,7 @@ class Binder {
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
       const NodePtr column = make_column_node(slot->type, slot->index);
-      return rules_.postgres_types ? in_one_interval_unit(column) : column;
+      return read_interval_column(column, rules_);
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
@@ -204,10 +207,11 @@ class Binder {
     adapt_database_operands(call, operands);
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
+    if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
     if (rules_.standard_scalars && (call.text == "CONCAT" || call.text == "CONCAT_WS"))
       convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
-        !(rules_.postgres_types && is_duration(operands[1]->type())))
+        !(rules_.postgres_types && is_interval_type(operands[1]->type())))
       HW_TRY(check_interval_part(call, operands));
     HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands, rules_, scope_.system));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
@@ -280,6 +284,7 @@ class Binder {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     for (std::size_t i = 0; i < operands.size(); ++i) {
       const auto& [name, type] = function.parameters[i];
+      operands[i] = without_calendar(without_microseconds(operands[i]));
       HW_ASSIGN(const NodePtr assigned,
                 assign_to(operands[i], type, "Argument " + quote_identifier(name) + " of " + function.name,
                           call.args[i]->position));
@@ -309,7 +314,8 @@ class Binder {
       return bind_function(*make_call("NOW", {}, expr.position));
     if (expr.kind == ExprKind::column && expr.qualifier.empty() && expr.text == "CURRENT_DATE")
       return bind_function(*make_call("DATE", {make_call("NOW", {})}, expr.position));
-    if (const Expr* months = months_in(expr)) return bind_with_months(expr, *months);
+    if (const Expr* months = rules_.calendar_intervals ? nullptr : months_in(expr))
+      return bind_with_months(expr, *months);
     const bool has_subject = expr.kind == ExprKind::between || expr.kind == ExprKind::simple_case;
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
@@ -340,6 +346,8 @@ class Binder {
   Overflow overflow() const { return rules_.fails_on_overflow ? Overflow::fail : Overflow::wrap; }
 
   SqlResult<DatabaseType> adapt_to_postgres(const Expr& expr, Nodes& operands) const {
+    adapt_precise_operands(expr, operands, rules_);
+    HW_TRY(adapt_interval_operands(expr, operands, rules_));
     if (!rules_.postgres_types) return DatabaseType();
     return adapt_postgres_operands(expr, operands, rules_.zone);
   }
@@ -354,6 +362,8 @@ class Binder {
   }
 
   SqlResult<NodePtr> build(const Expr& expr, const Nodes& args) {
+    for (const auto bind_own : {bind_interval_operator, bind_precise_cast})
+      if (SqlResult<NodePtr> node = bind_own(expr, args, rules_); !node || *node) return node;
     switch (expr.kind) {
       case ExprKind::null_literal:
         return make_constant({}, {});
@@ -619,6 +629,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   if (full.text == "SUM" || full.text == "AVG")
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
+  if (scope.rules.calendar_intervals) adapt_interval_arguments(full.text, operands);
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());

@@ -4,12 +4,16 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
+#include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
+#include "sql/expression/precise_times.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/array_text.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 #include "sql/types/postgres_output.h"
+#include "sql/types/precise_time.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -228,6 +232,8 @@ NodePtr retyped(const NodePtr& node, DatabaseType type) {
 NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone& zone) {
   const Type& from = node->type();
   if (from.is(TypeKind::null)) return make_constant(to, {});
+  if (is_calendar_interval(to)) return to_calendar_interval(node);
+  if (is_precise_time(to) && !is_precise_time(from)) return text_to_precise_time(node, to, zone);
   if (keeps_values(from, to, zone)) return retyped(node, to.database_type());
   if (from.is(TypeKind::string) && is_plain_array(to))
     return convert_elements(split_array(node), postgres_conversion(make_column_node(from, 0), to.element(), zone));
@@ -254,6 +260,8 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
   if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;
+  if (scope.rules.calendar_intervals && !(name == "INTERVAL" && resolve_type(*cast.type, scope.types)))
+    if (NodePtr node = bind_interval_cast(name, operand)) return node;
   HW_ASSIGN(Type to, postgres_target(*cast.type, from, scope.types));
   if (to.is(TypeKind::string) && object_type_of(from))
     return postgres_conversion(with_object_names(operand, scope), to, zone);

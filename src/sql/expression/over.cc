@@ -4,6 +4,7 @@
 
 #include "sql/functions/standard_aggregates.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -32,6 +33,10 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
   for (const ExprPtr& value : values) {
     HW_ASSIGN(const BoundExpr plain, bind_expression(*value, scope));
     // A CAST would take an instant to the session's zone.
+    if (is_calendar_interval(either.type()) || is_precise_time(either.type())) {
+      HW_ASSIGN(function.arguments.emplace_back(), bind_expression(*cast_to_time_type(value, either.type()), scope));
+      continue;
+    }
     if (plain.type() == either.type()) {
       function.arguments.push_back(plain);
       continue;

@@ -4,15 +4,15 @@
 #include <charconv>
 #include <numeric>
 
+#include "sql/expression/operand_groups.h"
 #include "sql/expression/operators.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 #include "sql/types/postgres_output.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
-
-using OperandIndexes = std::vector<std::size_t>;
 
 // Among operands that must agree, the type with the highest rank prevails.
 int rank_of(const Type& type) {
@@ -174,11 +174,8 @@ class OperandAdapter {
   }
 
   SqlResult<DatabaseType> adapt_case() {
-    const std::size_t first = expr_.kind == ExprKind::simple_case ? 1 : 0;
-    OperandIndexes tests, results;
-    for (const std::size_t index : all_)
-      (index < first || (index % 2 == first && index + 1 < all_.size()) ? tests : results).push_back(index);
-    if (first == 1) HW_TRY(unify(tests, Reals::widen));
+    const auto [tests, results] = operand_groups(expr_, all_.size());
+    HW_TRY(unify(tests, Reals::widen));
     return unify(results, Reals::prevail);
   }
 
@@ -270,7 +267,7 @@ NodePtr exponent_literal(std::string_view text) {
 }
 
 Type quoted_array_type(const Type& element) {
-  return Type::array(element.is(TypeKind::decimal) ? varying_decimal() : element);
+  return Type::array(element.is(TypeKind::decimal) && !is_calendar_interval(element) ? varying_decimal() : element);
 }
 
 SqlResult<DatabaseType> adapt_postgres_operands(const Expr& expr, Nodes& operands, const TimeZone& zone) {

@@ -8,12 +8,14 @@
 #include "serde/cdc/headers.h"
 #include "serde/cdc/placeholder.h"
 #include "serde/cdc/types.h"
+#include "serde/datetime/calendar.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/envelope_schema.h"
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
 #include "sql/types/database_type.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -118,6 +120,23 @@ bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
          std::string_view::npos;
 }
 
+serde::Result<Value> convert_precise(const cdc::Member& member, const Type& type) {
+  if (member.value.is_null()) return Value();
+  std::optional<PreciseTime> time;
+  const std::int64_t unit_ns = cdc::time_type_of(member.schema).value_or(cdc::TimeType()).unit_ns;
+  const __int128_t nanoseconds = __int128_t{member.value.as_int()} * unit_ns;
+  if (member.value.type() == serde::Type::string) {
+    time = read_precise_time(member.value.as_string());
+  } else if (member.value.type() == serde::Type::timestamp) {
+    time = PreciseTime{member.value.as_int()};
+  } else if (unit_ns > 0 && nanoseconds % 1000 == 0) {
+    const auto microseconds = static_cast<std::int64_t>(nanoseconds / 1000);
+    time = {datetime::floor_div(microseconds, 1000), static_cast<int>(datetime::floor_mod(microseconds, 1000))};
+  }
+  if (const std::optional<Value> value = time ? precise_value(*time, type) : std::nullopt) return *value;
+  return serde::record_error("the value is not a timestamp in microseconds from the year 0 to 9999");
+}
+
 // An exact match comes first.
 std::optional<std::size_t> captured_member(const serde::TypedValue& row, std::string_view name) {
   std::optional<std::size_t> found;
@@ -148,6 +167,7 @@ DatabaseType written_type(const cdc::Member& member, const Type& column) {
     return {time->kind == cdc::TimeType::Kind::zoned_timestamp ? Kind::instant : Kind::local_time};
   if (type.is(TypeKind::timestamp) && member.value.type() == serde::Type::string) return {Kind::instant};
   if (type.is(TypeKind::bigint) && time && time->kind == cdc::TimeType::Kind::duration) return {Kind::interval};
+  if (type.is(TypeKind::string) && schema.name() == "io.debezium.time.Interval") return {Kind::interval};
   if (type.is(TypeKind::float64) && schema.type() == serde::Type::float32) return {Kind::real};
   const bool is_unscaled =
       cdc::is_variable_decimal(schema) && type == Type::decimal(variable_precision, variable_scale);
@@ -174,6 +194,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
+    for (const Column& column : columns) types_.push_back(column.type);
     for (const Column& column : columns) paddings_.push_back({column.type.database_type().kind});
   }
 
@@ -283,10 +304,11 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       const std::optional<std::size_t> index = captured_member(written, fields[i].name);
       if (unwraps_) note_presence(i, index.has_value(), written);
       if (!index) continue;
-      serde::Result<Value> value =
-          std::ranges::count(omitted, *index) > 0
-              ? Value::bytes(unavailable_mark)
-              : convert_member(cdc::member_of(written.value, written.schema, *index), fields[i].schema);
+      const cdc::Member member = cdc::member_of(written.value, written.schema, *index);
+      const bool is_precise = part_ == RecordPart::key && is_precise_time(types_[i]);
+      serde::Result<Value> value = std::ranges::count(omitted, *index) > 0 ? Value::bytes(unavailable_mark)
+                                   : is_precise                            ? convert_precise(member, types_[i])
+                                                                           : convert_member(member, fields[i].schema);
       if (!value) problem_ = fmt::format("column {}: {}", fields[i].name, value.error().text);
       row[i] = std::move(value).value_or(Value());
       if (unwraps_) remove_padding(i, row[i]);
@@ -329,6 +351,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   bool unwraps_;
   std::vector<serde::Field> fields_;
   std::vector<bool> was_present_;      // for each of them
+  std::vector<Type> types_;            // the same
   std::vector<Padding> paddings_;      // the same
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
@@ -383,8 +406,12 @@ std::string column_that_rounds(const Source& source, const RegistryPtr& registry
   if (!written || written->value.is_null() || !cdc::has_members(written->value, written->schema)) return {};
   for (const Column& column : source.columns_of(RecordPart::key)) {
     const std::optional<std::size_t> index = captured_member(*written, column.name);
-    if (index && would_be_rounded(cdc::member_of(written->value, written->schema, *index), to_schema(column.type)))
-      return column.name;
+    if (!index) continue;
+    const cdc::Member member = cdc::member_of(written->value, written->schema, *index);
+    // JSON without schemas has an instant as a text.
+    const bool is_precise_text = column.type.is(TypeKind::timestamp) && member.value.type() == serde::Type::string &&
+                                 microseconds_in(member.value.as_string()) != 0;
+    if (is_precise_text || would_be_rounded(member, to_schema(column.type))) return column.name;
   }
   return {};
 }

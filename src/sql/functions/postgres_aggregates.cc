@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sql/functions/exact_sums.h"
+#include "sql/functions/interval_functions.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/functions/standard_aggregates.h"
 #include "sql/types/conversion.h"
@@ -128,6 +129,7 @@ AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inp
   if (!std::ranges::all_of(inputs, &Type::is_numeric)) return nullptr;
   if (name == "CORRELATION" && inputs.size() == 2) return defined_correlation();
   if (inputs.size() != 1) return nullptr;
+  if (AggregatePtr total = is_calendar_interval(inputs[0]) ? interval_aggregate(name) : nullptr) return total;
   if (name == "SUM" && is_real(inputs[0])) {
     const auto to_real = [](const Value& sum) { return Value::float64(double{static_cast<float>(sum.as_double())}); };
     return std::make_shared<ConvertedAggregate>(null_below(1, exact_aggregate(name, inputs[0])), inputs[0], to_real);

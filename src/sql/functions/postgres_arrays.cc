@@ -5,6 +5,7 @@
 #include "serde/datetime/calendar.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 #include "sql/types/postgres_time.h"
 #include "sql/types/system_type.h"
 
@@ -58,7 +59,28 @@ SqlResult<void> type_of_numbered(SignatureMatch& match, std::span<const Argument
   return {};
 }
 
+// Each step is added to the time before it, so January 31 leads to February 29 and then March 29.
+Value interval_series(const Call& call, const Interval& step) {
+  const int direction = interval_length(calendar_interval(step)).sign();
+  if (direction == 0) return call.fail("The step cannot be zero");
+  if (step.microseconds % 1000 != 0) return call.fail("The step must be whole milliseconds");
+  const TimeZone zone = is_instant(call.match.types[0]) ? call.match.zone : TimeZone();
+  std::vector<Value> items;
+  for (std::int64_t time = call.integer(0); direction > 0 ? time <= call.integer(1) : time >= call.integer(1);) {
+    if (items.size() >= max_result_elements) return call.too_large();
+    items.push_back(Value::timestamp(time));
+    const std::optional<std::int64_t> next = time_after(time, step, zone);
+    if (!next) return call.fail("The time is out of range");
+    time = *next;
+  }
+  return Value::array(std::move(items));
+}
+
 Value series_of(const Call& call) {
+  if (call.has(2) && is_calendar_interval(call.match.types[2])) {
+    const std::optional<Interval> step = interval_of(call[2]);
+    return step ? interval_series(call, *step) : call.fail(interval_out_of_range);
+  }
   const std::int64_t step = call.integer_or(2, 1);
   if (step == 0) return call.fail("The step cannot be zero");
   if (is_instant(call.match.types[0]) && call.match.zone.id() != "UTC" &&
@@ -77,28 +99,16 @@ Value series_of(const Call& call) {
   return series;
 }
 
-// Each step adds months and days to the local time before it, so January 31 leads to February 29 and then March 29.
+// Before plan version 6, the planner writes such a step as months and days.
 Value calendar_series(const Call& call) {
-  using datetime::ms_per_day;
   constexpr std::int64_t max_step = 1'000'000, max_time = std::int64_t{1} << 56;
-  const std::int64_t months = call.integer(2), days = call.integer(3), end = call.integer(1);
+  const std::int64_t months = call.integer(2), days = call.integer(3);
   const auto exceeds = [](std::int64_t number, std::int64_t limit) { return number > limit || number < -limit; };
   if ((months == 0) == (days == 0) || exceeds(months, max_step) || exceeds(days, max_step))
     return call.fail("The step is zero or out of range");
-  if (exceeds(call.integer(0), max_time) || exceeds(end, max_time)) return call.fail("The time is out of range");
-  const TimeZone zone = is_instant(call.match.types[0]) ? call.match.zone : TimeZone();
-  std::vector<Value> items;
-  for (std::int64_t time = call.integer(0); months + days > 0 ? time <= end : time >= end;) {
-    if (items.size() >= max_result_elements) return call.too_large();
-    items.push_back(Value::timestamp(time));
-    const std::int64_t local = zone.to_local(time);
-    const auto [year, month, day] = datetime::civil_from_days(datetime::floor_div(local, ms_per_day));
-    const std::int64_t date = std::min(datetime::days_from_civil({year, month + months, day}),
-                                       datetime::days_from_civil({year, month + months + 1, 1}) - 1) +
-                              days;
-    time = instant_of((date * ms_per_day) + datetime::floor_mod(local, ms_per_day), zone);
-  }
-  return Value::array(std::move(items));
+  if (exceeds(call.integer(0), max_time) || exceeds(call.integer(1), max_time))
+    return call.fail("The time is out of range");
+  return interval_series(call, {static_cast<std::int32_t>(months), static_cast<std::int32_t>(days)});
 }
 
 SqlResult<void> type_of_time_series(SignatureMatch& match, std::span<const Argument> arguments) {

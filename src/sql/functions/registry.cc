@@ -1,6 +1,7 @@
 #include "sql/functions/registry.h"
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/functions/interval_functions.h"
 #include "sql/functions/system_functions.h"
 
 namespace highwater::sql {
@@ -62,7 +63,7 @@ const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
     std::map<std::string_view, FunctionEntry> all;
     for (const ScalarFunctions functions :
          {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(), time_overrides(),
-          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides()})
+          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(), interval_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;
@@ -105,9 +106,9 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   if (const auto found = all_functions().find(name); found != all_functions().end()) return &found->second;
   constexpr std::pair<std::string_view, const char*> alternatives[] = {
       {"ANY", " To search an array, write ARRAY_CONTAINS(array, value)."},
-      {"AGE",
-       " Subtract the times instead. EXTRACT(YEAR FROM AGE(a, b)) is available in queries that are sent over "
-       "PostgreSQL's protocol."},
+      {"AGE", " It needs a materialized view or PostgreSQL's protocol. Elsewhere, subtract the times."},
+      {"MAKE_INTERVAL",
+       " It needs a materialized view or PostgreSQL's protocol. Elsewhere, write n * INTERVAL '1' DAY."},
       {"TIMEZONE", " AT TIME ZONE needs a materialized view or PostgreSQL's protocol. Elsewhere, use CONVERT_TZ."},
       {"TIMESTAMPTZ", " Write CAST('...' AS TIMESTAMPTZ)."},
       {"SERIES_ARRAY", " GENERATE_SERIES in FROM needs a materialized view or PostgreSQL's protocol."},

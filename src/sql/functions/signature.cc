@@ -5,6 +5,7 @@
 
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -30,7 +31,7 @@ std::optional<Type> concrete_type(std::string_view pattern) {
 class TypeVariables {
  public:
   bool unify(std::string_view pattern, const Type& type) {
-    if (pattern == "INTERVAL") return is_duration(type);
+    if (pattern == "INTERVAL") return is_interval_type(type);
     if (type.is(TypeKind::null) || pattern == "ANY") return true;
     if (pattern.starts_with("ARRAY<"))
       return type.is(TypeKind::array) && unify(element_pattern(pattern), type.element());
@@ -100,7 +101,9 @@ std::optional<SignatureMatch> match_signature(std::string_view signature, std::s
       return std::nullopt;
   }
   for (std::size_t i = 0; i < arguments.size(); ++i) {
-    match.types.push_back(match.parameters[i] == "ANY" ? arguments[i].type : variables.substitute(match.parameters[i]));
+    match.types.push_back(match.parameters[i] == "ANY" || match.parameters[i] == "INTERVAL"
+                              ? arguments[i].type
+                              : variables.substitute(match.parameters[i]));
   }
   match.result = variables.substitute(result_pattern(signature));
   return match;

@@ -8,7 +8,7 @@
 //   ORDERING                        the ORDER BY of an aggregate, as the parser has written it
 //   FRACTION                        a constant DOUBLE from 0 to 1
 //   POSIX_REGEX                     a REGEX in PostgreSQL's syntax
-//   INTERVAL                        a BIGINT that is known to be a duration
+//   INTERVAL                        a duration or a calendar interval, which is not converted
 #pragma once
 
 #include <optional>

@@ -7,6 +7,7 @@
 
 #include "serde/datetime/calendar.h"
 #include "serde/plain/conversion.h"
+#include "sql/functions/interval_functions.h"
 #include "sql/functions/java_text.h"
 #include "sql/functions/postgres_text.h"
 #include "sql/functions/scalar.h"
@@ -248,6 +249,8 @@ std::int64_t local_time_of(const Call& call, std::size_t index) {
 std::optional<serde::Decimal> exact_part(const Call& call, TimePart part) {
   using serde::Decimal;
   const Type& type = call.match.types[1];
+  if (is_calendar_interval(type))
+    return interval_part(time_part_names[std::to_underlying(part)], interval_of(call[1]).value_or(Interval()));
   const std::int64_t time = local_time_of(call, 1);
   if (part == TimePart::epoch) return Decimal(is_instant(type) ? call.integer(1) : time, 3);
   if (type.is(TypeKind::time) && part >= TimePart::day) return std::nullopt;
@@ -268,7 +271,10 @@ Value postgres_part(const Call& call) {
   const bool is_exact = call.match.result.is(TypeKind::decimal);
   if (is_exact && call.match.types[1].is(TypeKind::date) && *part < TimePart::day)
     return call.fail("Cannot extract a part of the time of day from a DATE value");
+  const bool has_calendar = is_calendar_interval(call.match.types[1]);
+  if (has_calendar && !interval_of(call[1])) return call.fail(interval_out_of_range);
   const std::optional<serde::Decimal> number = exact_part(call, *part);
+  if (!number && has_calendar) return call.fail("An interval has no part " + upper_case(call.text(0)));
   if (!number && call.match.types[1].is(TypeKind::time))
     return call.fail("Cannot extract a part of the date from a TIME value");
   if (!number) return call.fail("The part of an interval must be SECOND, MINUTE, HOUR, DAY or EPOCH");

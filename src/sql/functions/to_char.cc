@@ -10,6 +10,7 @@
 #include "sql/functions/java_text.h"
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -41,6 +42,10 @@ class TimeFormatter {
         ms_(datetime::floor_mod(time, datetime::ms_per_day)),
         weekday_(datetime::floor_mod(days_ + 3, 7)),
         date_(datetime::civil_from_days(days_)) {}
+  explicit TimeFormatter(const Interval& interval) : TimeFormatter(0) {
+    interval_ = interval;
+    ms_ = interval.microseconds / 1000 % datetime::ms_per_day;
+  }
 
   Result<std::string> format(std::string_view rest) {
     while (!rest.empty()) {
@@ -48,6 +53,8 @@ class TimeFormatter {
       for (const std::string_view pattern : missing_patterns)
         if (take_pattern(rest, pattern)) return failure(fmt::format("The pattern {} is not supported", pattern));
       if (!rest.empty() && !append_name(rest) && !append_number(rest)) append_literal(rest);
+      if (!needs_date_.empty())
+        return failure(fmt::format("The pattern {} does not apply to an interval", needs_date_));
     }
     return std::move(out_);
   }
@@ -70,6 +77,7 @@ class TimeFormatter {
       } else {
         continue;
       }
+      if (interval_ && pattern != "AM" && pattern != "PM") needs_date_ = pattern;
       if (pads_ && (pattern == "Month" || pattern == "Day")) text.resize(9, ' ');
       out_ += text;
       return true;
@@ -77,12 +85,41 @@ class TimeFormatter {
     return false;
   }
 
+  struct Field {
+    std::string_view pattern;
+    int digits;
+    std::int64_t value;
+  };
+
+  // Hours are not limited to a day. As in PostgreSQL, a minus sign takes the place of a digit only in some fields.
+  Field of_interval(std::string_view pattern, int digits, const Interval& interval) {
+    const std::int64_t years = interval.months / 12, months = interval.months % 12, time = interval.microseconds;
+    const std::int64_t hours = time / us_per_hour, seconds = time / us_per_second;
+    const std::int64_t on_dial = hours % 12 == 0 ? 12 : hours % 12;
+    const auto room = [&](std::int64_t number) { return digits + (number < 0 ? 1 : 0); };
+    const Field fields[] = {{"YYYY", room(years), years},
+                            {"YYY", room(years), years % 1000},
+                            {"YY", room(years), years % 100},
+                            {"Y", digits, years % 10},
+                            {"MM", room(months), months},
+                            {"DDD", digits, (interval.months * days_per_month) + interval.days},
+                            {"DD", digits, interval.days},
+                            {"HH24", room(hours), hours},
+                            {"HH12", room(hours), on_dial},
+                            {"HH", room(hours), on_dial},
+                            {"MI", room(seconds / 60 % 60), seconds / 60 % 60},
+                            {"SSSSS", digits, seconds},
+                            {"SSSS", digits, seconds},
+                            {"SS", room(seconds % 60), seconds % 60},
+                            {"MS", digits, time % us_per_second / 1000},
+                            {"US", digits, time % us_per_second}};
+    const Field* found = std::ranges::find(fields, pattern, &Field::pattern);
+    if (found != std::end(fields)) return *found;
+    needs_date_ = pattern;
+    return {pattern, digits, 0};
+  }
+
   bool append_number(std::string_view& rest) {
-    struct Field {
-      std::string_view pattern;
-      int digits;
-      std::int64_t value;
-    };
     const std::int64_t year = date_.year > 0 ? date_.year : 1 - date_.year;
     const std::int64_t of_year = days_ - datetime::days_from_civil({date_.year, 1, 1});
     const std::int64_t thursday = days_ - weekday_ + 3;
@@ -116,8 +153,9 @@ class TimeFormatter {
                             {"SS", 2, ms_ / 1000 % 60},
                             {"MS", 3, ms_ % 1000},
                             {"US", 6, ms_ % 1000 * 1000}};
-    for (const auto& [pattern, digits, value] : fields) {
-      if (!take_pattern(rest, pattern)) continue;
+    for (const Field& field : fields) {
+      if (!take_pattern(rest, field.pattern)) continue;
+      const auto [pattern, digits, value] = interval_ ? of_interval(field.pattern, field.digits, *interval_) : field;
       out_ += fmt::format("{:0{}}", value, pads_ || pattern == "MS" || pattern == "US" ? digits : 1);
       constexpr std::string_view ordinals[] = {"th", "st", "nd", "rd"};
       const std::string_view ordinal = ordinals[value < 0 || value % 10 > 3 || value % 100 / 10 == 1 ? 0 : value % 10];
@@ -145,6 +183,8 @@ class TimeFormatter {
   std::int64_t ms_;
   std::int64_t weekday_;  // Monday is 0
   datetime::CivilDate date_;
+  std::optional<Interval> interval_;  // if there is one, the date does not count
+  std::string_view needs_date_;       // a pattern that it has no value for
   bool pads_ = true;
   std::string out_;
 };
@@ -189,6 +229,11 @@ Result<std::string> format_by_digits(const serde::Decimal& number, std::string_v
 Result<std::string> format_by_template(const Value& value, const Type& type, std::string_view pattern) {
   if (pattern.size() > max_template_bytes)
     return failure(fmt::format("A pattern may have at most {} bytes", max_template_bytes));
+  if (is_calendar_interval(type)) {
+    const std::optional<Interval> interval = interval_of(value);
+    if (!interval) return failure(std::string(interval_out_of_range));
+    return TimeFormatter(*interval).format(pattern);
+  }
   if (type.is_temporal())
     return TimeFormatter(value.as_int() * (type.is(TypeKind::date) ? datetime::ms_per_day : 1)).format(pattern);
   const auto number = type.is(TypeKind::float64) ? serde::Decimal::from_double(value.as_double()) : value.as_decimal();
@@ -205,7 +250,7 @@ Value to_char(const Call& call) {
 Value postgres_to_char(const Call& call) {
   const Type& type = call.match.types[0];
   const std::string_view pattern = call.text(1);
-  if (type.is_temporal() && pattern.empty()) return {};
+  if ((type.is_temporal() || is_calendar_interval(type)) && pattern.empty()) return {};
   if (!type.is(TypeKind::float64) || !std::isfinite(call.number(0)) || pattern.size() > max_template_bytes)
     return to_char(call);
   const std::size_t point = pattern.find_first_of(".Dd");
@@ -241,6 +286,7 @@ SqlResult<void> check_typed_template(SignatureMatch& match, std::span<const Argu
 constexpr auto to_char_override_table = std::to_array<ScalarFunction>({
     {"TO_CHAR(TIMESTAMP, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
     {"TO_CHAR(DATE, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
+    {"TO_CHAR(INTERVAL, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
     {"TO_CHAR(NUMBER, STRING) STRING", postgres_to_char, Evaluation::strict, check_typed_template},
 });
 

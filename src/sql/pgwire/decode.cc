@@ -10,6 +10,7 @@
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
 #include "sql/types/array_text.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -78,12 +79,18 @@ Decoded decode_text_uuid(std::string_view text) {
   return Value::string(digits);
 }
 
+Decoded with_microseconds(Decoded time, int microseconds, const PgType& type) {
+  if (!time || type.kind != TypeKind::timestamp || microseconds == 0) return time;
+  return precise_value({time->as_int(), microseconds}, precise_type_of(scalar_type_of(type.oid))).value_or(*time);
+}
+
 Decoded decode_text_scalar(std::string_view text, const PgType& type, const TimeZone& zone) {
   if (type.oid == oids::uuid) return decode_text_uuid(text);
   if (type.kind == TypeKind::string) return string_value(text);
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
-  if (type.category == 'D') return parse_postgres_time(text, scalar_type_of(type.oid), zone);
+  if (type.category == 'D')
+    return with_microseconds(parse_postgres_time(text, scalar_type_of(type.oid), zone), microseconds_in(text), type);
   if (type.kind == TypeKind::boolean) return decode_text_boolean(lower_case(text));
   if (type.kind == TypeKind::decimal) return numeric_value(serde::Decimal::parse(text));
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
@@ -136,7 +143,9 @@ Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {
   const std::int64_t days = epoch_days + (type.kind == TypeKind::date ? number : datetime::floor_div(ms, ms_per_day));
   // The years of the text format.
   if (const std::int64_t year = datetime::civil_from_days(days).year; year < 0 || year > 9999) return std::nullopt;
-  return type.kind == TypeKind::date ? Value::date(days) : Value::timestamp(ms + epoch_days * ms_per_day);
+  if (type.kind == TypeKind::date) return Value::date(days);
+  return with_microseconds(Value::timestamp(ms + epoch_days * ms_per_day), static_cast<int>(number - (ms * 1000)),
+                           type);
 }
 
 Decoded decode_binary_array(std::string_view bytes, const PgType& element) {

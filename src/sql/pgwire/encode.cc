@@ -12,7 +12,9 @@
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 #include "sql/types/postgres_output.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -41,17 +43,28 @@ PgResult<void> encode_temporal(std::string& out, const Value& value, const Type&
   return {};
 }
 
-PgResult<void> encode_interval(std::string& out, const Value& length, Format format) {
-  const std::int64_t days = length.as_int() / ms_per_day;
-  if (!std::in_range<std::int32_t>(days))
-    return pg_error(sqlstate::datetime_overflow, "An interval is beyond PostgreSQL's range. Cast it to bigint.");
+PgResult<void> encode_precise_time(std::string& out, const Value& value, const Type& type, Format format,
+                                   const TimeZone& zone) {
+  const std::optional<PreciseTime> time = read_precise_time(value.as_string());
+  if (!time) return pg_error(sqlstate::data_exception, "A stored timestamp is malformed.");
   if (format == Format::text) {
-    append_typed_output(out, length, duration_type(), {});
+    append_typed_output(out, value, precise_type_of(type), zone);
+  } else {
+    append_integer(out, ((time->milliseconds - (epoch_days * ms_per_day)) * 1000) + time->microseconds, 8);
+  }
+  return {};
+}
+
+PgResult<void> encode_interval(std::string& out, const Value& value, Format format) {
+  const std::optional<Interval> interval = interval_of(value);
+  if (!interval) return pg_error(sqlstate::datetime_overflow, "An interval is beyond PostgreSQL's range.");
+  if (format == Format::text) {
+    append_interval(out, *interval);
     return {};
   }
-  append_integer(out, length.as_int() % ms_per_day * 1000, 8);
-  append_integer(out, days, 4);
-  append_integer(out, 0, 4);  // months
+  append_integer(out, interval->microseconds, 8);
+  append_integer(out, interval->days, 4);
+  append_integer(out, interval->months, 4);
   return {};
 }
 
@@ -163,6 +176,8 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
   }
   if (scalar->kind == TypeKind::array && format == Format::binary)
     return encode_binary_array(out, value.items(), oid_of(vector_type(type).element()), 0);
+  if (scalar->category == 'D' && value.type() == serde::Type::string)
+    return encode_precise_time(out, value, scalar_type_of(type), format, zone);
   if (scalar->category == 'D') return encode_temporal(out, value, scalar_type_of(type), format, zone);
   if (type == oids::interval) return encode_interval(out, value, format);
   if (type == oids::character && format == Format::binary) {

@@ -8,6 +8,7 @@
 #include "sql/functions/system_functions.h"
 #include "sql/pgwire/translate.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -121,11 +122,12 @@ class TypeFinder {
     if (!resolved) return;
     // A driver would cut the fraction off a number that is taken for an integer.
     for (std::size_t i = 0; i < call.args.size(); ++i)
-      expect(*call.args[i], resolved->match.parameters[i] == "NUMBER" ||
-                                    (i == 0 && !is_system && resolved->match.types[i].is_numeric() &&
-                                     resolved->match.result.is_numeric())
-                                ? TypeKind::float64
-                                : resolved->match.types[i]);
+      expect(*call.args[i],
+             resolved->match.parameters[i] == "NUMBER" ||
+                     (i == 0 && !is_system && resolved->match.types[i].is_numeric() &&
+                      resolved->match.result.is_numeric() && !is_calendar_interval(resolved->match.result))
+                 ? TypeKind::float64
+                 : resolved->match.types[i]);
   }
 
   void visit_case(const Expr& expr, const Visible& visible) {
@@ -149,7 +151,7 @@ class TypeFinder {
     }
     if (kind == arithmetic && (expr.text == "*" || expr.text == "/") && has_placeholder(expr.args))
       for (const std::size_t side : {0U, 1U})
-        if (is_duration(type_of(*expr.args[side], visible))) expect(*expr.args[1 - side], TypeKind::float64);
+        if (is_interval_type(type_of(*expr.args[side], visible))) expect(*expr.args[1 - side], TypeKind::float64);
     if (const Expr* right = kind == comparison ? expr.args[1].get() : nullptr;
         right != nullptr && right->kind == call &&
         (right->text == "ANY" || right->text == "SOME" || right->text == "ALL") && has_placeholder(right->args))

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/text.h"
+#include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "sql/pgwire/encoding.h"
 #include "sql/pgwire/message.h"
@@ -161,7 +162,7 @@ PgResult<std::string> check_setting(std::string_view name, std::string_view valu
   return pg_error(sqlstate::not_supported, fmt::format("On this server, {} is always {}.", name, rule->initial));
 }
 
-PgResult<Properties> initial_settings(Properties startup) {
+PgResult<Properties> initial_settings(Properties startup, std::string* notices) {
   const std::string user = startup["user"];
   if (user.empty()) return pg_error(sqlstate::invalid_authorization, "The startup message has no user name.");
   Properties settings = {{"session_authorization", user},
@@ -171,8 +172,16 @@ PgResult<Properties> initial_settings(Properties startup) {
   for (const auto& [written, value] : startup) {
     const std::string name = lower_case(written);
     if (name == "user" || name == "database" || name == "options" || name.starts_with("_pq_.")) continue;
-    // JDBC always sends its machine's zone. If we lack that, the ParameterStatus tells it ours.
-    if (name == "timezone" && !check_setting(name, value)) continue;
+    // JDBC always sends its machine's zone, so one that we lack is no reason to refuse the session.
+    if (name == "timezone" && !check_setting(name, value)) {
+      if (notices == nullptr) continue;
+      append_report(
+          *notices, Severity::warning,
+          {sqlstate::invalid_parameter_value,
+           fmt::format("The time zone '{}' is unknown, so this session uses UTC. Name one such as 'Europe/Berlin'.",
+                       printable(value.substr(0, 80)))});
+      continue;
+    }
     HW_ASSIGN(settings[name], check_setting(name, value));
   }
   settings["transaction_read_only"] = settings["default_transaction_read_only"];

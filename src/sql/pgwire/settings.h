@@ -10,7 +10,8 @@
 namespace highwater::sql::pg {
 
 // All settings of a new session. `database` and `session_authorization` have the names that the client gave.
-PgResult<Properties> initial_settings(Properties startup);
+// Appends to `notices`, if given, a NoticeResponse for one that is not applied.
+PgResult<Properties> initial_settings(Properties startup, std::string* notices = nullptr);
 // Returns the value as pg_settings has it.
 PgResult<std::string> check_setting(std::string_view name, std::string_view value);
 // Not for `database`, `session_authorization` and `backend_pid`, which a session keeps with its settings.

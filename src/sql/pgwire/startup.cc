@@ -60,7 +60,7 @@ PgResult<void> Startup::start_session(std::uint32_t protocol, FieldReader& in) {
     for (const auto& entry : startup)
       if (is_extension(entry)) negotiation.text(entry.first);
   }
-  HW_ASSIGN(settings_, initial_settings(startup));
+  HW_ASSIGN(settings_, initial_settings(startup, &notices_));
   state_ = options_.needs_password ? State::starting : State::busy;
   if (options_.needs_password) MessageWriter(out_, 'R').int32(3);
   return {};
@@ -90,6 +90,7 @@ PgResult<bool> Startup::finish_login() {
   state_ = State::idle;
   MessageWriter(out_, 'R').int32(0);
   MessageWriter(out_, 'K').bytes(admission.cancel_key);
+  out_ += notices_;
   return true;
 }
 

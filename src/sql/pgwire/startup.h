@@ -36,6 +36,7 @@ class Startup {
   std::string& out_;
   State state_ = State::starting;
   Properties settings_;  // empty before the startup message
+  std::string notices_;  // for after the login
   std::unique_ptr<Reply> login_;
 };
 

@@ -70,15 +70,16 @@ std::string constant_text(const Value& value, Oid oid) {
     if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
     return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
   }
-  const std::string text = quote_string(value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
+  const bool is_text = value.type() == serde::Type::string;  // also a timestamp with microseconds
+  const std::string text = quote_string(is_text ? std::string(value.as_string())
+                                                : value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
   if (type.is(TypeKind::string)) return fmt::format("({})", text);
   if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
   return fmt::format("CAST({} AS {})", text, name);
 }
 
-// Only a literal can have months.
+// The value is not NULL.
 PgResult<std::string> interval_text(const Parameter& value) {
-  if (!value.bytes) return pg_error(sqlstate::not_supported, "An interval cannot be NULL.");
   if (value.format == Format::text) {
     HW_TRY(decode_value(*value.bytes, oids::text, Format::text));
     return *value.bytes;
@@ -88,7 +89,9 @@ PgResult<std::string> interval_text(const Parameter& value) {
   const std::int64_t days = in.integer(4);
   const std::int64_t months = in.integer(4);
   if (!in.is_complete()) return pg_error(sqlstate::invalid_binary, "An interval in binary format must have 16 bytes.");
-  return fmt::format("{} months {} days {} ms", months, days, microseconds / 1000);
+  const bool is_precise = microseconds % 1000 != 0;
+  return fmt::format("{} months {} days {} {}", months, days, microseconds / (is_precise ? 1 : 1000),
+                     is_precise ? "us" : "ms");
 }
 
 class Translator {
@@ -202,12 +205,22 @@ class Translator {
     return names_object(find_element(type) != nullptr ? find_element(type)->oid : type);
   }
 
+  static bool has_intervals(Oid type) {
+    return (find_element(type) != nullptr ? find_element(type)->oid : type) == oids::interval;
+  }
+
   // Drivers that write values into the statement use casts that the engine lacks or reads differently.
   PgResult<std::string> string_literal() {
     const PgToken& token = in_.take();
-    if (in_.accept_all({"::", "interval"})) return " INTERVAL " + quote_string(token.value) + ' ';
+    // In DATE '2024-09-08'::timestamptz, the cast applies to the date.
+    if (previous_.is_any({"date", "time", "timestamp", "timestamptz", "interval", "zone"}))
+      return ' ' + quote_string(token.value);
+    const bool has_unit = token.value.find_first_not_of(" +-.0123456789") != std::string::npos;
+    if (has_unit && !in_.peek(2).is("[") && in_.accept_all({"::", "interval"}))
+      return " INTERVAL " + quote_string(token.value) + ' ';
     const std::size_t after = in_.position();
-    if (const std::optional<Oid> type = take_cast(); type && type != oids::text && !has_objects(*type)) {
+    if (const std::optional<Oid> type = take_cast();
+        type && type != oids::text && !has_objects(*type) && !has_intervals(*type)) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
       if (value) return ' ' + constant_text(*value, *type);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
@@ -261,6 +274,7 @@ class Translator {
     const std::size_t index = in_.take().parameter_index();
     in_.accept_all({"::", "interval"});
     if (!inferred_.empty()) inferred_[index] = oids::interval;
+    if (index < values_.size() && !values_[index].bytes) return " CAST(NULL AS INTERVAL)";
     HW_ASSIGN(const std::string text, interval_text(index < values_.size() ? values_[index] : Parameter{"1 ms"}));
     return fmt::format(" (INTERVAL {})", quote_string(text));
   }

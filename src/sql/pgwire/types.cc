@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -94,7 +96,8 @@ Oid oid_of(const Type& type) {
   if (type.is_nested()) return oids::json;
   if (is_system_type(type)) return type.database_type().oid;
   if (is_instant(type)) return oids::timestamptz;
-  if (is_duration(type) || is_captured_duration(type)) return oids::interval;
+  if (is_precise_time(type)) return oid_of(timestamp_type_of(type));
+  if (is_interval_type(type) || is_captured_duration(type) || is_interval_text(type)) return oids::interval;
   if (is_real(type)) return oids::float4;
   const PgType* scalar = find_known(type.kind(), &PgType::kind);
   return scalar != nullptr ? scalar->oid : oids::text;
@@ -102,8 +105,9 @@ Oid oid_of(const Type& type) {
 
 std::int32_t modifier_of(const Type& type) {
   const Type& scalar = type.is(TypeKind::array) ? type.element() : type;
-  return scalar.is(TypeKind::decimal) && !has_varying_scale(scalar) ? (scalar.precision() << 16 | scalar.scale()) + 4
-                                                                    : -1;
+  return scalar.is(TypeKind::decimal) && !has_varying_scale(scalar) && !is_calendar_interval(scalar)
+             ? (scalar.precision() << 16 | scalar.scale()) + 4
+             : -1;
 }
 
 std::string type_text(Oid type, std::int64_t modifier) {

@@ -19,7 +19,8 @@ inline constexpr std::int64_t epoch_days = 10'957;
 
 // `value` is not NULL. A json value is a string, and so is a regclass in the text format. `zone` is the session's.
 PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone = {});
-// The result has kind_of(type). Times are rounded down to milliseconds. Arrays have one dimension.
+// The result has kind_of(type). A timestamp with microseconds is a precise time, and a time of day is rounded down to
+// milliseconds. Arrays have one dimension.
 PgResult<Value> decode_value(std::string_view bytes, Oid type, Format format, const TimeZone& zone = {});
 // For a date or timestamp, which decode_value() then refuses: 1 for infinity and -1 for -infinity. Otherwise 0.
 int sign_of_infinite_time(std::string_view bytes, Oid type, Format format);

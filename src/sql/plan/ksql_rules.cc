@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sql/syntax/interval_text.h"
+
 namespace highwater::sql {
 namespace {
 
@@ -123,10 +125,9 @@ bool has_unlimited_order(const Query& query) {
 
 bool compares_clock_with_months(const Query& query) {
   const auto is_clock = [](const Expr& it) { return it.text == "NOW" || it.text == "CURRENT_TIMESTAMP"; };
-  const auto has_months = [](const Expr& it) { return it.kind == ExprKind::interval_literal && !fixed_interval(it); };
   for (const ExprPtr& clause : {query.where, query.having})
     for (const ExprPtr& term : and_terms(clause))
-      if (!find_all({term}, is_clock).empty() && !find_all({term}, has_months).empty()) return true;
+      if (!find_all({term}, is_clock).empty() && !find_all({term}, is_interval_of_months).empty()) return true;
   return std::ranges::any_of(inputs_of(query), [](const Query* input) { return compares_clock_with_months(*input); });
 }
 

@@ -9,6 +9,7 @@
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -87,6 +88,34 @@ std::optional<ClosingWindow> closing_window(const Exprs& key, const RelationNode
     return ClosingWindow{i, bound->offset, bound->size, skew->behind - within_window};
   }
   return std::nullopt;
+}
+
+// Intervals of one length are equal, like '1 day' and '24 hours'. So the lengths make the groups, and each shows the
+// least of its intervals. Null if the key has no calendar interval.
+SqlResult<RelationPtr> group_by_lengths(const RelationPtr& input, const Query& query, const Exprs& calls,
+                                        const RelationContext& context) {
+  if (!context.rules.expressions.calendar_intervals || context.rules.keeps_record_keys || query.window) return nullptr;
+  Query by_lengths = query;
+  Exprs columns = query.group_by, aggregates = calls;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    HW_ASSIGN(const BoundExpr bound, context.bind(columns[i], *input));
+    if (!is_calendar_interval(bound.type())) continue;
+    by_lengths.group_by[i] = cast_by_name(columns[i], interval_length_cast);
+    columns[i] = make_call("MIN", {columns[i]}, columns[i]->position);
+    if (!contains_expr(aggregates, *columns[i])) aggregates.push_back(columns[i]);
+  }
+  if (columns == query.group_by) return nullptr;
+  HW_ASSIGN(const RelationPtr groups, group_relation(input, by_lengths, nullptr, aggregates, context));
+  Exprs names = query.group_by;
+  for (const ExprPtr& other : groups->row.expressions()) {
+    if (contains_expr(names, *other)) continue;
+    columns.push_back(other);
+    names.push_back(other);
+  }
+  HW_ASSIGN(const RelationPtr shown, project_relation(groups, columns, names, context));
+  RelationNode node = *shown;
+  node.keys.push_back({.columns = key_of(query.group_by, node.window, *input), .is_stable = false});
+  return share(std::move(node));
 }
 
 }  // namespace
@@ -281,6 +310,7 @@ SqlResult<RelationPtr> explode_relation(const RelationPtr& input, const Exprs& c
 SqlResult<RelationPtr> group_relation(const RelationPtr& input, const Query& query, const Query* written,
                                       const Exprs& calls, const RelationContext& context) {
   if (!context.rules.keeps_record_keys) HW_TRY(check_key_terms(query.group_by, "GROUP BY"));
+  if (SqlResult<RelationPtr> groups = group_by_lengths(input, query, calls, context); !groups || *groups) return groups;
   RelationNode::Group group{query.group_by, calls, query.window, query.emit == Emit::final, {}, written};
   group.drops_null_keys = !context.rules.null_is_group;
   if (!query.window && context.use != QueryUse::pull) {

@@ -8,6 +8,7 @@
 #include "sql/plan/join_order.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/database_type.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -338,9 +339,31 @@ class JoinBuilder {
     }
   }
 
+  // Intervals match by their length, a date as its midnight, and microseconds only if both sides have them.
+  SqlResult<void> unify_times(ExprPtr& left, ExprPtr& right) const {
+    HW_ASSIGN(const BoundExpr first, context_.bind(left, *left_));
+    HW_ASSIGN(const BoundExpr second, context_.bind(right, *right_));
+    const auto adapt = [&](ExprPtr& key, const Type& own, const Type& other) {
+      const Type rounded = is_precise_time(other) ? timestamp_type_of(other) : other;
+      if (is_interval_type(own) && is_interval_type(other) &&
+          (is_calendar_interval(own) || is_calendar_interval(other))) {
+        key = cast_by_name(key, interval_length_cast);
+      } else if (is_precise_time(own) && rounded.is_temporal() && own.database_type() != other.database_type()) {
+        key = cast_to_time_type(key, timestamp_type_of(own));
+      } else if (own.is(TypeKind::date) && rounded.is(TypeKind::timestamp) &&
+                 context_.rules.expressions.calendar_intervals) {
+        key = cast_to_time_type(key, rounded);
+      }
+    };
+    adapt(left, first.type(), second.type());
+    adapt(right, second.type(), first.type());
+    return {};
+  }
+
   // Keys match by their bytes.
   SqlResult<void> unify_types() {
     for (std::size_t i = 0; i < join_.left.size(); ++i) {
+      HW_TRY(unify_times(join_.left[i], join_.right[i]));
       HW_ASSIGN(const BoundExpr left, context_.bind(join_.left[i], *left_));
       HW_ASSIGN(const BoundExpr right, context_.bind(join_.right[i], *right_));
       HW_TRY(check_key_type(left.type(), *join_.left[i]));

@@ -6,6 +6,7 @@
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/types/database_type.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -23,12 +24,15 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
   const auto is_plain = [&](const Type& it) { return it.is(common.kind()) && !it.database_type().is_computable(); };
   if (common.is(TypeKind::timestamp) && has(is_instant)) return instant_type();
   if (common.is(TypeKind::timestamp)) return has(is_plain) ? Type(TypeKind::timestamp) : local_time_type();
+  if (common.is(TypeKind::decimal) && has(is_calendar_interval)) return calendar_interval_type();
   if (common.is(TypeKind::bigint) && has(is_duration)) return duration_type();
   if (common.is(TypeKind::float64)) return has(is_plain) ? Type(TypeKind::float64) : real_type();
   return common;
 }
 
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
+  if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
+    return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
   const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
   if (!rules.expressions.postgres_types || !is_marked) return own == type ? expr : cast_to(expr, type);
   if (own == type && own.database_type() == type.database_type()) return expr;
@@ -53,14 +57,17 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
     }
     for (std::size_t i = 0; i < types.size(); ++i) {
       HW_ASSIGN(const BoundExpr bound, context.bind(columns[i].expr, *branch.input));
-      const std::optional<Type> common = common_type(types[i], bound.type());
+      Type own = bound.type();
+      // Microseconds stay only if all branches have them.
+      if (is_precise_time(own) && types[i].is(TypeKind::timestamp)) own = timestamp_type_of(own);
+      if (is_precise_time(types[i]) && own.is(TypeKind::timestamp)) types[i] = timestamp_type_of(types[i]);
+      const std::optional<Type> common = common_type(types[i], own);
       if (!common) {
         return invalid(fmt::format("Column {} of UNION ALL is both {} and {}. Use CAST.", i + 1, types[i].text(),
                                    bound.type().text()),
                        columns[i].expr->position);
       }
-      types[i] = context.rules.expressions.postgres_types ? with_common_database_type(*common, types[i], bound.type())
-                                                          : *common;
+      types[i] = context.rules.expressions.postgres_types ? with_common_database_type(*common, types[i], own) : *common;
     }
   }
   for (Type& type : types)

@@ -5,6 +5,7 @@
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -55,6 +56,11 @@ SqlResult<RelationPtr> windows_relation(const RelationPtr& input, const TableWin
   const Position at = window.time->position;
   HW_TRY(check_window({.size = window.size, .advance = window.slide, .position = at}));
   HW_ASSIGN(const BoundExpr time, context.bind(window.time, *input));
+  if (is_precise_time(time.type())) {
+    TableWindow rounded = window;
+    rounded.time = cast_to_time_type(window.time, timestamp_type_of(time.type()));
+    return windows_relation(input, rounded, context);
+  }
   if (!time.type().is(TypeKind::timestamp) && !time.type().is(TypeKind::bigint)) {
     return invalid(
         fmt::format("The time of a window must be a TIMESTAMP or a BIGINT of milliseconds, not {}. Use CAST.",

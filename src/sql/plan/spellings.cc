@@ -5,6 +5,7 @@
 #include "sql/functions/system_functions.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -63,6 +64,12 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
 // is the qualifier that tells them apart, or nothing.
 std::string distinction_of(const Expr& expr, const ExpressionRules& rules) {
   if (!rules.postgres_types || !expr.qualifier.empty()) return {};
+  if (rules.calendar_intervals && fixed_interval(expr)) {
+    const std::optional<Interval> interval = read_interval_text(expr.interval_text);
+    std::string text;
+    if (interval && !as_duration(*interval)) append_interval(text, *interval);
+    return text;
+  }
   if (expr.calendar_days != 0 && rules.zone.id() != "UTC") return std::to_string(expr.calendar_days) + " days";
   return expr.kind == ExprKind::call && !expr.names.empty() ? expr.names[0] : "";
 }
@@ -72,7 +79,7 @@ ExprPtr as_interval_literal(const Expr& expr) {
   if (expr.kind != ExprKind::cast || expr.type->name != "INTERVAL" || expr.args[0]->kind != ExprKind::string_literal)
     return nullptr;
   const SqlResult<ExprPtr> parsed = parse_expression("INTERVAL " + quote_string(expr.args[0]->text));
-  if (!parsed) return nullptr;
+  if (!parsed || (*parsed)->kind != ExprKind::interval_literal) return nullptr;
   Expr interval = **parsed;
   interval.position = expr.position;
   return make_expr(std::move(interval));
@@ -94,9 +101,25 @@ ExprPtr as_array_operation(const Expr& expr, const Catalog& catalog) {
                        {make_any(std::string(opposite_comparison(expr.text)), expr.args[0], right.args[0])});
 }
 
+// PostgreSQL's spellings of calls with times. A series of times gives rows, whereas that of numbers is ksqlDB's array.
+// Null for other expressions.
+ExprPtr as_time_call(const Expr& expr, const Catalog& catalog) {
+  if (expr.kind != ExprKind::call || catalog.functions.contains(expr.text)) return nullptr;
+  if (expr.text == "AGE" && expr.args.size() == 1)
+    return make_call("AGE", {make_column("", "CURRENT_DATE"), expr.args[0]}, expr.position);
+  if (expr.text != "GENERATE_SERIES" || expr.args.size() != 3) return nullptr;
+  const auto is_step = [](const Expr& it) {
+    return it.kind == ExprKind::interval_literal || (it.kind == ExprKind::cast && it.type->name == "INTERVAL") ||
+           (it.kind == ExprKind::call && it.text == "MAKE_INTERVAL");
+  };
+  if (expr.args[2]->kind != ExprKind::string_literal && find_all({expr.args[2]}, is_step).empty()) return nullptr;
+  return make_call("EXPLODE", {make_call("SERIES_ARRAY", expr.args, expr.position)}, expr.position);
+}
+
 // In `time + '1 day'`, the day follows summer time like that of any literal. Null for other expressions.
 ExprPtr with_quoted_days(const Expr& expr, const ExpressionRules& rules) {
-  if (expr.kind != ExprKind::arithmetic || expr.text != "+" || rules.zone.id() == "UTC") return nullptr;
+  if (expr.kind != ExprKind::arithmetic || expr.text != "+" || rules.zone.id() == "UTC" || rules.calendar_intervals)
+    return nullptr;
   for (std::size_t i = 0; rules.postgres_types && i < expr.args.size(); ++i) {
     if (expr.args[i]->kind != ExprKind::string_literal) continue;
     const SqlResult<ExprPtr> interval = parse_expression("INTERVAL " + quote_string(expr.args[i]->text));
@@ -108,8 +131,8 @@ ExprPtr with_quoted_days(const Expr& expr, const ExpressionRules& rules) {
   return nullptr;
 }
 
-// No value is an interval with months. So a part of AGE(a, b) is computed from the two times, and a series gets its
-// step as months and days. Null for other expressions.
+// Without calendar intervals, no value has months. So a part of AGE(a, b) is computed from the two times, and a series
+// gets its step as months and days. Null for other expressions.
 ExprPtr without_calendar_interval(const Expr& expr, const Catalog& catalog) {
   if (expr.kind != ExprKind::call || expr.args.empty()) return nullptr;
   Expr call = expr;
@@ -147,7 +170,12 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
             context.rules.expressions.postgres_functions ? as_array_operation(*node, context.catalog) : nullptr)
       return respelled(operation, names, context);
     if (const ExprPtr call =
-            context.rules.expressions.postgres_functions ? without_calendar_interval(*node, context.catalog) : nullptr)
+            context.rules.expressions.postgres_functions && !context.rules.expressions.calendar_intervals
+                ? without_calendar_interval(*node, context.catalog)
+                : nullptr)
+      return respelled(call, names, context);
+    if (const ExprPtr call =
+            context.rules.expressions.calendar_intervals ? as_time_call(*node, context.catalog) : nullptr)
       return respelled(call, names, context);
     if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {

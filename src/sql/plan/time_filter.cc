@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sql/plan/standard_relations.h"
+#include "sql/syntax/interval_text.h"
 
 namespace highwater::sql {
 namespace {
@@ -64,8 +65,7 @@ std::optional<Comparison> isolate_clock(Comparison it, bool takes_dates, const C
     if (is_date_cast(*it.left) && moved->kind == ExprKind::integer_literal)
       moved = combine("*", moved, make_interval(day_ms));
     // Adding months cannot be reversed, and the error would last for whole days.
-    if (is_date_cast(*it.left) && moved->kind == ExprKind::interval_literal && !fixed_interval(*moved))
-      return std::nullopt;
+    if (is_date_cast(*it.left) && is_interval_of_months(*moved)) return std::nullopt;
     if (side->text == "+") {
       it.right = combine("-", it.right, moved);
     } else if (other == 1) {

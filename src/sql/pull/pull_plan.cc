@@ -10,6 +10,7 @@
 #include "sql/plan/standard_relations.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -28,9 +29,12 @@ std::optional<BoundExpr> bind_constant(const Expr& expr, const ExpressionRules& 
 
 // The only value of the key's type that can equal the expression, or NULL if there may be several.
 Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rules) {
-  const std::optional<BoundExpr> bound = bind_constant(expr, rules);
+  const std::optional<BoundExpr> bound =
+      bind_constant(is_precise_time(key) ? *cast_to_time_type(make_expr(expr), key) : expr, rules);
   if (!bound || bound->constant()->is_null()) return {};
   const Type& type = bound->type();
+  // Equal intervals may have different parts.
+  if (is_calendar_interval(key) || is_interval_text(key) || is_calendar_interval(type)) return {};
   if (rules.postgres_types) {
     if (key.is_temporal() && expr.kind == ExprKind::string_literal)
       return parse_postgres_time(expr.text, key, rules.zone).value_or(Value());

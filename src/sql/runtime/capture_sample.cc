@@ -10,6 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/wait.h"
 #include "sql/formats/change_event_format.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 
@@ -68,14 +69,24 @@ SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& sourc
   return columns;
 }
 
-SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
-                                   const RegistryPtr& registry) {
+SqlResult<Columns> fit_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
+                                    const RegistryPtr& registry) {
+  Source fitted = source;
   std::string rounding;
   const auto check_key = [&](const kafka::Received& record) {
-    if (rounding.empty()) rounding = column_that_rounds(source, registry, *record.key, record.headers);
+    while (rounding.empty()) {
+      const std::string name = column_that_rounds(fitted, registry, *record.key, record.headers);
+      if (name.empty()) return;
+      Type& type = std::ranges::find(fitted.columns, name, &Column::name)->type;
+      if (type.is(TypeKind::timestamp)) {
+        type = precise_type_of(type);
+      } else {
+        rounding = name;
+      }
+    }
   };
   HW_TRY(visit_last_events(clients, source, extent, sample_limit, check_key));
-  if (rounding.empty()) return {};
+  if (rounding.empty()) return fitted.columns;
   std::string declared;
   for (const Column& key : source.columns_of(RecordPart::key))
     declared += fmt::format("{}{} {} PRIMARY KEY", declared.empty() ? "" : ", ", quote_identifier(key.name),

@@ -9,8 +9,8 @@ namespace highwater::sql {
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);
 // See Environment::fit_captured_keys(). Blocks.
-SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
-                                   const RegistryPtr& registry);
+SqlResult<Columns> fit_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
+                                    const RegistryPtr& registry);
 // A warning if none of the topic's last records has one of the value columns; otherwise, also after an error, nothing.
 // Blocks briefly.
 std::string absent_columns_warning(Clients& clients, const Source& source, const TopicExtent& extent,

@@ -14,6 +14,7 @@
 #include "sql/formats/schemas.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/runtime/event_time.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -230,11 +231,14 @@ SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Sou
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
-SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source) {
+SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source, bool by_default) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
-  if (!extent || extent->starts == extent->ends) return source.columns;
-  HW_TRY(check_sampled_keys(clients_, source, *extent, registry_));
-  return source.columns;
+  if (extent && extent->starts != extent->ends) return fit_sampled_keys(clients_, source, *extent, registry_);
+  Columns columns = source.columns;
+  for (Column& column : columns)
+    if (by_default && column.role == ColumnRole::key && column.type.is(TypeKind::timestamp))
+      column.type = precise_type_of(column.type);
+  return columns;
 }
 
 KeyPlacement ClusterEnvironment::key_placement(const Source& source) {

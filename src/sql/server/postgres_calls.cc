@@ -16,6 +16,7 @@
 #include "sql/server/system_tables.h"
 #include "sql/shell/entity_text.h"
 #include "sql/types/database_type.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -148,7 +149,7 @@ bool computes_instants_in_utc(const Statement& statement, const Catalog& catalog
              const SourcePtr source = catalog.find_source(from.name);
              const Column* column = source ? source->find(upper_case(expr.text)) : nullptr;
              if (column == nullptr && source) column = source->find(expr.text);
-             return column != nullptr && is_instant(column->type);
+             return column != nullptr && (is_instant(column->type) || is_precise_instant(column->type));
            });
   };
   const auto names_its_zone = [&](const Expr& expr) {

@@ -488,12 +488,30 @@ class ExpressionParser {
     args.insert(args.begin(), {order->args[0], finish(std::move(direction))});
   }
 
+  // Reads `days => 3` as that positional argument, after zeros for those before it. Otherwise returns false.
+  bool named_interval_field(std::vector<ExprPtr>& args) {
+    constexpr std::string_view fields[] = {"YEARS", "MONTHS", "WEEKS", "DAYS", "HOURS", "MINS", "SECS"};
+    if (!in_.peek(1).is("=>") && !in_.peek(1).is(":=")) return false;
+    static const ExprPtr omitted = make_literal(ExprKind::integer_literal, "0");
+    const Position at = in_.position();
+    const auto index = static_cast<std::size_t>(std::ranges::find(fields, upper_case(in_.take().text)) - fields);
+    in_.take();
+    args.resize(std::max(args.size(), index + 1), omitted);
+    if (index == std::size(fields) || args[index] != omitted)
+      in_.fail("MAKE_INTERVAL takes each of years, months, weeks, days, hours, mins and secs at most once.", at);
+    args[index] = expression();
+    if (in_.peek().is(",") && !in_.peek(2).is("=>") && !in_.peek(2).is(":="))
+      in_.fail("An argument after a named one needs a name too.", in_.position());
+    return true;
+  }
+
   ExprPtr call(std::string_view name, Position at) {
     if (name == "TRIM" && at_trim_side()) return trim_side(at);
     const std::uint32_t outer_position = std::exchange(position_nesting_, name == "POSITION" ? query_.nesting + 1 : 0);
     const bool is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
     std::vector<ExprPtr> args;
     for (bool more = !in_.accept("*") && !in_.peek().is(")"); more; more = in_.accept(",")) {
+      if (name == "MAKE_INTERVAL" && named_interval_field(args)) continue;
       const DurationUnit* unit = args.empty() ? find_duration_unit(in_.peek()) : nullptr;
       if (unit != nullptr && name == "TIMESTAMPDIFF" && in_.peek(1).is(",") &&
           std::ranges::count(lambda_variables_, upper_case(in_.peek().text)) == 0) {

@@ -5,6 +5,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/grammar.h"
+#include "sql/syntax/interval_text.h"
 
 namespace highwater::sql {
 namespace {
@@ -162,23 +163,30 @@ ExprPtr read_interval(TokenCursor& in) {
   }
   const std::optional<IntervalSum> sum = parse_interval(text);
   const auto fits = [](double number) { return std::abs(number) <= static_cast<double>(max_interval); };
-  if (!sum) {
+  const bool is_mixed = sum && sum->months != 0 && (sum->milliseconds != 0 || sum->months != std::floor(sum->months));
+  // Only PostgreSQL's rules compute with such an interval.
+  if ((!sum || is_mixed) && read_interval_text(text)) {
+    return make_expr({.kind = ExprKind::cast,
+                      .args = {make_literal(ExprKind::string_literal, text)},
+                      .type = std::make_shared<TypeName>(TypeName{.name = "INTERVAL"}),
+                      .position = at,
+                      .interval_text = text});
+  }
+  if (!sum || is_mixed) {
     in.fail("Write an interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour 30 minutes'.", at);
   } else if (!fits(sum->milliseconds) || !fits(sum->months * 31 * 86'400'000)) {
     in.fail("An interval may be at most 2^52 milliseconds.", at);
   } else if (sum->months == 0) {
     Expr interval = *make_interval(std::llround(sum->milliseconds), at);
     if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
+    interval.interval_text = text;
     return make_expr(std::move(interval));
-  } else if (sum->milliseconds != 0 || sum->months != std::floor(sum->months)) {
-    in.fail(
-        "An interval must have either whole months or shorter units, but not both. Add two separate intervals instead.",
-        at);
   } else {
     return make_expr({.kind = ExprKind::interval_literal,
                       .text = std::to_string(std::llround(sum->months)),
                       .names = {"MONTH"},
-                      .position = at});
+                      .position = at,
+                      .interval_text = text});
   }
   return make_interval(0, at);
 }
@@ -187,8 +195,13 @@ std::int64_t read_fixed_interval(TokenCursor& in) {
   const Position at = in.position();
   const int sign = in.accept("-") ? -1 : 1;
   if (!at_interval(in)) in.unexpected("an interval, such as INTERVAL '5' MINUTE");
-  const std::optional<std::int64_t> length = fixed_interval(*read_interval(in));
-  if (!length) in.fail("Months have no fixed length. Group by DATE_TRUNC('month', time) instead.", at);
+  const ExprPtr interval = read_interval(in);
+  const std::optional<std::int64_t> length = fixed_interval(*interval);
+  if (is_interval_of_months(*interval)) {
+    in.fail("Months have no fixed length. Group by DATE_TRUNC('month', time) instead.", at);
+  } else if (!length) {
+    in.fail("Write this interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour 30 minutes'.", at);
+  }
   return sign * length.value_or(0);
 }
 

@@ -12,29 +12,32 @@
 #include "sql/types/array_text.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 #include "sql/types/json_value.h"
+#include "sql/types/precise_time.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
 namespace {
 
-std::string clock_text(std::int64_t ms) {
-  std::string text =
-      fmt::format("{:02}:{:02}:{:02}.{:03}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
-  text.resize(ms % 1000 == 0 ? text.size() - 4 : text.find_last_not_of('0') + 1);
+std::string clock_text(std::int64_t ms, int microseconds) {
+  const std::int64_t fraction = (ms % 1000 * 1000) + microseconds;
+  std::string text = fmt::format("{:02}:{:02}:{:02}.{:06}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, fraction);
+  text.resize(fraction == 0 ? text.size() - 7 : text.find_last_not_of('0') + 1);
   return text;
 }
 
-void append_temporal(std::string& out, std::int64_t number, TypeKind kind, std::string_view offset = {}) {
+void append_temporal(std::string& out, std::int64_t number, TypeKind kind, int microseconds = 0,
+                     std::string_view offset = {}) {
   const std::int64_t ms = datetime::floor_mod(number, datetime::ms_per_day);
   if (kind == TypeKind::time) {
-    out += clock_text(ms);
+    out += clock_text(ms, microseconds);
     return;
   }
   const auto [year, month, day] =
       datetime::civil_from_days(kind == TypeKind::date ? number : datetime::floor_div(number, datetime::ms_per_day));
   out += fmt::format("{:04}-{:02}-{:02}", year > 0 ? year : 1 - year, month, day);
-  if (kind == TypeKind::timestamp) out += ' ' + clock_text(ms);
+  if (kind == TypeKind::timestamp) out += ' ' + clock_text(ms, microseconds);
   out += offset;
   if (year <= 0) out += " BC";
 }
@@ -47,12 +50,19 @@ std::string offset_text(int seconds) {
   return text;
 }
 
-void append_duration(std::string& out, std::int64_t length) {
-  const std::int64_t days = length / datetime::ms_per_day;
-  const std::int64_t rest = length % datetime::ms_per_day;
-  if (days != 0) out += fmt::format("{} day{}{}", days, days == 1 ? "" : "s", rest == 0 ? "" : " ");
-  if (rest < 0) out += '-';
-  if (days == 0 || rest != 0) out += clock_text(std::abs(rest));
+void append_timestamp(std::string& out, PreciseTime time, const Type& type, const TimeZone& zone) {
+  const std::int64_t ms = time.milliseconds;
+  if (!is_instant(type)) return append_temporal(out, ms, TypeKind::timestamp, time.microseconds);
+  append_temporal(out, zone.to_local(ms), TypeKind::timestamp, time.microseconds, offset_text(zone.offset_at(ms)));
+}
+
+// Beyond PostgreSQL's range, a duration still has its days, and a calendar interval is a number.
+void append_interval_value(std::string& out, const Value& value, const Type& type) {
+  if (const std::optional<Interval> interval = interval_of(value)) return append_interval(out, *interval);
+  if (!is_duration(type)) return append_postgres_output(out, value, type);
+  const std::int64_t rest = value.as_int() % datetime::ms_per_day;
+  out += fmt::format("{} days{}", value.as_int() / datetime::ms_per_day, rest == 0 ? "" : " ");
+  if (rest != 0) append_interval(out, {.microseconds = rest * 1000});
 }
 
 // The shortest digits, with an exponent from `limit` on.
@@ -125,9 +135,11 @@ void append_typed_output(std::string& out, const Value& value, const Type& type,
   } else if (type.is(TypeKind::array)) {
     append_array(out, value, type, zone);
   } else if (is_instant(type)) {
-    append_temporal(out, zone.to_local(value.as_int()), type.kind(), offset_text(zone.offset_at(value.as_int())));
-  } else if (is_duration(type)) {
-    append_duration(out, value.as_int());
+    append_timestamp(out, {value.as_int()}, type, zone);
+  } else if (const auto time = is_precise_time(type) ? read_precise_time(value.as_string()) : std::nullopt) {
+    append_timestamp(out, *time, timestamp_type_of(type), zone);
+  } else if (is_interval_type(type)) {
+    append_interval_value(out, value, type);
   } else if (has_varying_scale(type)) {
     out += significant_digits(value, type).to_string();
   } else if (!type.is(TypeKind::float64) || !std::isfinite(value.as_double())) {

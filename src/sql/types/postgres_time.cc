@@ -32,6 +32,14 @@ bool is_zone_offset(std::string_view text) {
          text.find_first_not_of("0123456789:", 1) == std::string_view::npos;
 }
 
+// As in POSIX: a name of at least three letters, and the offset west of Greenwich, as in JST-9 and EST5.
+std::optional<TimeZone> posix_zone(std::string_view name) {
+  const std::size_t letters = upper_case(name).find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  if (letters < 3 || letters == std::string_view::npos) return std::nullopt;
+  const std::string_view offset = name.substr(letters);
+  return find_named_zone((offset.starts_with('+') || offset.starts_with('-') ? "UTC" : "UTC+") + std::string(offset));
+}
+
 }  // namespace
 
 std::optional<TimeZone> find_named_zone(std::string_view name) {
@@ -48,7 +56,10 @@ std::optional<TimeZone> find_session_zone(std::string_view name) {
   if (name == "0") return TimeZone();
   if (is_zone_offset(name) && !name.contains(':')) return zone_with_id(name);
   if (std::optional<TimeZone> zone = find_named_zone(name)) return zone;
-  return name.find_first_of("+-") == std::string_view::npos ? zone_with_id(name) : std::nullopt;
+  if (std::optional<TimeZone> zone =
+          name.find_first_of("+-") == std::string_view::npos ? region_named(name) : std::nullopt)
+    return zone;
+  return posix_zone(name);
 }
 
 std::int64_t instant_of(std::int64_t local_time, const TimeZone& zone) {

@@ -249,6 +249,8 @@ class Rules(AnswersTest):
                       self.refusal("CREATE MATERIALIZED VIEW c AS SELECT COUNT(*) AS n FROM commas c, commas a RIGHT JOIN commas b ON a.k = b.k;"))
         created = self.ksql("CREATE MATERIALIZED VIEW monthly AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - INTERVAL '1' MONTH;")
         self.assertIn("near the end of a month", str(created[0]["warnings"]))
+        created = self.ksql("CREATE MATERIALIZED VIEW made AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - MAKE_INTERVAL(months => 1);")
+        self.assertIn("near the end of a month", str(created[0]["warnings"]))
 
     def test_only_a_view_that_depends_on_a_zone_warns_of_utc(self) -> None:
         self.start()
@@ -327,7 +329,7 @@ class Captured(AnswersTest):
         database.run("""CREATE TABLE t (id int PRIMARY KEY, seen timestamptz, planned timestamp, took interval, weight real, cents bigint);
             INSERT INTO t VALUES (1, '2024-03-31 07:13:00.5+00', '2024-03-31 08:00', '90 minutes', 7.45, 1749), (2, NULL, NULL, NULL, NULL, NULL),
                                  (3, '2024-03-30 23:30+00', '2024-03-30 20:00', '3 hours 0.25 seconds', 0.1, -1);
-            CREATE TABLE series (device int, at timestamptz, PRIMARY KEY (device, at)); INSERT INTO series VALUES (1, '2024-01-01 00:00:00.000001+00')""")
+            CREATE TABLE series (device int, at time, PRIMARY KEY (device, at)); INSERT INTO series VALUES (1, '00:00:00.000001')""")
         registry, worker = self.start_services("instants")
         config = database.source("shop", "public.t,public.series") | avro_converters(registry.url)
         self.assertEqual(worker.put("/connectors/shop/config", config).status, 201)

@@ -33,7 +33,7 @@ SAMPLES = {
     "time": ["00:00:00", "13:25:07.5", "23:59:59.999"],
     "timestamp": ["1970-01-01 00:00:00", "2024-01-31 13:25:07.5", "1969-12-31 23:59:59.999", "2024-03-31 02:30:00", "2024-11-03 01:30:00"],
     INSTANT: ["1970-01-01 00:00:00+00", "2024-02-29 23:30:07.5+00", "2024-03-30 12:00:00+01", "2024-10-27 01:30:00+00", "2024-11-03 01:30:00"],
-    "interval": ["0 seconds", "90 minutes", "-1.5 seconds", "2 days 3 hours"],
+    "interval": ["0 seconds", "90 minutes", "-1.5 seconds", "2 days 3 hours", "1 day", "24 hours", "1 mon -1 day", "-1 year 2 mons 36:00:00.25"],
     "bytea": ["", "ab", "\\x00ff"],
 }
 ARRAYS = {"int[]": ["ARRAY[1]", "ARRAY[3, NULL, -1, 3]"], "text[]": ["ARRAY['a', NULL, '', 'b c']"]}
@@ -87,7 +87,7 @@ def milliseconds_of(interval: str) -> Decimal:
 
 def is_same_length(case: Case) -> bool:
     if case.ours.type != INTERVAL or case.theirs.type != INTERVAL:
-        return case.ours.type == INTERVAL and case.theirs_fails("22008")
+        return False
     return abs(milliseconds_of(str(case.ours.text)) - milliseconds_of(str(case.theirs.text))) < 1
 
 
@@ -106,7 +106,7 @@ DIFFERENCES: dict[str, Callable[[Case], bool]] = {
     "a `numeric` below 10^-38": is_below_38_places,
     "`exp`, `ln`, `log` and `power` of a `numeric`": lambda case: case.has(r"^(exp|ln|log|log10|pow|power)\(") and case.ours.type == 1700 and case.is_near(14),
     "averages, variances and correlations in `double precision`": has_other_rounding_errors,
-    "a computed `interval`": is_same_length,
+    "`percentile_cont` of intervals": lambda case: case.has("percentile_cont") and is_same_length(case),
     "`smallint`": lambda case: (case.ours.type, case.theirs.type) == (23, 21) and case.ours.text == case.theirs.text,
     "an array of arrays": lambda case: case.ours.type == 114 and case.has(r"^ARRAY\[(ARRAY|NULLIF\(ARRAY)"),
     "alternatives in a regular expression": lambda case: case.has(r"^regexp_.*'a\|ab'"),
@@ -190,7 +190,7 @@ def special_forms() -> Iterator[list[str]]:
             yield cases_of(f"date_part('{field}', {{}})", name)
         for unit in UNITS:
             yield cases_of(f"date_trunc('{unit}', {{}})", name)
-        for pattern in ("YYYY-MM-DD HH24:MI:SS.MS", "Dy Mon FMDD HH12 AM", "IYYY-IW Q DDD D", "Month Day YY", "TZ OF"):
+        for pattern in ("YYYY-MM-DD HH24:MI:SS.MS", "Dy Mon FMDD HH12 AM", "IYYY-IW Q DDD D", "Month Day YY", "TZ OF", "DDD HH12 AM FMMI SSSS US"):
             yield cases_of(f"to_char({{}}, '{pattern}')", name)
         for zone in (*ZONES, "+02", "CET"):
             yield cases_of(f"({{}} AT TIME ZONE '{zone}')", name)
@@ -210,6 +210,9 @@ def special_forms() -> Iterator[list[str]]:
     for text, pattern in itertools.product(("2024-02-29", "2023-02-29", "20240331023000", "2024-11-03 01:30:07.5", "29 Feb 2024 1 PM", " 1969-1-2"),
                                            ("YYYY-MM-DD", "YYYYMMDDHH24MISS", "YYYY-MM-DD HH24:MI:SS.US", "DD Mon YYYY HH12 AM")):
         yield [f"to_date('{text}', '{pattern}')", f"to_timestamp('{text}', '{pattern}')"]
+    for text in ("1.5 weeks", "1.55 years", "0.7 mons", "@ 1 day 2 hrs ago", "1-2 3 4:05", "-1-2", "3 -4:05:06.7", "1:30.5", "90", "7 us", "P1Y-2M3W4DT5H6M7.5S",
+                 "PT36H", "P", "1 day, 2 hours", "- 2 d", "1 fortnight", "1:60", "3000000000 days", "2 centuries 1 decade", ""):
+        yield [f"CAST('{text}' AS interval)", f"(INTERVAL '1 day' < '{text}')"]
     for name in TIMES:
         yield cases_of("({} < 'infinity')", name) + cases_of("({} <= '-infinity')", name)
     for form in ("format('%s|%L', {0}, {0})", "({} = ANY('{{1,NULL}}'))", "({} <> ALL('{{1,2}}'))"):

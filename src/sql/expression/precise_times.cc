@@ -1,0 +1,109 @@
+#include "sql/expression/precise_times.h"
+
+#include <algorithm>
+
+#include "common/foundation/base/utf8.h"
+#include "sql/expression/operand_groups.h"
+#include "sql/expression/operators.h"
+#include "sql/types/planner_casts.h"
+#include "sql/types/postgres_output.h"
+
+namespace highwater::sql {
+namespace {
+
+Value refuse_as_timestamp(EvalFrame& frame, const Value& text) {
+  return frame.fail("Cannot convert '" + printable(text.as_string().substr(0, 80)) + "' to TIMESTAMP");
+}
+
+// Those of a literal, which its value has lost.
+int written_microseconds(const Expr& expr) {
+  const bool is_typed = (expr.kind == ExprKind::cast && expr.type->name.starts_with("TIMESTAMP")) ||
+                        (expr.kind == ExprKind::call && expr.text == "TIMESTAMPTZ" && expr.args.size() == 1);
+  if (is_typed) return written_microseconds(*expr.args[0]);
+  return expr.kind == ExprKind::string_literal ? microseconds_in(expr.text) : 0;
+}
+
+// Null unless the node is of that type, or is a constant that stands for one such time.
+NodePtr as_precise_time(const Expr& expr, const NodePtr& node, const Type& precise, const ExpressionRules& rules) {
+  const Type& from = node->type();
+  if (is_precise_time(from)) return is_precise_instant(from) == is_precise_instant(precise) ? node : nullptr;
+  if (node->constant() == nullptr) return nullptr;
+  if (node->constant()->is_null()) return make_constant(precise, {});
+  // No instant leads back to a local time that the zone skips.
+  if (is_instant(from) && !is_precise_instant(precise) && rules.zone.id() != "UTC") return nullptr;
+  if (!from.is(TypeKind::string) && !from.is(TypeKind::date) && !from.is(TypeKind::timestamp)) return nullptr;
+  const NodePtr time = rules.postgres_types ? postgres_conversion(node, timestamp_type_of(precise), rules.zone)
+                                            : coerce(node, TypeKind::timestamp).value_or(nullptr);
+  if (!time || time->constant() == nullptr) return nullptr;
+  const std::optional<Value> value = precise_value({time->constant()->as_int(), written_microseconds(expr)}, precise);
+  return value ? make_constant(precise, *value) : nullptr;
+}
+
+// Either all of the group keep their microseconds, or none.
+void unify_precision(const Expr& expr, Nodes& operands, const OperandIndexes& group, const ExpressionRules& rules) {
+  const auto first = std::ranges::find_if(group, [&](std::size_t it) { return is_precise_time(operands[it]->type()); });
+  if (first == group.end()) return;
+  Nodes precise;
+  for (const std::size_t index : group)
+    precise.push_back(as_precise_time(*expr.args[index], operands[index], operands[*first]->type(), rules));
+  const bool keeps_all = std::ranges::count(precise, NodePtr()) == 0;
+  for (std::size_t i = 0; i < group.size(); ++i)
+    operands[group[i]] = keeps_all ? precise[i] : without_microseconds(operands[group[i]]);
+}
+
+NodePtr precise_text(const NodePtr& time, const TimeZone& zone) {
+  return map_values(time, TypeKind::string, [type = time->type(), zone](EvalFrame&, const Value& value) {
+    std::string text;
+    append_typed_output(text, value, type, zone);
+    return Value::string(text);
+  });
+}
+
+}  // namespace
+
+NodePtr without_microseconds(const NodePtr& node) {
+  if (!is_precise_time(node->type())) return node;
+  return map_values(node, timestamp_type_of(node->type()), [](EvalFrame& frame, const Value& text) {
+    const std::optional<PreciseTime> time = read_precise_time(text.as_string());
+    return time ? Value::timestamp(time->milliseconds) : refuse_as_timestamp(frame, text);
+  });
+}
+
+NodePtr text_to_precise_time(const NodePtr& text, const Type& precise, const TimeZone& zone) {
+  return map_values(text, precise, [precise, zone](EvalFrame& frame, const Value& value) {
+    const std::optional<Value> time = parse_postgres_time(value.as_string(), timestamp_type_of(precise), zone);
+    const auto result = time ? precise_value({time->as_int(), microseconds_in(value.as_string())}, precise) : time;
+    return result ? *result : refuse_as_timestamp(frame, value);
+  });
+}
+
+void adapt_precise_operands(const Expr& expr, Nodes& operands, const ExpressionRules& rules) {
+  using enum ExprKind;
+  if (std::ranges::none_of(operands, is_precise_time, &ExprNode::type)) return;
+  const OperandGroups groups = operand_groups(expr, operands.size());
+  unify_precision(expr, operands, groups.compared, rules);
+  if (rules.postgres_types) {
+    unify_precision(expr, operands, groups.chosen, rules);
+  } else {  // their results have no database type
+    for (const std::size_t index : groups.chosen) operands[index] = without_microseconds(operands[index]);
+  }
+  // The ORDER BY of an aggregate is a STRUCT.
+  const bool passes_on = expr.kind == is_null || expr.kind == single_value || expr.kind == make_struct ||
+                         (expr.kind == cast && is_planner_cast(expr.type->name));
+  if (passes_on || !groups.compared.empty() || !groups.chosen.empty()) return;
+  const bool takes_text = expr.kind == cast ? expr.type->name == "TEXT" || expr.type->name == "VARCHAR"
+                                            : expr.kind == call && writes_as_text(expr.text);
+  for (NodePtr& operand : operands)
+    if (is_precise_time(operand->type()))
+      operand = takes_text && rules.postgres_types ? precise_text(operand, rules.zone) : without_microseconds(operand);
+}
+
+SqlResult<NodePtr> bind_precise_cast(const Expr& expr, const Nodes& operands, const ExpressionRules& rules) {
+  const std::string_view name = expr.kind == ExprKind::cast ? std::string_view(expr.type->name) : "";
+  if (name != precise_instant_cast && name != precise_local_time_cast) return nullptr;
+  const Type precise = precise_type_of(name == precise_instant_cast ? instant_type() : local_time_type());
+  if (NodePtr node = as_precise_time(*expr.args[0], operands[0], precise, rules)) return node;
+  return invalid("Cannot convert " + operands[0]->type().text() + " to a timestamp with microseconds. Add a CAST.");
+}
+
+}  // namespace highwater::sql
