@@ -12,6 +12,7 @@ namespace {
 using Kind = OverFunction::Kind;
 
 constexpr std::int64_t max_neighbour_distance = 100'000;
+constexpr Frame whole_partition{false, std::nullopt, std::nullopt};
 
 SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
   if (call.args.empty() || call.args.size() > 3)
@@ -47,11 +48,21 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
   return function;
 }
 
+SqlResult<OverFunction> bind_ntile(const Expr& call, const Scope& scope) {
+  const SqlResult<Value> count = call.args.size() == 1 ? evaluate_as(*call.args[0], TypeKind::integer) : invalid("");
+  if (!count || (!count->is_null() && count->as_int() < 1))
+    return unsupported("NTILE takes one argument, a constant number of groups that is at least 1.", call.position);
+  const ExprPtr number =
+      count->is_null() ? make_expr({}) : make_literal(ExprKind::integer_literal, std::to_string(count->as_int()));
+  HW_ASSIGN(const BoundExpr groups, bind_expression(*number, scope));
+  return OverFunction{Kind::ntile, TypeKind::integer, whole_partition, {groups}};
+}
+
 SqlResult<void> check_frame(const OverCall& over, const Scope& scope) {
   const auto& [is_range, start, end] = over.frame;
   const Position at = over.call->position;
   if (start && !end)
-    return invalid(
+    return unsupported(
         "A frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the ORDER BY direction "
         "and the frame instead.",
         at);
@@ -61,7 +72,8 @@ SqlResult<void> check_frame(const OverCall& over, const Scope& scope) {
     const Type& type = order.type();
     if (type.is(TypeKind::integer) || type.is(TypeKind::bigint) || type.is(TypeKind::timestamp)) return {};
   }
-  return invalid("RANGE with an offset needs ORDER BY with exactly one INTEGER, BIGINT or TIMESTAMP expression.", at);
+  return unsupported("RANGE with an offset needs ORDER BY with exactly one INTEGER, BIGINT or TIMESTAMP expression.",
+                     at);
 }
 
 SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
@@ -72,12 +84,13 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
     call.args.push_back(make_expr({.kind = ExprKind::boolean_literal, .text = "false"}));
   }
   if (sorts_its_values(call.text))
-    return invalid(call.text + " is not supported with OVER. Use GROUP BY.", call.position);
+    return unsupported(call.text + " is not supported with OVER. Use GROUP BY.", call.position);
   if (function_kind(call.text) != FunctionKind::aggregate) {
-    return invalid(call.text +
-                       " is not supported with OVER. Use an aggregate, ROW_NUMBER, RANK, DENSE_RANK, LAG, LEAD, "
-                       "FIRST_VALUE or LAST_VALUE.",
-                   call.position);
+    return unsupported(
+        call.text +
+            " is not supported with OVER. Use an aggregate, ROW_NUMBER, RANK, DENSE_RANK, PERCENT_RANK, CUME_DIST, "
+            "NTILE, LAG, LEAD, FIRST_VALUE or LAST_VALUE.",
+        call.position);
   }
   if (call.args.empty() && call.text != "COUNT") return invalid(call.text + " needs an argument here.", call.position);
   HW_TRY(check_frame(over, scope));
@@ -112,7 +125,7 @@ class FunctionEvaluator {
       : function_(function), slot_(slot), rows_(rows) {}
 
   Result<void> evaluate(std::size_t first, std::size_t end) {
-    if (!function_.frame.start) HW_TRY(accumulate(first));
+    if (!function_.frame.start && !function_.is_fraction()) HW_TRY(accumulate(first));
     for (std::size_t i = first; i < end; ++i) {
       HW_ASSIGN(rows_[i].results[slot_], result_of(i));
     }
@@ -134,7 +147,25 @@ class FunctionEvaluator {
     return {};
   }
 
+  Value fraction_of(std::size_t index) const {
+    const std::size_t count = rows_.size();
+    const auto share = [&](bool with_peers, std::size_t total) {
+      const std::size_t rows = frame_edge(rows_, index, {}, 0, with_peers);
+      return Value::float64(total == 0 ? 0 : static_cast<double>(rows) / static_cast<double>(total));
+    };
+    if (function_.kind == Kind::percent_rank) return share(false, count - 1);
+    if (function_.kind == Kind::cume_dist) return share(true, count);
+    if (rows_[index].arguments[slot_][0].is_null()) return {};
+    // The first groups get the rows that are left over, one each.
+    const auto groups = static_cast<std::size_t>(rows_[index].arguments[slot_][0].as_int());
+    const std::size_t size = count / groups;
+    const std::size_t larger = count % groups;
+    const std::size_t group = index < larger * (size + 1) ? index / (size + 1) : (index - larger) / size;
+    return Value::int32(static_cast<std::int32_t>(group + 1));
+  }
+
   Result<Value> result_of(std::size_t index) {
+    if (function_.is_fraction()) return fraction_of(index);
     if (function_.is_rank()) return rank_result(function_.kind, rows_[index].running[slot_]);
     const Frame& frame = function_.frame;
     const std::size_t end = frame.end ? frame_edge(rows_, index, frame, *frame.end, true) : rows_.size();
@@ -174,10 +205,15 @@ SqlResult<OverFunction> bind_over(const Expr& expr, const Scope& scope) {
   const OverCall over = split_over(expr);
   const Expr& call = *over.call;
   if (call.text == "LAG" || call.text == "LEAD") return bind_neighbour(call, scope);
-  for (const auto& [name, kind] :
-       {std::pair{"ROW_NUMBER", Kind::row_number}, {"RANK", Kind::rank}, {"DENSE_RANK", Kind::dense_rank}}) {
+  if (call.text == "NTILE") return bind_ntile(call, scope);
+  for (const auto& [name, kind] : {std::pair{"ROW_NUMBER", Kind::row_number},
+                                   {"RANK", Kind::rank},
+                                   {"DENSE_RANK", Kind::dense_rank},
+                                   {"PERCENT_RANK", Kind::percent_rank},
+                                   {"CUME_DIST", Kind::cume_dist}}) {
     if (call.text != name) continue;
     if (!call.args.empty()) return invalid(call.text + " takes no argument.", call.position);
+    if (kind < Kind::row_number) return OverFunction{kind, TypeKind::float64, whole_partition};
     return OverFunction{kind, TypeKind::bigint, {.is_range = false}};
   }
   return bind_framed(over, scope);

@@ -13,7 +13,7 @@
 namespace highwater::sql {
 
 struct OverFunction {
-  enum class Kind : std::uint8_t { aggregate, neighbour, row_number, rank, dense_rank };
+  enum class Kind : std::uint8_t { aggregate, neighbour, ntile, percent_rank, cume_dist, row_number, rank, dense_rank };
 
   Kind kind = Kind::aggregate;
   Type type;
@@ -24,6 +24,8 @@ struct OverFunction {
   bool can_remove = false;  // any row can leave the aggregate without a trace
   bool is_extreme = false;  // MIN or MAX
 
+  // It depends on the row's place among all rows of its partition.
+  bool is_fraction() const { return kind >= Kind::ntile && kind <= Kind::cume_dist; }
   bool is_rank() const { return kind >= Kind::row_number; }
 };
 // Requires is_over(expr).

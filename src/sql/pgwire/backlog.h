@@ -1,4 +1,4 @@
-// Bytes that are read from the front. A view stays valid until the next call of tail().
+// Bytes that are read from the front. A view stays valid until the next call of tail() or clear().
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,10 @@ class Backlog {
     if (consumed_ > view().size())
       std::string(std::string_view(bytes_).substr(std::exchange(consumed_, 0))).swap(bytes_);
     return bytes_;
+  }
+  void clear() {
+    std::string().swap(bytes_);
+    consumed_ = 0;
   }
   std::size_t memory_bytes() const { return bytes_.capacity(); }
 

@@ -44,6 +44,20 @@ PgResult<Arguments> Arguments::parse(std::string_view bytes) {
   return pg_error(sqlstate::protocol_violation, "The Bind message is malformed.");
 }
 
+std::string Arguments::encode() const {
+  std::string bytes;
+  {
+    MessageWriter out(bytes, 'B');
+    out.int16(std::ssize(parameters));
+    for (const Parameter& parameter : parameters) out.int16(static_cast<int>(parameter.format));
+    out.int16(std::ssize(parameters));
+    for (const Parameter& parameter : parameters) out.sized(parameter.bytes);
+    out.int16(std::ssize(result_formats));
+    for (const Format format : result_formats) out.int16(static_cast<int>(format));
+  }
+  return bytes.substr(message_header_bytes);
+}
+
 std::string Call::encode() const {
   std::string bytes;
   {

@@ -48,6 +48,7 @@ struct Arguments {
 
   // Empty bytes are no arguments.
   static PgResult<Arguments> parse(std::string_view bytes);
+  std::string encode() const;
 };
 
 struct Call {

@@ -65,6 +65,7 @@ class ServerConnection final : public Connection {
     check_timeouts();
     while (out_.size() < room && step()) {
     }
+    if (!is_closed_) prepared_.read_ahead();
     input_.tail();
     return std::exchange(out_, {});
   }
@@ -118,6 +119,7 @@ class ServerConnection final : public Connection {
     if ((state() == State::starting || state() == State::awaits_tls) && now_ >= startup_deadline_)
       close({sqlstate::protocol_violation, "The login timed out."});
     if (transfer_) transfer_->portal->last_read = now_;
+    if (transfer_ && transfer_->portal->source) transfer_->portal->source->last_read = now_;
     if (transfer_ && now_ >= transfer_->deadline) interrupt("The statement was cancelled after statement_timeout.");
     prepared_.expire_portals(now_, options_.fetch_timeout);
   }
@@ -149,6 +151,9 @@ class ServerConnection final : public Connection {
     std::string extended;
     append_extended_report(extended, report, outcome);
     append_recoded(out_, extended, encoding());
+    // Rows may have left the cursor without reaching the client.
+    if (transfer_ && transfer_->portal->source)
+      transfer_->portal->source->fail({sqlstate::wrong_state, "An earlier FETCH or MOVE of this cursor has failed."});
     if (transfer_) prepared_.close_portal(transfer_->portal);
     transfer_.reset();
     session_.note_error();
@@ -174,7 +179,7 @@ class ServerConnection final : public Connection {
     script_.reset();
     skips_to_sync_ = is_cancelled_ = false;
     session_.note_ready();
-    if (!session_.is_in_block()) prepared_.close_portals();
+    prepared_.leave_blocks(session_.depth());
     if (reported_ != session_.settings()) {
       std::string changes;
       append_setting_changes(changes, std::exchange(reported_, session_.settings()), session_.settings());
@@ -302,11 +307,8 @@ class ServerConnection final : public Connection {
     const std::int64_t max_rows = in.integer(4);
     HW_TRY(check_complete(in));
     HW_ASSIGN(const PortalPtr portal, prepared_.find_portal(name));
-    if (portal->phase == Portal::Phase::expired)
-      return pg_error(sqlstate::canceled,
-                      "The query was ended, because no rows were fetched for highwater.http.write.timeout.ms.");
     if (portal->phase != Portal::Phase::done) return begin_transfer({portal, Goal::execute, max_rows});
-    if (portal->statement->kind != StatementClass::read)
+    if (portal->statement->kind != StatementClass::read || portal->statement->declare)
       return pg_error(sqlstate::wrong_state, "The portal has already been executed.");
     MessageWriter(out_, 'C').text("SELECT 0");
     return {};
@@ -329,6 +331,7 @@ class ServerConnection final : public Connection {
     if (is_cancelled_ && statement.kind >= StatementClass::read) return pg_error(sqlstate::canceled, cancelled_text);
     if (const int ms = whole_number<int>(session_.settings().at("statement_timeout")).value_or(0); ms > 0)
       transfer.deadline = now_ + Duration::from_ms(ms);
+    if (statement.declare && transfer.goal == Goal::execute) HW_TRY(check_declaration(*statement.declare));
     portal.last_read = now_;
     // The rows of a suspended portal keep the encoding that it began with.
     if (portal.phase == Portal::Phase::bound) portal.encoding = encoding();
@@ -343,10 +346,49 @@ class ServerConnection final : public Connection {
     transfer_ = std::move(transfer);
     if (std::exchange(portal.phase, Portal::Phase::started) != Portal::Phase::bound) return {};
     if (statement.kind < StatementClass::read) return reply_here(portal);
-    portal.reply = host_.start({transfer_->goal == Goal::execute ? Call::Kind::execute : Call::Kind::describe,
-                                statement.text, statement.characters_before, statement.parameter_types(),
-                                portal.arguments, portal.owes_description || statement.copy ? "" : statement.columns,
-                                session_.settings(), session_.properties()});
+    if (statement.fetch) return begin_fetch(*statement.fetch, portal);
+    start(portal, transfer_->goal == Goal::execute && !statement.declare ? Call::Kind::execute : Call::Kind::describe);
+    return {};
+  }
+
+  void start(Portal& portal, Call::Kind kind) {
+    const Prepared& statement = *portal.statement;
+    portal.reply =
+        host_.start({kind, statement.text, statement.characters_before, statement.parameter_types(), portal.arguments,
+                     portal.owes_description || !statement.has_rows() ? "" : statement.columns, session_.settings(),
+                     session_.properties()});
+  }
+
+  bool ends_batch() const { return !script_ || first_statement(script_->rest.view()).statement.empty(); }
+
+  PgResult<void> check_declaration(const CursorOptions& cursor) const {
+    if (!cursor.is_held && !session_.is_in_block() && ends_batch())
+      return pg_error(sqlstate::no_transaction, "DECLARE needs a transaction block, or WITH HOLD.");
+    return prepared_.check_new_cursor(cursor.name);
+  }
+
+  PgResult<void> begin_fetch(const Fetch& fetch, Portal& portal) {
+    const bool executes = transfer_->goal == Goal::execute;
+    const PortalPtr cursor = prepared_.find_portal(fetch.cursor).value_or(nullptr);
+    if (cursor && !cursor->cursor)
+      return pg_error(sqlstate::not_supported, "FETCH and MOVE need a cursor from DECLARE, not a portal from Bind.");
+    if (!cursor && executes) return pg_error(sqlstate::unknown_portal, "The cursor does not exist.");
+    HW_ASSIGN(Arguments own, Arguments::parse(portal.arguments));
+    // Bind overrides BINARY.
+    if (script_ || fetch.is_move)
+      own.result_formats = {cursor && cursor->cursor->is_binary ? Format::binary : Format::text};
+    HW_ASSIGN(portal.received.tail(), describe_fetch(fetch, cursor.get(), own.result_formats));
+    if (!executes) return {};
+    const TimeZone zone = find_session_zone(session_.settings().at("timezone")).value_or(TimeZone());
+    HW_ASSIGN(portal.reply, start_fetch(fetch, cursor, own.result_formats, zone));
+    portal.source = cursor;
+    cursor->last_read = now_;
+    if (cursor->phase != Portal::Phase::bound) return {};
+    HW_ASSIGN(Arguments arguments, Arguments::parse(cursor->arguments));
+    arguments.result_formats = own.result_formats;
+    cursor->arguments = arguments.encode();
+    cursor->phase = Portal::Phase::started;
+    start(*cursor, Call::Kind::execute);
     return {};
   }
 
@@ -360,9 +402,9 @@ class ServerConnection final : public Connection {
     if (statement.kind == StatementClass::empty) append_message(reply, 'I');
     if (statement.kind == StatementClass::empty || transfer_->goal != Goal::execute) return {};
     HW_ASSIGN(const std::string tag, statement.kind == StatementClass::release ? release(in) : session_.run(in));
-    if (statement.kind == StatementClass::ends_block && !session_.is_in_block()) prepared_.close_portals();
-    if (session_.has_local_settings() && tag == "SET" &&
-        (!script_ || first_statement(script_->rest.view()).statement.empty()))
+    if (tag == "ROLLBACK") prepared_.roll_back_cursors(session_.depth());
+    if (statement.kind == StatementClass::ends_block || tag == "RELEASE") prepared_.leave_blocks(session_.depth());
+    if (session_.has_local_settings() && tag == "SET" && ends_batch())
       append_report(reply, Severity::warning,
                     {sqlstate::no_transaction,
                      "Outside a transaction block, this SET applies only to the current batch of statements."});
@@ -406,24 +448,23 @@ class ServerConnection final : public Connection {
     }
     prepared_.close_named_statements();
     if (!discards) return "DEALLOCATE ALL";
+    prepared_.close_portals();
     session_.reset();
     return "DISCARD ALL";
   }
 
   PgResult<bool> continue_transfer() {
     const PortalPtr portal = transfer_->portal;
-    if (const std::optional<Message> message = first_message(portal->received.view())) {
-      portal->received.consume(message->whole.size());
-      HW_TRY(pass_on(*message, *portal));
-      return true;
-    }
-    const std::size_t before = portal->received.view().size();
-    HW_TRY(portal->reply->read(portal->received.tail()));
-    return portal->received.view().size() > before;
+    HW_ASSIGN(const std::optional<Message> message, portal->take_message());
+    if (message) HW_TRY(pass_on(*message, *portal));
+    return message.has_value();
   }
 
   PgResult<void> pass_on(const Message& message, Portal& portal) {
-    if (message.type == 'D') return pass_row(message);
+    if (message.type == 'D') {
+      ++portal.position;
+      return pass_row(message);
+    }
     // Without its values, a parameter is NULL, for which a query may be invalid.
     const bool may_be_valid = message.type == 'E' && transfer_->goal == Goal::prepare &&
                               portal.statement->parameters > 0 &&
@@ -473,8 +514,9 @@ class ServerConnection final : public Connection {
 
   void pass_description(const Message& message, Portal& portal) {
     const std::optional<CopyOptions>& copy = portal.statement->copy;
-    if (std::exchange(portal.owes_description, false) && ((message.type == 'T' && !copy) || !script_)) {
-      copy ? append_message(out_, 'n') : append_recoded(out_, message.whole, transfer_->encoding);
+    const bool has_rows = portal.statement->has_rows();
+    if (std::exchange(portal.owes_description, false) && ((message.type == 'T' && has_rows) || !script_)) {
+      has_rows ? append_recoded(out_, message.whole, transfer_->encoding) : append_message(out_, 'n');
       portal.statement->columns = column_signature(message.body);
       portal.statement->count();
     }
@@ -487,7 +529,12 @@ class ServerConnection final : public Connection {
       append_recoded(recoded, message.whole, transfer_->encoding);
       transfer_->copy.emplace(out_, *copy, read_row_description(recoded.substr(message_header_bytes)));
     }
-    if (transfer_->goal != Goal::execute) transfer_.reset();
+    if (portal.statement->declare && transfer_->goal == Goal::execute) {
+      prepared_.add_cursor(portal, message.body, session_.depth());
+      MessageWriter(out_, 'C').text("DECLARE CURSOR");
+      portal.finish();
+    }
+    if (transfer_->goal != Goal::execute || portal.statement->declare) transfer_.reset();
   }
 
   void pass_completion(const Message& message, Portal& portal) {
@@ -503,8 +550,7 @@ class ServerConnection final : public Connection {
       out_ += message.whole;
     }
     if (transfer_->changes()) session_.note_change(SessionState::Outcome::done);
-    portal.phase = Portal::Phase::done;
-    portal.reply.reset();
+    portal.finish();
     transfer_.reset();
   }
 

@@ -83,7 +83,7 @@ TEST_CASE("the rows of a COPY are sent as its messages") {
   CHECK(talk.send(Sent().parse("copy (select) to stdout (format binary)").bind().describe("P").execute("", 1).sync()) ==
         "12nHddddcC/I");
   CHECK(talk.query("copy (select) to 'file'") == "(0A000)/I");
-  CHECK(talk.query("copy (insert) to stdout") == "(42601)/I");
+  CHECK(talk.query("copy (insert) to stdout") == "(0A000)/I");
 }
 
 TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
@@ -93,6 +93,55 @@ TEST_CASE("a portal is read in parts until its block ends or it is forgotten") {
   CHECK(talk.send(Sent().execute("a", 2).sync()) == "DC/T");
   CHECK(talk.wait(61).empty());
   CHECK(talk.send(Sent().execute("b").sync().query("rollback").execute("a").sync()) == "(57014)/EC/I(34000)/I");
+}
+
+TEST_CASE("a cursor starts its query with the first FETCH, and only moves forward") {
+  Dialogue talk;
+  CHECK(talk.query("declare c cursor for select") == "(25P01)/I");
+  CHECK(talk.query("declare c cursor with hold for select") == "C/I");
+  CHECK(talk.host.last.kind == Call::Kind::describe);
+  CHECK(talk.query("fetch 2 c; fetch backward 1 c") == "TDDC(0A000)/I");
+  CHECK(talk.query("fetch absolute 1 c") == "(0A000)/I");
+  CHECK(talk.send(Sent().describe("Pc").parse("fetch all from c").bind().describe("P").execute().sync()) == "T12TDC/I");
+  CHECK(talk.bytes.contains("FETCH 1"));
+  CHECK(talk.send(Sent().parse("fetch d").describe("S").bind().execute().sync()) == "1tn2(34000)/I");
+  CHECK(
+      talk.send(
+          Sent().parse("declare d cursor with hold for select").describe("S").bind().describe("P").execute().sync()) ==
+      "1tn2nC/I");
+  CHECK(talk.send(Sent().execute("d", 1).query("move all d").sync()) == "DsC/I/I");
+  CHECK(talk.bytes.contains("MOVE 2"));
+}
+
+TEST_CASE("each FETCH has the formats of its own Bind") {
+  Dialogue talk;
+  CHECK(talk.query("declare c cursor with hold for select; fetch c") == "CTDC/I");
+  Sent binary = Sent().parse("fetch c");
+  MessageWriter(binary.bytes, 'B').text("").text("").bytes(Arguments{{}, {Format::binary}}.encode());
+  CHECK(talk.send(binary.execute().sync()) == "12DC/I");
+  CHECK(talk.bytes.contains(std::string_view("\0\0\0\4\0\0\0\1", 8)));
+}
+
+TEST_CASE("a cursor that may have lost rows fails, and can still be closed") {
+  Dialogue talk;
+  CHECK(talk.query("declare c cursor with hold for select; fetch c") == "CTDC/I");
+  CHECK(talk.wait(61).empty());
+  CHECK(talk.query("fetch c") == "T(57014)/I");
+  CHECK(talk.query("fetch c") == "T(55000)/I");
+  CHECK(talk.query("close c") == "C/I");
+  for (std::size_t i = 0; i < max_portals; ++i)
+    REQUIRE(talk.query("declare c" + std::to_string(i) + " cursor with hold for select") == "C/I");
+  CHECK(talk.query("declare c cursor with hold for select") == "(54000)/I");
+}
+
+TEST_CASE("the cursors of a connection read ahead only up to their limit") {
+  Dialogue talk;
+  CHECK(talk.query("begin; declare a cursor for select endless; declare b cursor for select endless") == "CCC/T");
+  CHECK(talk.query("fetch a; move 1000000 b") == "TDCC/T");
+  CHECK(talk.connection->memory_bytes() > max_cursor_bytes);
+  CHECK(talk.connection->memory_bytes() < 3 * max_cursor_bytes);
+  CHECK(talk.query("commit") == "C/I");
+  CHECK(talk.connection->memory_bytes() < 1 << 16);
 }
 
 TEST_CASE("a transaction block promises nothing that it cannot keep") {

@@ -114,7 +114,9 @@ PgResult<CopyStatement> parse_copy(std::string_view statement) {
   if (token.is("(")) {
     token = lexer.next();
     copy.offset = token.offset;
-    if (!token.is_any({"select", "with", "("})) return malformed_copy();
+    if (token.is_any({"insert", "update", "delete"}))
+      return pg_error(sqlstate::not_supported, "COPY of INSERT, UPDATE or DELETE is not supported.");
+    if (!token.is_any({"select", "with", "values", "("})) return malformed_copy();
     for (std::size_t depth = 0; depth > 0 || !token.is(")"); token = lexer.next()) {
       if (token.kind == PgToken::Kind::end) return malformed_copy();
       if (token.is("(")) ++depth;

@@ -218,7 +218,8 @@ std::vector<PgColumn> read_row_description(std::string_view body) {
     column.name = in.text();
     in.bytes(6);  // the table and its column
     column.type = in.uint32();
-    in.bytes(6);  // the size and the modifier
+    in.bytes(2);  // the size
+    column.modifier = static_cast<std::int32_t>(in.uint32());
     column.format = static_cast<Format>(in.uint16());
   }
   return columns;

@@ -162,6 +162,7 @@ class TypeFinder {
         kind == make_array || (kind == call && std::ranges::count(of_one_type, expr.text) > 0))
       unify(expr.args, visible);
     if (kind == call && has_placeholder(expr.args)) visit_call(expr, visible);
+    if (kind == over_call && expr.text == "NTILE" && !expr.args.empty()) expect(*expr.args[0], TypeKind::integer);
     if (kind == searched_case || kind == simple_case) visit_case(expr, visible);
     if (kind == cast && placeholder(*expr.args[0]) != nullptr) {
       Expr of_null = expr;
@@ -177,8 +178,10 @@ class TypeFinder {
     if (relation.query) {
       columns = columns_of(*relation.query, &visible);
     } else if (relation.unnest) {
-      const Type array = type_of(*relation.unnest, visible);
-      columns.push_back({relation.column, array.is(TypeKind::array) ? array.element() : Type()});
+      for (const ExprPtr& written : relation.unnested_arrays()) {
+        const Type array = type_of(*written, visible);
+        columns.push_back({"", array.is(TypeKind::array) ? array.element() : Type()});
+      }
       if (!relation.ordinality.empty()) columns.push_back({relation.ordinality, TypeKind::bigint});
     } else if (const SourcePtr source = relation.is_source() ? catalog_.find_source(relation.name) : nullptr) {
       columns = source->readable_columns();

@@ -23,8 +23,9 @@ PgResult<void> check_room(const std::string& name, std::size_t count, std::size_
 }  // namespace
 
 void Prepared::count() {
-  const std::size_t bytes =
-      sizeof(Prepared) + max_name_bytes + text.size() + columns.size() + sizeof(Oid) * types.size();
+  const std::size_t bytes = sizeof(Prepared) + max_name_bytes + text.size() + columns.size() +
+                            sizeof(Oid) * types.size() + (declare ? declare->name.size() : 0) +
+                            (fetch ? fetch->cursor.size() : 0);
   total += bytes - std::exchange(counted, bytes);
 }
 
@@ -32,6 +33,32 @@ std::vector<Oid> Prepared::parameter_types() const {
   std::vector<Oid> all = types;
   all.resize(parameters, oids::unspecified);
   return all;
+}
+
+PgResult<std::optional<Message>> Portal::take_message() {
+  std::optional<Message> message = first_message(received.view());
+  while (!message) {
+    if (failure) return std::unexpected(*failure);
+    const std::size_t before = received.view().size();
+    HW_TRY(reply->read(received.tail()));
+    if (received.view().size() == before) return std::nullopt;
+    message = first_message(received.view());
+  }
+  received.consume(message->whole.size());
+  return message;
+}
+
+void Portal::finish() {
+  phase = Phase::done;
+  reply.reset();
+  received.clear();
+  source.reset();
+}
+
+void Portal::fail(PgError error) {
+  finish();
+  phase = Phase::started;
+  failure = std::move(error);
 }
 
 PgResult<void> Script::assign(std::string_view text, Encoding encoding) {
@@ -54,7 +81,15 @@ PgResult<PreparedPtr> PreparedObjects::take_statement(Script& script) {
   statement->parameters = part.parameters;
   if (!part.statement.empty()) script.characters_before += count_characters(window.substr(0, part.offset));
   statement->characters_before = script.characters_before;
-  if (PgLexer(part.statement).next().is("copy")) {
+  const PgToken first = PgLexer(part.statement).next();
+  if (first.is_any({"fetch", "move"})) {
+    HW_ASSIGN(statement->fetch, parse_fetch(part.statement));
+  } else if (first.is("declare")) {
+    HW_ASSIGN(DeclareStatement declare, parse_declare(part.statement));
+    statement->text.erase(0, declare.offset);
+    statement->declare = std::move(declare.options);
+    statement->characters_before += count_characters(part.statement.substr(0, declare.offset));
+  } else if (first.is("copy")) {
     if (part.parameters > 0) return pg_error(sqlstate::undefined_parameter, "COPY has no parameters.");
     HW_ASSIGN(CopyStatement copy, parse_copy(part.statement));
     statement->text = std::move(copy.query);
@@ -96,7 +131,7 @@ PgResult<PreparedPtr> PreparedObjects::find_statement(std::string_view name) con
 
 PgResult<PortalPtr> PreparedObjects::find_portal(std::string_view name) const {
   if (const auto found = portals_.find(name); found != portals_.end()) return found->second;
-  return pg_error(sqlstate::unknown_portal, "The portal does not exist.");
+  return pg_error(sqlstate::unknown_portal, "The portal or cursor does not exist.");
 }
 
 PgResult<void> PreparedObjects::bind(std::string_view body) {
@@ -110,7 +145,7 @@ PgResult<void> PreparedObjects::bind(std::string_view body) {
   if (arguments.parameters.size() != statement->parameters)
     return pg_error(sqlstate::protocol_violation, fmt::format("Bind has {} parameters, but the statement needs {}.",
                                                               arguments.parameters.size(), statement->parameters));
-  HW_TRY(check_room(name, portals_.size(), max_portals, "portals"));
+  HW_TRY(check_room(name, portals_.size(), max_portals, "portals and cursors"));
   if (!name.empty() && portals_.contains(name))
     return pg_error(sqlstate::duplicate_portal, "The portal exists already.");
   portals_[name] = std::make_shared<Portal>(Portal{statement, std::string(rest)});
@@ -129,10 +164,60 @@ void PreparedObjects::close_portal(const PortalPtr& portal) {
   std::erase_if(portals_, [&](const auto& entry) { return entry.second == portal; });
 }
 
+PgResult<void> PreparedObjects::check_new_cursor(const std::string& name) const {
+  if (portals_.contains(name)) return pg_error(sqlstate::duplicate_portal, "The cursor exists already.");
+  return check_room(name, portals_.size() - portals_.count(""), max_portals, "portals and cursors");
+}
+
+void PreparedObjects::add_cursor(const Portal& declaration, std::string_view description, std::size_t depth) {
+  const Prepared& declared = *declaration.statement;
+  const auto query = std::make_shared<Prepared>(prepared_bytes_);
+  query->text = declared.text;
+  query->kind = declared.kind;
+  query->characters_before = declared.characters_before;
+  query->parameters = declared.parameters;
+  query->types = declared.types;
+  query->columns = column_signature(description);
+  query->count();
+  portals_[declared.declare.value().name] = std::make_shared<Portal>(Portal{.statement = query,
+                                                                            .arguments = declaration.arguments,
+                                                                            .description = std::string(description),
+                                                                            .cursor = declared.declare,
+                                                                            .depth = depth});
+}
+
+void PreparedObjects::roll_back_cursors(std::size_t depth) {
+  std::erase_if(portals_, [&](const auto& entry) { return entry.second->depth >= std::max<std::size_t>(depth, 1); });
+}
+
+void PreparedObjects::leave_blocks(std::size_t depth) {
+  for (const auto& [name, portal] : portals_) portal->depth = std::min(portal->depth, depth);
+  if (depth == 0)
+    std::erase_if(portals_, [](const auto& entry) { return !entry.second->cursor || !entry.second->cursor->is_held; });
+}
+
+void PreparedObjects::read_ahead() {
+  std::size_t bytes = 0;
+  for (const auto& [name, portal] : portals_) bytes += portal->cursor ? portal->received.view().size() : 0;
+  for (const auto& [name, portal] : portals_) {
+    while (portal->cursor && portal->reply && bytes < max_cursor_bytes) {
+      const std::size_t before = portal->received.view().size();
+      // A reply that is read beyond its end fails too, but nobody reads that far.
+      if (PgResult<void> read = portal->reply->read(portal->received.tail()); !read) {
+        portal->failure = std::move(read.error());
+        portal->reply.reset();
+      }
+      if (portal->received.view().size() == before) break;
+      bytes += portal->received.view().size() - before;
+    }
+  }
+}
+
 void PreparedObjects::expire_portals(Instant now, Duration timeout) {
   for (const auto& [name, portal] : portals_)
     if (portal->reply && now >= portal->last_read + timeout && !portal->reply->is_complete())
-      *portal = {.statement = portal->statement, .phase = Portal::Phase::expired};
+      portal->fail({sqlstate::canceled,
+                    "The query was ended, because no rows were fetched for highwater.http.write.timeout.ms."});
 }
 
 std::size_t PreparedObjects::memory_bytes() const {

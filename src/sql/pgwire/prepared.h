@@ -13,6 +13,7 @@
 #include "sql/pgwire/backlog.h"
 #include "sql/pgwire/connection.h"
 #include "sql/pgwire/copy.h"
+#include "sql/pgwire/cursor.h"
 #include "sql/pgwire/encoding.h"
 #include "sql/pgwire/session_state.h"
 
@@ -28,8 +29,12 @@ struct Prepared {
   void count();
   std::vector<Oid> parameter_types() const;
 
-  std::string text;  // of a COPY: its query
+  bool has_rows() const { return !copy && !declare; }
+
+  std::string text;  // of a COPY or a DECLARE: its query
   std::optional<CopyOptions> copy;
+  std::optional<CursorOptions> declare;
+  std::optional<Fetch> fetch;
   StatementClass kind = StatementClass::empty;
   std::size_t characters_before = 0;
   std::size_t parameters = 0;
@@ -41,7 +46,7 @@ struct Prepared {
 using PreparedPtr = std::shared_ptr<Prepared>;
 
 struct Portal {
-  enum class Phase : std::uint8_t { bound, started, done, expired };
+  enum class Phase : std::uint8_t { bound, started, done };
 
   PreparedPtr statement;
   std::string arguments = {};
@@ -51,8 +56,20 @@ struct Portal {
   Backlog received = {};
   Instant last_read = {};
   Encoding encoding = Encoding::utf8;
-  std::string description = {};  // the body of its RowDescription, unless that is UTF-8
+  std::string description = {};  // the body of its RowDescription; may be empty if that is UTF-8, except for a cursor
+  std::optional<PgError> failure = {};  // takes the place of `reply`
+  std::shared_ptr<Portal> source = {};  // of a FETCH or MOVE: its cursor
 
+  // The rest is for a cursor.
+  std::optional<CursorOptions> cursor = {};
+  std::size_t depth = 0;      // SessionState::depth() of the block or savepoint whose rollback closes it
+  std::int64_t position = 0;  // the rows that it has passed
+
+  // Nothing if it has not arrived yet. The message is valid until the next call.
+  PgResult<std::optional<Message>> take_message();
+  // These end its query, and drop what it has received.
+  void finish();
+  void fail(PgError error);
   std::size_t memory_bytes() const { return arguments.size() + received.memory_bytes() + description.size(); }
 };
 using PortalPtr = std::shared_ptr<Portal>;
@@ -85,6 +102,14 @@ class PreparedObjects {
   void close_portal(const std::string& name) { portals_.erase(name); }
   void close_portal(const PortalPtr& portal);
   void close_portals() { portals_.clear(); }
+  PgResult<void> check_new_cursor(const std::string& name) const;
+  // `description` is the body of its query's RowDescription.
+  void add_cursor(const Portal& declaration, std::string_view description, std::size_t depth);
+  // These take the new SessionState::depth(). Outside a block, only held cursors remain.
+  void roll_back_cursors(std::size_t depth);
+  void leave_blocks(std::size_t depth);
+  // Takes the rows that have arrived for cursors, up to max_cursor_bytes.
+  void read_ahead();
   // Ends the running queries that were not read for `timeout`.
   void expire_portals(Instant now, Duration timeout);
 

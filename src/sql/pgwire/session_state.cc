@@ -22,6 +22,7 @@ std::string take_setting_name(PgTokens& in) {
   if (in.accept_all({"time", "zone"})) return "timezone";
   if (in.accept_all({"transaction", "isolation", "level"})) return "transaction_isolation";
   if (in.accept_all({"session", "authorization"})) return "session_authorization";
+  if (in.accept_all({"xml", "option"})) return "xmloption";
   if (in.accept("names")) return "client_encoding";
   if (in.accept("schema")) return "search_path";
   std::string name = in.take().value;
@@ -57,6 +58,10 @@ PgResult<StatementClass> classify(std::string_view statement) {
   const PgToken first = lexer.next();
   const PgToken second = lexer.next();
   if (first.kind == PgToken::Kind::end) return empty;
+  if (first.is_any({"commit", "rollback"}) && second.is("prepared"))
+    return pg_error(sqlstate::not_supported, upper_case(first.value) + " PREPARED is not supported.");
+  if (first.is("set") && second.is("constraints") && !lexer.next().is_any({"=", "to"}))
+    return pg_error(sqlstate::not_supported, "SET CONSTRAINTS is not supported.");
   if (first.is_any({"commit", "end", "rollback", "abort"})) return ends_block;
   if (first.is_any({"begin", "start", "savepoint", "release", "reset", "unlisten"}) ||
       (first.is("set") && second.is_name()))
@@ -64,9 +69,9 @@ PgResult<StatementClass> classify(std::string_view statement) {
   if (first.is_any({"deallocate", "discard", "close"})) return release;
   // No listing of the engine has an underscore.
   if (first.is("show") && (second.value.contains('_') || second.is_any({"time", "transaction", "session"}) ||
-                           is_setting(lower_case(second.value))))
+                           lexer.next().is(".") || is_setting(lower_case(second.value))))
     return show;
-  if (first.is_any({"declare", "fetch", "prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
+  if (first.is_any({"prepare", "execute", "listen", "notify", "print", "define", "undefine"}))
     return pg_error(sqlstate::not_supported, upper_case(first.value) + " is not supported over PostgreSQL's protocol.");
   return first.is_any({"create", "drop", "alter", "insert", "delete", "terminate", "pause", "resume"}) ? change : read;
 }
@@ -152,6 +157,9 @@ PgResult<std::string> SessionState::end(PgTokens& in) {
     HW_TRY(roll_back(index));
     return "ROLLBACK";
   }
+  if (in.accept_all({"and", "chain"}))
+    return pg_error(sqlstate::not_supported, "AND CHAIN is not supported. Send BEGIN.");
+  in.accept_all({"and", "no", "chain"});
   HW_TRY(expect_end(in));
   const bool commits = wants_commit && !has_failed_;
   if (commits) changes_ = {};
@@ -213,8 +221,12 @@ PgResult<void> SessionState::set(PgTokens& in) {
   if (in.accept_all({"session", "characteristics", "as", "transaction"})) return set_modes(in, Scope::session);
   const bool has_session_scope = !in.peek(1).is("authorization") && in.accept("session");
   const Scope scope = !has_session_scope && in.accept("local") ? Scope::block : Scope::session;
+  if (in.accept_all({"transaction", "snapshot"}))
+    return pg_error(sqlstate::not_supported, "SET TRANSACTION SNAPSHOT is not supported.");
   if (in.accept("transaction")) return set_modes(in, Scope::block);
   const std::string name = take_setting_name(in);
+  if (in.accept_all({"from", "current"}))
+    return pg_error(sqlstate::not_supported, "SET FROM CURRENT is not supported.");
   if (!in.accept("=")) in.accept("to");
   if (in.at_end()) return unexpected_token(in);
   std::optional<std::string> value;

@@ -25,7 +25,7 @@ enum class StatementClass : std::uint8_t {
   show,        // of a setting
   release,     // DEALLOCATE, DISCARD and CLOSE
   // The server runs these.
-  read,  // also COPY
+  read,  // also COPY, DECLARE, FETCH and MOVE
   change,
 };
 PgResult<StatementClass> classify(std::string_view statement);
@@ -44,6 +44,8 @@ class SessionState {
   // As in ReadyForQuery.
   char status() const;
   bool is_in_block() const { return !savepoints_.empty(); }
+  // The open block and its savepoints.
+  std::size_t depth() const { return savepoints_.size(); }
   std::size_t memory_bytes() const;
 
   PgResult<void> check_allowed(StatementClass statement) const;

@@ -1,5 +1,5 @@
 // A server for tests of Connection. A SELECT has three rows, unless its text has "wait"; then no reply ever comes.
-// A statement with "lost" fails with an unknown outcome.
+// With "endless", the rows repeat for ever. A statement with "lost" fails with an unknown outcome.
 #pragma once
 
 #include <memory>
@@ -15,9 +15,10 @@ namespace highwater::sql::pg {
 struct TestHost final : ConnectionHost {
   struct FixedReply final : Reply {
     std::string bytes;
+    std::string repeated;
 
     PgResult<void> read(std::string& out) override {
-      out += std::exchange(bytes, {});
+      out += std::exchange(bytes, repeated);
       return {};
     }
     bool is_complete() const override { return false; }
@@ -37,6 +38,10 @@ struct TestHost final : ConnectionHost {
     const bool selects = call.statement.starts_with("select");
     selects ? append_row_description(reply->bytes, columns) : append_message(reply->bytes, 'n');
     for (int n = 0; selects && n < 3; ++n) append_data_row(reply->bytes, columns, std::vector{Value::int32(n)}).value();
+    if (call.statement.contains("endless")) {
+      for (int n = 0; n < 1000; ++n) append_data_row(reply->repeated, columns, std::vector{Value::int32(n)}).value();
+      return reply;
+    }
     MessageWriter(reply->bytes, 'C').text(selects ? "SELECT" : "DONE");
     return reply;
   }

@@ -23,6 +23,8 @@ std::string_view sqlstate_of(const Error& error) {
       return sqlstate::duplicate_table;
     case ErrorCause::bad_value:
       return sqlstate::data_exception;
+    case ErrorCause::unsupported:
+      return sqlstate::not_supported;
     case ErrorCause::other:
       break;
   }
@@ -100,6 +102,8 @@ class Translator {
   Translator(PgTokens in, std::span<const Oid> types, std::span<const Parameter> values, std::span<Oid> inferred,
              TimeZone zone)
       : in_(std::move(in)), types_(types), values_(values), inferred_(inferred), zone_(std::move(zone)) {
+    is_query_ =
+        in_.peek().is_any({"select", "with", "("}) || in_.peek(1).is("materialized") || in_.peek(3).is("materialized");
     // These name connectors, their settings and topics.
     keeps_case_ = in_.peek().is("assert") || (in_.peek().is_any({"drop", "describe"}) && in_.peek(1).is("connector")) ||
                   (in_.peek().is("create") && in_.peek(1).is_any({"source", "sink"}) && in_.peek(2).is("connector"));
@@ -119,7 +123,9 @@ class Translator {
             sqlstate::program_limit,
             fmt::format("With its parameters, the statement is longer than {} bytes.", max_statement_bytes));
       in_.seek(in_.position() - 1);
+      const bool is_name = previous_.is_any({".", "as"}) && row_count_depth_ < 0;
       previous_ = in_.take();
+      if (!is_name) note_row_count();
       copied = previous_.offset + previous_.text.size();
     }
     out_.text += ';';
@@ -134,6 +140,44 @@ class Translator {
     Value value;
   };
 
+  // Follows the expression after LIMIT, OFFSET or FETCH FIRST, in which the parser accepts only constants.
+  void note_row_count() {
+    const bool continues =
+        previous_.kind == number || previous_.kind == parameter || previous_.kind == string ||
+        previous_.is_any({"(",       ")",        "+",       "-",        "*",        "/",    "::",   "cast",
+                          "as",      "int",      "integer", "bigint",   "smallint", "int2", "int4", "int8",
+                          "numeric", "coalesce", "nullif",  "greatest", "least",    "null"}) ||
+        (previous_.is(",") && row_count_depth_ > 0);
+    // Only LIMIT is reserved; the others may be columns.
+    if (previous_.is("limit") || (previous_.is_any({"offset", "first", "next"}) && in_.peek().kind == parameter) ||
+        (previous_.is("offset") && (in_.peek().kind == number || in_.peek().is_any({"(", "cast", "coalesce"})))) {
+      row_count_depth_ = 0;
+    } else if (!continues || row_count_depth_ < 0) {
+      row_count_depth_ = -1;
+    } else if (previous_.is_any({"(", ")"})) {
+      row_count_depth_ += previous_.is("(") ? 1 : -1;
+    }
+  }
+
+  // The engine would take these words for a name or an alias.
+  std::optional<std::string> take_keyword() {
+    if (!is_query_) return std::nullopt;
+    const auto is_plain_name = [](const PgToken& token) {
+      return token.kind == quoted_name || (token.kind == word && !is_reserved(upper_case(token.value)));
+    };
+    const bool follows_operand = is_plain_name(previous_) || previous_.kind == string || previous_.kind == number ||
+                                 previous_.kind == parameter || previous_.is_any({")", "]", "null", "end"});
+    if (follows_operand && in_.peek().is_any({"isnull", "notnull"}))
+      return in_.take().is("isnull") ? "IS NULL" : "IS NOT NULL";
+    // These two change nothing.
+    const PgToken& next = in_.peek(1);
+    const bool precedes_name = is_plain_name(next) && !next.is_any({"emit", "order", "offset", "union"});
+    if (previous_.is_any({"from", "join"}) && precedes_name && in_.accept("only")) return " ";
+    const bool precedes_value = precedes_name || next.kind == number || next.kind == string || next.is("*");
+    if (previous_.is_any({"select", "("}) && precedes_value && in_.accept("all")) return " ";
+    return std::nullopt;
+  }
+
   // Takes at least one token.
   PgResult<std::string> next() {
     if (at_schema()) {
@@ -146,12 +190,12 @@ class Translator {
       in_.take();
       return ' ' + op + ' ';
     }
+    if (std::optional<std::string> text = take_keyword()) return *text;
     if (at_reserved_name()) return quote_identifier(upper_case(in_.take().value));
     if (at_array_comparison()) return array_comparison();
     if (in_.peek().kind == parameter && previous_.is_any({"escape", "to", "both", "leading", "trailing"}))
       return bare_string();
-    if (in_.peek().kind == parameter)
-      return previous_.is_any({"limit", "offset", "first", "next"}) ? row_count() : operand();
+    if (in_.peek().kind == parameter) return row_count_depth_ >= 0 ? row_count() : operand();
     if (in_.peek().kind == string) return string_literal();
     if (!brackets_.empty() && in_.accept("]")) {
       const bool is_list = brackets_.back();
@@ -318,6 +362,7 @@ class Translator {
     if ((kind != TypeKind::integer && kind != TypeKind::bigint) || count.value.as_int() < 0)
       return pg_error(sqlstate::invalid_parameter_value, "A number of rows must be an integer that is not negative.");
     if (values_.empty()) return " 1 ";
+    if (count.value.is_null() && !previous_.is_any({"limit", "offset", "first", "next"})) return " NULL ";
     // NULL is no limit. An offset can still be added to this.
     const std::int64_t unlimited = previous_.is("offset") ? 0 : INT64_MAX / 2;
     return fmt::format(" {} ", count.value.is_null() ? unlimited : count.value.as_int());
@@ -380,7 +425,9 @@ class Translator {
   std::span<Oid> inferred_;
   TimeZone zone_;
   bool keeps_case_ = false;
+  bool is_query_ = false;  // or a view
   PgToken previous_;
+  int row_count_depth_ = -1;    // the open parentheses of such a count; -1 outside one
   std::vector<bool> brackets_;  // for each open one: whether it has become the list of IN
   Translation out_;
 };

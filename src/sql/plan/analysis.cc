@@ -15,6 +15,13 @@ std::unexpected<Error> reserved_name(const std::string& name, Position at) {
   return invalid(fmt::format("{} is a reserved column name. Give the column another name with AS.", name), at);
 }
 
+std::unexpected<Error> needs_new_view(std::string_view construct, Position at) {
+  return unsupported(fmt::format("{} needs a pull query or a materialized view. If an earlier release has created the "
+                                 "view, drop it and create it again.",
+                                 construct),
+                     at);
+}
+
 SqlResult<void> check_window(const WindowClause& window) {
   if (window.advance <= 0 || window.advance > window.size) {
     return invalid("A window's size and advance must be positive, and the advance at most the size.", window.position);
@@ -34,9 +41,9 @@ SqlResult<void> check_result_clauses(const Query& query, QueryUse use) {
   const Position at = query.from.position;
   const bool is_continuous = use == QueryUse::persistent || query.emit != Emit::none;
   if (query.limit && query.order_by.empty() && use == QueryUse::persistent)
-    return invalid("A persistent query cannot have a LIMIT without ORDER BY.", at);
+    return unsupported("A persistent query cannot have a LIMIT without ORDER BY.", at);
   if (query.offset && is_continuous)
-    return invalid("Only a pull query can have OFFSET. Filter on ROW_NUMBER() in a subquery.", at);
+    return unsupported("Only a pull query can have OFFSET. Filter on ROW_NUMBER() in a subquery.", at);
   if (!query.order_by.empty() && use != QueryUse::persistent && query.emit != Emit::none)
     return invalid("A push query cannot have ORDER BY, because its result never ends.",
                    query.order_by[0].expr->position);

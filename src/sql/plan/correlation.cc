@@ -35,7 +35,7 @@ SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std
   const Exprs expressions = own_expressions(result.query);
   const Exprs columns = columns_in(expressions);
   if (const auto found = std::ranges::find_if(columns, is_outer); found != columns.end())
-    return invalid(
+    return unsupported(
         "A subquery can refer to columns of the enclosing query only with LATERAL, and only in equality conditions of "
         "its WHERE clause.",
         (*found)->position);
@@ -43,7 +43,7 @@ SqlResult<Decorrelated> decorrelate(const Query& subquery, const std::vector<std
                              !calls_in(expressions, FunctionKind::aggregate).empty() ||
                              !find_all(expressions, is_over).empty();
   if (result.inner.empty() || !combines_rows) return result;
-  return invalid(
+  return unsupported(
       "A subquery that reads the enclosing query cannot aggregate rows or use UNION. Group by the compared columns, "
       "and join the result.",
       result.outer[0]->position);

@@ -56,7 +56,7 @@ SqlResult<void> check_joins_after_comma(const Query& query) {
   bool follows_comma = false;
   for (const Join& join : query.joins) {
     if (follows_comma && (keeps_right_rows(join) || !join.using_columns.empty()))
-      return invalid(
+      return unsupported(
           "RIGHT JOIN, FULL JOIN and USING cannot follow a comma or CROSS JOIN. Put one part into a subquery.",
           join.right.position);
     follows_comma |= !join.condition && join.using_columns.empty() && !join.right.unnest && !join.right.is_lateral;
@@ -74,7 +74,7 @@ bool writes_stream(const RelationContext& context) {
 
 SqlResult<void> FromClause::add_inputs() {
   if (query_.is_union && !context_.rules.has_postgres_clauses)
-    return invalid(
+    return unsupported(
         "UNION without ALL needs a newly created materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * "
         "FROM (... UNION ALL ...).",
         query_.from.position);
@@ -93,7 +93,7 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
   const Position at = join.right.position;
   if (join.using_columns.empty()) return {};
   if (!context_.rules.has_postgres_clauses)
-    return invalid(
+    return unsupported(
         "JOIN ... USING is supported only in materialized views (except those that were first created by an older "
         "release) and in queries that are sent over PostgreSQL's protocol. Write ON a.x = b.x.",
         at);
@@ -174,8 +174,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
 }
 
 // Like a source, a subquery has window bounds and a ROWTIME that `*` does not select.
-SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation) const {
-  RelationContext context = context_;
+SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation, RelationContext context) const {
   if (relation.as_of) context.needs_stream = false;
   if (inputs_.empty() && context.rules.knows_event_time && closes_windows(query_)) context.needs_stream = true;
   Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
@@ -220,6 +219,48 @@ SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation)
   return input;
 }
 
+// Only its layout is of use. It lacks the columns of an UNNEST that cannot be bound yet.
+RelationPtr FromClause::earlier_columns() const {
+  RelationNode node;
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    if (inputs_[i].relation) {
+      node.row.add(inputs_[i].relation->row);
+      continue;
+    }
+    Relation unnest = i == 0 ? query_.from : query_.joins[i - 1].right;
+    unnest.unnest = resolve_scalar(respell(unnest.unnest, names_, context_), "UNNEST").value_or(unnest.unnest);
+    if (const auto unnested = unnest_relation(share(node), unnest, context_)) node.row = (*unnested)->row;
+  }
+  return share(std::move(node));
+}
+
+// It becomes a join if it can, and otherwise runs for each row. Within such a subquery, only the latter is tried, so
+// that nesting does not double the time of planning.
+SqlResult<FromClause::Input> FromClause::read_lateral(const Relation& relation) const {
+  std::optional<Error> of_join;
+  if (context_.enclosing == nullptr) {
+    SqlResult<Input> joined = read_subquery(relation, context_);
+    if (joined || (!is_postgres_pull(context_) && !is_unknown_name(joined.error()))) return joined;
+    of_join = joined.error();
+  }
+  RelationNode::Apply apply;
+  const RelationPtr earlier = earlier_columns();
+  const OuterNames enclosing = apply_arguments(apply, names_, *earlier, context_);
+  RelationContext context = context_;
+  context.enclosing = &enclosing;
+  Relation plain = relation;
+  plain.is_lateral = false;
+  SqlResult<Input> input = read_subquery(plain, context);
+  if (!input || apply.arguments.empty()) return input;
+  if (!is_postgres_pull(context_))
+    return unsupported(
+        "Only a pull query over PostgreSQL's protocol can read the outer row in the FROM of a LATERAL subquery. Move "
+        "the condition to that subquery's WHERE.",
+        of_join ? of_join->position : relation.position);
+  input->apply = std::move(apply);
+  return input;
+}
+
 std::vector<std::string> FromClause::aliases() const {
   std::vector<std::string> all;
   for (const Input& input : inputs_) all.push_back(input.alias);
@@ -228,7 +269,7 @@ std::vector<std::string> FromClause::aliases() const {
 
 SqlResult<FromClause::Input> FromClause::read(const Relation& relation) const {
   if (relation.unnest) {
-    Input input{relation.alias, nullptr, {relation.column}};
+    Input input{relation.alias, nullptr, relation.column_names};
     if (!relation.ordinality.empty()) input.star.push_back(relation.ordinality);
     return input;
   }
@@ -238,8 +279,12 @@ SqlResult<FromClause::Input> FromClause::read(const Relation& relation) const {
     for (const ExprPtr& column : input.relation->row.expressions()) input.star.push_back(column->text);
     return input;
   }
-  if (!query_.has_from()) return Input{relation.alias, share({.operation = RelationNode::OneRow{}})};
-  HW_ASSIGN(Input input, relation.query ? read_subquery(relation) : read_source(relation));
+  if (!query_.has_from()) {
+    HW_ASSIGN(const RelationPtr row, one_row_relation(relation.position, context_));
+    return Input{relation.alias, row};
+  }
+  if (relation.is_lateral) return read_lateral(relation);
+  HW_ASSIGN(Input input, relation.query ? read_subquery(relation, context_) : read_source(relation));
   if (!relation.window) return input;
   HW_ASSIGN(input.relation, table_window_relation(input.relation, *relation.window, input.alias, context_));
   for (const ExprPtr& bound : window_columns()) std::erase(input.star, bound->text);
@@ -305,20 +350,65 @@ bool FromClause::moves_into_join(const ExprPtr& term) const {
          std::ranges::none_of(std::span(query_.joins).subspan(last), keeps_right_rows);
 }
 
-// For a LEFT JOIN. Each term with a subquery must read only one side, which gets its result before the join.
-SqlResult<RelationPtr> FromClause::join_condition_subqueries(RelationPtr right, Exprs& terms) {
+// The side of the join that the subquery reads gets its result as a column.
+SqlResult<ExprPtr> FromClause::join_condition_subquery(const ExprPtr& subquery, RelationPtr& right) {
+  const auto reads_only = [&](const RelationPtr& side) { return side->row.missing_column(*subquery) == nullptr; };
+  if (SqlResult<ExprPtr> of_left = reads_only(result_) ? subqueries_.value(subquery) : invalid("")) return of_left;
+  Exprs names = right->row.expressions();
+  if (const auto of_right =
+          reads_only(right) ? SubqueryPlanner(right, names_, context_).value(subquery) : invalid("")) {
+    Exprs columns = names;
+    columns.push_back(*of_right);
+    names.push_back(make_column(fmt::format("$ON{}", result_->row.size()), fmt::format("VALUE{}", names.size())));
+    HW_ASSIGN(right, project_relation(right, columns, names, context_));
+    return names.back();
+  }
+  // This finds a fault in the subquery itself.
+  RelationNode pairs{.row = result_->row, .changes = result_->changes || right->changes};
+  pairs.row.add(right->row);
+  RelationPtr both = share(std::move(pairs));
+  HW_TRY(SubqueryPlanner(both, names_, context_).value(subquery));
+  return unsupported("A subquery in the ON of an outer join can read only one side of the join.", subquery->position);
+}
+
+// For an outer join, which cannot test them afterwards.
+SqlResult<RelationPtr> FromClause::join_condition_subqueries(RelationPtr right, const Join& join, Exprs& terms) {
+  if (std::ranges::none_of(terms, contains_subquery)) return right;
+  if (!context_.rules.has_postgres_clauses || !context_.rules.has_further_clauses)
+    return unsupported(
+        "A subquery in the ON of an outer join needs a newly created materialized view or PostgreSQL's protocol.",
+        join.right.position);
+  // A term that reads only the right side of a LEFT JOIN filters that side.
   const Exprs columns = right->row.expressions();
   for (ExprPtr& term : terms) {
-    if (!contains_subquery(term)) continue;
-    if (columns_in({term}).empty() || right->row.missing_column(*term) != nullptr) {
-      HW_ASSIGN(term, subqueries_.value(term));
+    RelationPtr filtered = right;
+    if (join.kind != JoinKind::left || !contains_subquery(term) || columns_in({term}).empty() ||
+        right->row.missing_column(*term) != nullptr ||
+        !SubqueryPlanner(filtered, names_, context_).filter({term}, "JOIN ON"))
       continue;
-    }
-    HW_TRY(SubqueryPlanner(right, names_, context_).filter({std::exchange(term, nullptr)}, "JOIN ON"));
-    HW_ASSIGN(right, project_relation(right, columns, columns, context_));
+    HW_ASSIGN(right, project_relation(filtered, columns, columns, context_));
+    term = nullptr;
   }
   std::erase(terms, nullptr);
+  for (const ExprPtr& subquery : find_all(terms, [](const Expr& expr) { return expr.query != nullptr; })) {
+    HW_ASSIGN(const ExprPtr value, join_condition_subquery(subquery, right));
+    for (ExprPtr& term : terms)
+      term = rewrite(term, [&](const ExprPtr& node) { return node == subquery ? value : nullptr; });
+  }
   return right;
+}
+
+SqlResult<RelationPtr> FromClause::apply_relation(const RelationPtr& right, const Join& join, RelationNode::Apply apply,
+                                                  const Exprs& terms) const {
+  if (keeps_right_rows(join) || join.within || join.right.as_of)
+    return invalid("A LATERAL subquery that reads the rows before it needs an inner or a LEFT join.",
+                   join.right.position);
+  apply.join = join.kind;
+  apply.condition = conjunction(terms);
+  RelationNode node{.operation = apply, .inputs = {result_, right}, .row = result_->row};
+  node.row.add(right->row);
+  if (apply.condition) HW_TRY(bind_predicate(*apply.condition, context_.scope(node.row), "JOIN ON"));
+  return share(std::move(node));
 }
 
 SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
@@ -341,14 +431,13 @@ SqlResult<void> FromClause::join_input(std::size_t index, const Exprs& moved) {
       std::ranges::copy_if(terms, std::back_inserter(tested), contains_subquery);
       std::erase_if(terms, contains_subquery);
     }
-    HW_ASSIGN(const RelationPtr right, join.kind == JoinKind::left && is_postgres_pull(context_)
-                                           ? join_condition_subqueries(input.relation, terms)
-                                           : input.relation);
-    HW_ASSIGN(result_, join_relations(result_, right, join, terms, context_));
+    HW_ASSIGN(const RelationPtr right, join_condition_subqueries(input.relation, join, terms));
+    HW_ASSIGN(result_, input.apply ? apply_relation(right, join, *input.apply, terms)
+                                   : join_relations(result_, right, join, terms, context_));
     return subqueries_.filter(tested, "JOIN ON");
   }
   if (join.kind != JoinKind::inner || join.within || join.right.as_of)
-    return invalid("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
+    return unsupported("UNNEST is supported only with CROSS JOIN or an inner join.", join.right.position);
   HW_ASSIGN(result_, unnest_relation(result_, join.right, context_));
   HW_ASSIGN(result_, filter_relation(result_, terms, "WHERE", context_));
   return {};
@@ -413,7 +502,8 @@ SqlResult<void> FromClause::join_inputs() {
   result_ = inputs_[0].relation;
   if (!result_) {
     HW_ASSIGN(query_.from.unnest, resolve_scalar(query_.from.unnest, "UNNEST"));
-    HW_ASSIGN(result_, unnest_relation(share({.operation = RelationNode::OneRow{}}), query_.from, context_));
+    HW_ASSIGN(result_, one_row_relation(query_.from.position, context_));
+    HW_ASSIGN(result_, unnest_relation(result_, query_.from, context_));
   }
   HW_ASSIGN(result_, filter_relation(result_, terms[0], "WHERE", context_));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(join_input(i, terms[i]));

@@ -21,7 +21,8 @@ class FromClause {
     std::string alias;
     RelationPtr relation;  // null for UNNEST
     std::vector<std::string> star;
-    Exprs correlation;  // equalities with earlier inputs, unresolved
+    Exprs correlation;                              // equalities with earlier inputs, unresolved
+    std::optional<RelationNode::Apply> apply = {};  // of a LATERAL subquery that runs for each row before it
   };
 
   // The one column that USING makes of those with its name.
@@ -54,7 +55,9 @@ class FromClause {
 
   UpperBounds upper_bounds(const std::string& alias) const;
   SqlResult<Input> read_source(const Relation& relation) const;
-  SqlResult<Input> read_subquery(const Relation& relation) const;
+  SqlResult<Input> read_subquery(const Relation& relation, RelationContext context) const;
+  SqlResult<Input> read_lateral(const Relation& relation) const;
+  RelationPtr earlier_columns() const;
   std::vector<std::string> aliases() const;
   SqlResult<Input> read(const Relation& relation) const;
   SqlResult<void> add_input(Relation& relation);
@@ -62,7 +65,10 @@ class FromClause {
   std::size_t last_input_of(const ExprPtr& term) const;
   SqlResult<void> join_records();
   bool moves_into_join(const ExprPtr& term) const;
-  SqlResult<RelationPtr> join_condition_subqueries(RelationPtr right, Exprs& terms);
+  SqlResult<RelationPtr> join_condition_subqueries(RelationPtr right, const Join& join, Exprs& terms);
+  SqlResult<ExprPtr> join_condition_subquery(const ExprPtr& subquery, RelationPtr& right);
+  SqlResult<RelationPtr> apply_relation(const RelationPtr& right, const Join& join, RelationNode::Apply apply,
+                                        const Exprs& terms) const;
   SqlResult<void> join_input(std::size_t index, const Exprs& moved);
   void add_domain();
   SqlResult<void> order_joins();

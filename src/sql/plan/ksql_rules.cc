@@ -119,7 +119,7 @@ SqlResult<std::size_t> mark_ksql_key(BoundQuery& bound, QueryUse use) {
 namespace {
 
 bool has_unlimited_order(const Query& query) {
-  return (!query.order_by.empty() && !query.limit) ||
+  return (!query.order_by.empty() && !query.limit && query.distinct_on.empty()) ||
          std::ranges::any_of(inputs_of(query), [](const Query* input) { return has_unlimited_order(*input); });
 }
 

@@ -28,7 +28,8 @@ SqlResult<std::string> NameScope::resolve_qualifier(const std::string& qualifier
   if (const auto found = aliases_.find(qualifier); found != aliases_.end()) return found->second;
   const std::string hint =
       count(qualifier) > 0 ? " Use -> to read a field of a struct." : suggest_key(qualifier, aliases_);
-  return invalid(fmt::format("{} is not a source or alias of this query.{}", quote_identifier(qualifier), hint),
+  return invalid(ErrorCause::unknown_source,
+                 fmt::format("{} is not a source or alias of this query.{}", quote_identifier(qualifier), hint),
                  position);
 }
 

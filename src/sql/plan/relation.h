@@ -133,6 +133,9 @@ struct RelationNode {
     Exprs arguments;  // over inputs[0]
     Exprs values;     // the ExprKind::outer_value of each argument
     std::optional<std::int64_t> limit;
+    // Of LATERAL: inner or left. It then appends the columns of inputs[1], once for each row that meets the condition.
+    std::optional<JoinKind> join = {};
+    ExprPtr condition = {};  // may be null
   };
   // The rows of the last iteration of a Recursion.
   struct Iteration {
@@ -174,6 +177,7 @@ struct RelationContext {
   OuterReferenceCache* outer_references = nullptr;  // set by resolve_select()
   const OuterNames* enclosing = nullptr;            // in a subquery that runs for each row
   const RecursiveName* recursion = nullptr;         // the innermost one
+  const Query* outermost = nullptr;                 // set by resolve_select()
 
   Scope scope(const Layout& row) const;
   // Also refuses functions such as RANDOM on rows that change.

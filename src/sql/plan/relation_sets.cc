@@ -205,21 +205,41 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
                                                                   is_unknown, make_expr({}), truth("false")})};
 }
 
+// Steps run only where a source has tasks. So a view's row is that of COUNT(*) over none of the rows of a source.
+SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& context) {
+  if (context.use == QueryUse::pull) return share({.operation = RelationNode::OneRow{}});
+  const std::vector<Relation> sources = named_sources(*context.outermost);
+  if (!context.rules.has_further_clauses || sources.empty()) return needs_new_view("A SELECT without FROM", at);
+  HW_ASSIGN(const SourcePtr source, context.catalog.require_source(sources[0].name, sources[0].position));
+  RelationContext of_table = context;
+  of_table.needs_stream = false;
+  HW_ASSIGN(RelationPtr rows, filter_relation(read_relation({sources[0].alias, source}),
+                                              {make_literal(ExprKind::boolean_literal, "false")}, "WHERE", of_table));
+  HW_ASSIGN(rows, group_relation(rows, {}, context.outermost, {make_call("COUNT", {})}, of_table));
+  return project_relation(rows, {}, {}, of_table);
+}
+
 SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
                                        const RelationContext& context) {
   const Position at = unnest.unnest->position;
+  const Exprs arrays = unnest.unnested_arrays();
+  if (arrays.size() > 1 && !context.rules.has_further_clauses) return needs_new_view("UNNEST of several arrays", at);
   Exprs columns = input->row.expressions();
   Exprs names = columns;
-  Exprs calls{make_call("EXPLODE", {unnest.unnest}, at)};
-  names.push_back(make_column(unnest.alias, unnest.column));
+  Exprs calls, lengths;
+  for (const ExprPtr& array : arrays) {
+    names.push_back(make_column(unnest.alias, unnest.column_names[calls.size()]));
+    calls.push_back(make_call("EXPLODE", {array}, at));
+    lengths.push_back(make_call("ARRAY_LENGTH", {array}, at));
+  }
   if (!unnest.ordinality.empty()) {
     HW_ASSIGN(const ExprPtr one, cast_to(make_literal(ExprKind::integer_literal, "1"), TypeKind::bigint));
-    const ExprPtr count = make_call("ARRAY_LENGTH", {unnest.unnest}, at);
+    const ExprPtr count = lengths.size() == 1 ? lengths[0] : make_call("GREATEST", lengths, at);
     calls.push_back(make_call("EXPLODE", {make_call("SERIES_ARRAY", {one, count}, at)}, at));
     names.push_back(make_column(unnest.alias, unnest.ordinality));
   }
   columns.insert(columns.end(), calls.begin(), calls.end());
-  HW_ASSIGN(const RelationPtr exploded, explode_relation(input, calls, context));
+  HW_ASSIGN(const RelationPtr exploded, explode_relation(input, without_repeats(calls), context));
   return project_relation(exploded, columns, names, context);
 }
 

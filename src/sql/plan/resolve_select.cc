@@ -20,7 +20,9 @@ class SelectResolver {
       : written_(outer != nullptr && outer->is_shared ? &query : nullptr),
         query_(query),
         context_(context),
-        outer_(outer) {}
+        outer_(outer) {
+    if (query_.offset == 0 && context.rules.has_further_clauses && !is_pull()) query_.offset.reset();
+  }
 
   SqlResult<OuterReferences> outer_references() {
     HW_TRY(from_.add_inputs());
@@ -29,6 +31,9 @@ class SelectResolver {
     Query clauses = query_;
     const auto is_name = [](const ExprPtr& expr) { return expr->kind == ExprKind::column && expr->qualifier.empty(); };
     std::erase_if(clauses.group_by, is_name);
+    std::erase_if(clauses.distinct_on, [&](const ExprPtr& key) {
+      return is_name(key) && std::ranges::count(query_.select, key->text, &SelectItem::alias) > 0;
+    });
     std::erase_if(clauses.order_by, [&](const SortItem& item) { return is_name(item.expr); });
     add_window_names();
     if (!query_.joins.empty() && query_.joins.back().kind == JoinKind::outer) names_.add("", "ROWKEY");
@@ -59,6 +64,7 @@ class SelectResolver {
     for (const ResultColumn& column : std::span(columns_).last(outer_ != nullptr ? outer_->correlated.size() : 0))
       correlated_.push_back(column.expr);
     if (sorts()) HW_TRY(resolve_order());
+    HW_TRY(resolve_distinct_keys());
     HW_TRY(group());
     for (ExprPtr* expr : selected_slots()) {
       HW_ASSIGN(*expr, subqueries_.value(*expr));
@@ -68,7 +74,7 @@ class SelectResolver {
       HW_ASSIGN(result_, explode_relation(result_, calls, context_));
     }
     HW_TRY(over());
-    if (query_.is_distinct) HW_TRY(distinct());
+    if (query_.is_distinct) HW_TRY(distinct_keys_.empty() ? distinct() : distinct_on());
     if (sorts()) HW_TRY(is_pull() && correlated_.empty() ? sort() : keep_first_rows());
     return BoundQuery{result_, {.query = query_, .aggregates = aggregates_, .columns = columns_}, context_.rules};
   }
@@ -90,7 +96,7 @@ class SelectResolver {
     const Position at = query_.from.position;
     if (outer_ != nullptr && (!is_pull() || !outer_->correlated.empty()) &&
         (query_.offset || (query_.limit && query_.order_by.empty())))
-      return invalid("In this subquery, LIMIT needs ORDER BY, and OFFSET is not supported. Use ROW_NUMBER().", at);
+      return unsupported("In this subquery, LIMIT needs ORDER BY, and OFFSET is not supported. Use ROW_NUMBER().", at);
     if (is_persistent() && outer_ == nullptr && context_.needs_stream && !query_.order_by.empty())
       return invalid("A stream cannot have ORDER BY, because it never ends.", query_.order_by[0].expr->position);
     if (query_.emit == Emit::final && !query_.window && (context_.rules.has_ksql_groups || is_pull()))
@@ -99,11 +105,12 @@ class SelectResolver {
     return query_.window ? check_window(*query_.window) : SqlResult<void>();
   }
 
-  // The columns of the result, and those that only ORDER BY needs.
+  // The columns of the result, and those that only ORDER BY or DISTINCT ON needs.
   Exprs selected() const {
     Exprs all;
     for (const ResultColumn& column : columns_) all.push_back(column.expr);
     for (const SortItem& item : order_) all.push_back(item.expr);
+    all.insert(all.end(), distinct_keys_.begin(), distinct_keys_.end());
     return all;
   }
 
@@ -111,6 +118,7 @@ class SelectResolver {
     std::vector<ExprPtr*> slots;
     for (ResultColumn& column : columns_) slots.push_back(&column.expr);
     for (SortItem& item : order_) slots.push_back(&item.expr);
+    for (ExprPtr& key : distinct_keys_) slots.push_back(&key);
     return slots;
   }
 
@@ -139,6 +147,11 @@ class SelectResolver {
                                                     std::ranges::any_of(query_.group_by, is_named));
       if (!is_constant) key = named;
     }
+    for (const ExprPtr& key : query_.group_by)
+      if (key->kind == ExprKind::call && (key->text == "ROLLUP" || key->text == "CUBE") &&
+          !context_.catalog.functions.contains(key->text))
+        return unsupported(key->text + " is not supported. Combine one GROUP BY for each set with UNION ALL.",
+                           key->position);
     return resolve_keys(names_, "GROUP BY", query_.group_by);
   }
 
@@ -262,7 +275,7 @@ class SelectResolver {
 
   // The rank that the enclosing query limits, if there is one and nothing else here needs the other rows.
   const ResultColumn* limited_rank() const {
-    if (outer_ == nullptr || query_.limit || query_.offset) return nullptr;
+    if (outer_ == nullptr || query_.limit || query_.offset || !distinct_keys_.empty()) return nullptr;
     const auto found = std::ranges::find_if(columns_, [&](const ResultColumn& column) {
       const Expr& expr = *column.expr;
       const bool is_rank = expr.kind == ExprKind::row_number ||
@@ -317,6 +330,15 @@ class SelectResolver {
     return {};
   }
 
+  // Keeps the first row of each key, in the order of the rest of ORDER BY.
+  SqlResult<void> distinct_on() {
+    RowNumber first{correlated_, order_};
+    for (const ExprPtr& key : distinct_keys_)
+      if (!contains_expr(correlated_, *key)) first.partition_by.push_back(key);
+    std::erase_if(first.order_by, [&](const SortItem& item) { return contains_expr(distinct_keys_, *item.expr); });
+    return keep_ranks(make_row_number(first, query_.distinct_on[0]->position), 1);
+  }
+
   // Rows that change have no order, so ORDER BY matters only with LIMIT.
   SqlResult<void> keep_first_rows() {
     if (!query_.limit) return check_sortable({.order_by = order_}, *result_, context_);
@@ -324,31 +346,54 @@ class SelectResolver {
     if (*query_.limit < 1 || (*query_.limit > max_row_number && !is_pull()))
       return invalid(fmt::format("The LIMIT of a continuously updated result must be from 1 to {}.", max_row_number),
                      at);
-    const ExprPtr call = make_row_number({correlated_, order_}, at);
-    if (!result_->row.find(*call)) {
-      HW_ASSIGN(result_, rank_relation(result_, call, *query_.limit, context_));
+    return keep_ranks(make_row_number({correlated_, order_}, at), *query_.limit);
+  }
+
+  SqlResult<void> keep_ranks(const ExprPtr& row_number, std::int64_t limit) {
+    if (!result_->row.find(*row_number)) {
+      HW_ASSIGN(result_, rank_relation(result_, row_number, limit, context_));
       return {};
     }
-    const ExprPtr limit = make_expr({.kind = ExprKind::integer_literal, .text = std::to_string(*query_.limit)});
-    const ExprPtr is_kept = make_expr({.kind = ExprKind::comparison, .text = "<=", .args = {call, limit}});
+    const ExprPtr last = make_literal(ExprKind::integer_literal, std::to_string(limit));
+    const ExprPtr is_kept = make_expr({.kind = ExprKind::comparison, .text = "<=", .args = {row_number, last}});
     HW_ASSIGN(result_, filter_relation(result_, {is_kept}, "LIMIT", context_));
     return {};
   }
 
+  SqlResult<ExprPtr> resolve_sort_key(const ExprPtr& written, std::string_view clause) const {
+    if (ExprPtr named = selected_as(*written)) return named;
+    if (is_literal(*written))
+      return invalid(
+          fmt::format("A constant in {} must be the position of a column, from 1 to {}.", clause, columns_.size()),
+          written->position);
+    HW_ASSIGN(ExprPtr resolved, names_.resolve(written, clause));
+    if (const Exprs calls = calls_in({resolved}, FunctionKind::table); !calls.empty())
+      return unsupported(fmt::format("{} cannot use the function {}.", clause, calls[0]->text), calls[0]->position);
+    return resolved;
+  }
+
   SqlResult<void> resolve_order() {
     for (SortItem item : query_.order_by) {
-      if (const ExprPtr named = selected_as(*item.expr)) {
-        item.expr = named;
-      } else if (is_literal(*item.expr)) {
-        return invalid(
-            fmt::format("A constant in ORDER BY must be the position of a column, from 1 to {}.", columns_.size()),
-            item.expr->position);
-      } else {
-        HW_ASSIGN(item.expr, names_.resolve(item.expr, "ORDER BY"));
-        if (const Exprs calls = calls_in({item.expr}, FunctionKind::table); !calls.empty())
-          return invalid(fmt::format("ORDER BY cannot use the function {}.", calls[0]->text), calls[0]->position);
-      }
+      HW_ASSIGN(item.expr, resolve_sort_key(item.expr, "ORDER BY"));
       order_.push_back(item);
+    }
+    return {};
+  }
+
+  SqlResult<void> resolve_distinct_keys() {
+    if (query_.distinct_on.empty()) return {};
+    const Position at = query_.distinct_on[0]->position;
+    if (!context_.rules.has_further_clauses) return needs_new_view("DISTINCT ON", at);
+    HW_TRY(check_key_terms(query_.distinct_on, "DISTINCT ON"));
+    for (const ExprPtr& written : query_.distinct_on) {
+      HW_ASSIGN(const ExprPtr key, resolve_sort_key(written, "DISTINCT ON"));
+      if (!contains_expr(distinct_keys_, *key)) distinct_keys_.push_back(key);
+    }
+    Exprs unsorted = distinct_keys_;
+    for (const SortItem& item : order_) {
+      if (!unsorted.empty() && !contains_expr(distinct_keys_, *item.expr))
+        return invalid("ORDER BY must begin with the expressions of DISTINCT ON.", at);
+      std::erase_if(unsorted, [&](const ExprPtr& key) { return same_expr(*key, *item.expr); });
     }
     return {};
   }
@@ -367,6 +412,7 @@ class SelectResolver {
   NameScope names_{{}, context_.enclosing};
   std::vector<ResultColumn> columns_;
   std::vector<SortItem> order_;
+  Exprs distinct_keys_;
   Exprs aggregates_;
   Exprs correlated_;
   RelationPtr result_;
@@ -401,6 +447,7 @@ SqlResult<BoundQuery> resolve_select(const Query& query, const RelationContext& 
   OuterReferenceCache references;
   RelationContext outermost = context;
   outermost.outer_references = &references;
+  outermost.outermost = &query;
   // Without EMIT, this is a pull query on a stream, whose rows are sent only once.
   outermost.needs_stream = writes_stream(context) || (context.use == QueryUse::push && query.emit == Emit::none);
   return SelectResolver(query, outermost, nullptr).resolve();

@@ -63,7 +63,9 @@ constexpr Rule<Rules> query_rules[] = {{&Rules::is_view, &Dialect::view, PlanVer
 
                                        {&Rules::has_postgres_clauses, &Dialect::postgres, PlanVersion::typed},
                                        {&Rules::finds_mixed_case, &Dialect::postgres, PlanVersion::typed},
-                                       {&Rules::keys_like_values, &Dialect::view, PlanVersion::typed}};
+                                       {&Rules::keys_like_values, &Dialect::view, PlanVersion::typed},
+
+                                       {&Rules::has_further_clauses, &Dialect::any, PlanVersion::captured}};
 
 constexpr Rule<ExpressionRules> expression_rules[] = {
     {&ExpressionRules::null_is_unknown, &Dialect::standard, PlanVersion::standard},

@@ -233,6 +233,7 @@ void respell(Query& query, const NameScope& names, const RelationContext& contex
   replace(query.having);
   std::ranges::for_each(query.partition_by, replace);
   std::ranges::for_each(query.group_by, replace_unless_alias);
+  std::ranges::for_each(query.distinct_on, replace_unless_alias);
   for (SortItem& item : query.order_by) replace_unless_alias(item.expr);
 }
 

@@ -48,7 +48,9 @@ struct Membership {
 // The columns that it adds have the qualifier `alias`.
 SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& value, const BoundQuery& subquery,
                                       const std::string& alias, MembershipUse use, const RelationContext& context);
-// Appends the columns of UNNEST, whose array is resolved.
+// What a SELECT without FROM reads. It has no columns.
+SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& context);
+// Appends the columns of UNNEST, whose arrays are resolved.
 SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation& unnest,
                                        const RelationContext& context);
 SqlResult<RelationPtr> identity_relation(const RelationPtr& input, const Exprs& columns, const ExprPtr& key,

@@ -43,15 +43,42 @@ bool selects_plain_aggregate(const Query& query) {
 
 // A LIMIT that is kept up to date needs an order. Where none is written, any will do.
 void settle_limit(Query& query, ExprKind kind) {
-  if (query.offset || query.limit.value_or(0) == 0) return;
+  if (query.offset.value_or(0) > 0 || query.limit.value_or(0) == 0) return;
   if (kind == ExprKind::exists_query) {
     query.limit.reset();
   } else if (query.order_by.empty()) {
-    query.order_by = {{make_literal(ExprKind::integer_literal, "1")}};
+    query.order_by = {
+        {query.distinct_on.empty() ? make_literal(ExprKind::integer_literal, "1") : query.distinct_on[0]}};
   }
 }
 
+SqlResult<ExprPtr> resolve_outer(const ExprPtr& expr, const NameScope& names, const RelationNode& rows,
+                                 const RelationContext& context) {
+  HW_ASSIGN(ExprPtr resolved, names.resolve(respell(expr, names, context), "The subquery's"));
+  const Expr* column = rows.row.missing_column(*resolved);
+  if (column == nullptr) return resolved;
+  return invalid(
+      fmt::format("The subquery reads column {}, which must be in GROUP BY.", quote_identifier(column->text)),
+      expr->position);
+}
+
 }  // namespace
+
+OuterNames apply_arguments(RelationNode::Apply& apply, const NameScope& names, const RelationNode& rows,
+                           const RelationContext& context) {
+  return [&](const Expr& column) -> ExprPtr {
+    const ExprPtr argument = resolve_outer(make_expr(column), names, rows, context).value_or(nullptr);
+    const BoundExpr bound = argument ? context.bind(argument, rows).value_or(BoundExpr()) : BoundExpr();
+    if (!bound) return nullptr;
+    for (std::size_t i = 0; i < apply.arguments.size(); ++i)
+      if (same_expr(*apply.arguments[i], *argument)) return apply.values[i];
+    apply.arguments.push_back(argument);
+    return apply.values.emplace_back(make_expr({.kind = ExprKind::outer_value,
+                                                .text = std::to_string(apply.arguments.size()),
+                                                .position = column.position,
+                                                .outer = std::make_shared<OuterValue>(bound.type())}));
+  };
+}
 
 bool contains_subquery(const ExprPtr& expr) { return innermost_subquery({expr}) != nullptr; }
 
@@ -76,10 +103,14 @@ SqlResult<void> SubqueryPlanner::filter(const Exprs& terms, std::string_view cla
 SqlResult<ExprPtr> SubqueryPlanner::value(const ExprPtr& expr) {
   if (!contains_subquery(expr)) return expr;
   ExprPtr& known = values_[to_sql(*expr)];
-  if (!known) {
-    HW_ASSIGN(known, replace_subqueries(expr, {}));
-  }
-  return known;
+  if (known) return known;
+  const RelationPtr rows = rows_;
+  const RelationPtr domain_source = domain_source_;
+  SqlResult<ExprPtr> replaced = replace_subqueries(expr, {});
+  if (replaced) return known = *replaced;
+  rows_ = rows;
+  domain_source_ = domain_source;
+  return replaced;
 }
 
 // `clause` is empty unless the expression is a condition.
@@ -101,31 +132,26 @@ SqlResult<ExprPtr> SubqueryPlanner::replace_subqueries(ExprPtr expr, std::string
 SqlResult<Membership> SubqueryPlanner::join(const Expr& written, MembershipUse use, std::string_view clause) {
   if (written.kind == ExprKind::scalar_query && !written.text.empty()) {
     if (is_postgres_pull(context_)) return apply(written);
-    return invalid("ARRAY(SELECT ...) needs a pull query over PostgreSQL's protocol. Use ARRAY_AGG.", written.position);
+    return unsupported("ARRAY(SELECT ...) needs a pull query over PostgreSQL's protocol. Use ARRAY_AGG.",
+                       written.position);
   }
   const RelationPtr rows = rows_;
   const RelationPtr domain_source = domain_source_;
   SqlResult<Membership> joined = decorrelate(written, use, clause);
-  if (joined || !is_postgres_pull(context_)) return joined;
+  if (joined || (!is_postgres_pull(context_) && !is_unknown_name(joined.error()))) return joined;
   rows_ = rows;
   domain_source_ = domain_source;
-  return apply(written);
+  if (is_postgres_pull(context_)) return apply(written);
+  if (!apply(written)) return joined;
+  return unsupported(
+      "Only a pull query over PostgreSQL's protocol can read the outer row in a subquery's FROM or in a branch of its "
+      "union. Move the condition to the WHERE around them.",
+      joined.error().position);
 }
 
 SqlResult<Membership> SubqueryPlanner::apply(const Expr& written) {
   RelationNode::Apply operation;
-  const OuterNames enclosing = [&](const Expr& column) -> ExprPtr {
-    const ExprPtr argument = resolve_outer(make_expr(column)).value_or(nullptr);
-    const BoundExpr bound = argument ? context_.bind(argument, *rows_).value_or(BoundExpr()) : BoundExpr();
-    if (!bound) return nullptr;
-    for (std::size_t i = 0; i < operation.arguments.size(); ++i)
-      if (same_expr(*operation.arguments[i], *argument)) return operation.values[i];
-    operation.arguments.push_back(argument);
-    return operation.values.emplace_back(make_expr({.kind = ExprKind::outer_value,
-                                                    .text = std::to_string(operation.arguments.size()),
-                                                    .position = column.position,
-                                                    .outer = std::make_shared<OuterValue>(bound.type())}));
-  };
+  const OuterNames enclosing = apply_arguments(operation, names_, *rows_, context_);
   RelationContext inner = context_;
   inner.enclosing = &enclosing;
   HW_ASSIGN(const BoundQuery bound, resolve_subquery(*written.query, inner, {}));
@@ -186,15 +212,6 @@ SqlResult<Membership> SubqueryPlanner::decorrelate(const Expr& written, Membersh
   return join_subquery(rows_, written, subquery, fmt::format("$SUB{}", ++count_), use, context_);
 }
 
-SqlResult<ExprPtr> SubqueryPlanner::resolve_outer(const ExprPtr& expr) const {
-  HW_ASSIGN(ExprPtr resolved, names_.resolve(respell(expr, names_, context_), "The subquery's"));
-  const Expr* column = rows_->row.missing_column(*resolved);
-  if (column == nullptr) return resolved;
-  return invalid(
-      fmt::format("The subquery reads column {}, which must be in GROUP BY.", quote_identifier(column->text)),
-      expr->position);
-}
-
 SqlResult<RelationPtr> SubqueryPlanner::domain_of(const Exprs& columns, const RelationContext& context) {
   if (context_.needs_stream && !rows_->changes) {
     return invalid(
@@ -219,7 +236,7 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
   const Query& query = references.query;
   const auto is_outer = [&](const ExprPtr& column) { return contains_expr(outer_columns, *column); };
   if (!outer_columns.empty() && !query.union_all.empty())
-    return invalid(
+    return unsupported(
         "A subquery with UNION ALL cannot read the outer row. Move the UNION ALL into the subquery's FROM clause.",
         outer_columns[0]->position);
   for (const ExprPtr& call : calls_in(own_expressions(query), FunctionKind::aggregate)) {
@@ -236,7 +253,7 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
                       (!split.outer.empty() && aggregates_all_rows(query) && !result.is_plain_aggregate);
   if (result.has_domain) split = {.query = query, .outer = outer_columns};
   for (const ExprPtr& expr : split.outer) {
-    HW_ASSIGN(result.outer.emplace_back(), resolve_outer(expr));
+    HW_ASSIGN(result.outer.emplace_back(), resolve_outer(expr, names_, *rows_, context_));
   }
   Enclosing enclosing{.correlated = split.inner, .is_expression = true};
   if (result.has_domain) {

@@ -68,6 +68,15 @@ SqlResult<Membership> join_subquery(const RelationPtr& rows, const Expr& written
 // subqueries.cc
 bool contains_subquery(const ExprPtr& expr);
 
+// Whether a name was not found, which may be that of an enclosing query.
+inline bool is_unknown_name(const Error& error) {
+  return error.cause == ErrorCause::unknown_source || error.cause == ErrorCause::unknown_column;
+}
+// For a subquery that runs for each of the rows. Each column of theirs that it reads becomes an argument of `apply`.
+// The result refers to all arguments.
+OuterNames apply_arguments(RelationNode::Apply& apply, const NameScope& names, const RelationNode& rows,
+                           const RelationContext& context);
+
 // Joins the subqueries of one SELECT to its rows, which it replaces.
 class SubqueryPlanner {
  public:
@@ -78,7 +87,8 @@ class SubqueryPlanner {
 
   // The terms and expressions are resolved.
   SqlResult<void> filter(const Exprs& terms, std::string_view clause);
-  // Returns the expression over the new rows. After the rows have been grouped, filter() must come first.
+  // Returns the expression over the new rows. After the rows have been grouped, filter() must come first. A
+  // failure leaves the rows as they were.
   SqlResult<ExprPtr> value(const ExprPtr& expr);
 
  private:
@@ -87,7 +97,6 @@ class SubqueryPlanner {
   SqlResult<Membership> join(const Expr& written, MembershipUse use, std::string_view clause);
   SqlResult<Membership> decorrelate(const Expr& written, MembershipUse use, std::string_view clause);
   SqlResult<Membership> apply(const Expr& written);
-  SqlResult<ExprPtr> resolve_outer(const ExprPtr& expr) const;
   SqlResult<RelationPtr> domain_of(const Exprs& columns, const RelationContext& context);
   SqlResult<KeyedSubquery> resolve(ExprKind kind, const OuterReferences& references, const Exprs& outer_columns,
                                    RelationContext context);

@@ -498,6 +498,36 @@ RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::sha
   };
 }
 
+RowSource lateral_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
+                       LateralSide inner) {
+  return [input = std::move(input), arguments = std::move(arguments), values = std::move(values),
+          inner = std::move(inner)](PullState& state, const RowVisitor& visit) {
+    HeldBytes held(state);
+    std::vector<Row> rows;
+    input(state, [&](RowView row) { return held.add(row_bytes(rows.emplace_back(row.begin(), row.end()))); });
+    Row current;
+    bool continues = true;
+    for (Row& stored : rows) {
+      Row row = std::move(stored);
+      state.evaluate(arguments, row, current);
+      if (!continues || !state.step()) return;
+      for (std::size_t i = 0; i < values.size(); ++i) values[i]->value = current[i];
+      row.resize(row.size() + inner.width);
+      const std::span<Value> appended = std::span(row).last(inner.width);
+      bool is_matched = false;
+      inner.rows(state, [&](RowView found) {
+        std::ranges::copy(found, appended.begin());
+        if (inner.condition && !state.test(inner.condition, row)) return state.is_ok();
+        is_matched = true;
+        return continues = state.step() && visit(row);
+      });
+      if (is_matched || !inner.keeps_unmatched) continue;
+      std::ranges::fill(appended, Value());
+      continues = state.is_ok() && visit(row);
+    }
+  };
+}
+
 RowSource recurse_rows(RowSource first, RowSource next, std::shared_ptr<std::vector<Row>> last,
                        RecursionOptions options) {
   return [first = std::move(first), next = std::move(next), last = std::move(last), is_distinct = options.is_distinct](

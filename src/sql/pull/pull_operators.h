@@ -107,6 +107,15 @@ RowSource over_rows(RowSource input, BoundExprs partition, std::vector<SortKey> 
 // Sets the values from each row, runs `inner`, and appends its first column as an array.
 RowSource apply_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
                      RowSource inner);
+struct LateralSide {
+  RowSource rows;
+  std::size_t width = 0;
+  BoundExpr condition;           // over both sides; may be empty
+  bool keeps_unmatched = false;  // rows of the input
+};
+// The same, but it appends each row of `inner` that meets the condition.
+RowSource lateral_rows(RowSource input, BoundExprs arguments, std::vector<std::shared_ptr<OuterValue>> values,
+                       LateralSide inner);
 struct RecursionOptions {
   bool is_distinct = false;
 };

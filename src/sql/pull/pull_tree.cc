@@ -20,6 +20,12 @@ Exprs sorted_by(const std::vector<SortItem>& order) {
   return values;
 }
 
+std::vector<std::shared_ptr<OuterValue>> outer_values(const RelationNode::Apply& apply) {
+  std::vector<std::shared_ptr<OuterValue>> values;
+  for (const ExprPtr& value : apply.values) values.push_back(value->outer);
+  return values;
+}
+
 class PullTreeBuilder {
  public:
   PullTreeBuilder(const RelationContext& context, ScanPolicy policy, Position position)
@@ -86,7 +92,7 @@ class PullTreeBuilder {
   }
 
   std::unexpected<Error> refuse(std::string_view what) const {
-    return invalid(fmt::format("A pull query cannot have {}. Add EMIT CHANGES for a push query.", what), position_);
+    return unsupported(fmt::format("A pull query cannot have {}. Add EMIT CHANGES for a push query.", what), position_);
   }
 
   template <class Operation>
@@ -274,31 +280,46 @@ class PullTreeBuilder {
     return united;
   }
 
-  SqlResult<RowSource> all_columns(const RelationNode& node) {
-    const Exprs columns = node.row.expressions();
+  SqlResult<RowSource> rows_of(const RelationNode& node, const Exprs& columns) {
     HW_ASSIGN(Flow flow, build(node, columns));
     HW_TRY(project(flow, columns, columns));
     return std::move(flow.rows);
   }
 
-  SqlResult<RowSource> repeated(const RelationNode& node) {
+  SqlResult<RowSource> repeated(const RelationNode& node, const Exprs& columns) {
     const std::size_t first_shared = shared_.size();
     ++repetitions_;
-    HW_ASSIGN(RowSource rows, all_columns(node));
+    HW_ASSIGN(RowSource rows, rows_of(node, columns));
     --repetitions_;
     return unshare_rows(std::move(rows), first_shared, shared_.size());
   }
 
+  SqlResult<Flow> join_lateral(const RelationNode::Apply& apply, const RelationNode& node, const Exprs& used) {
+    const Exprs wanted = apply.condition ? followed_by(used, {apply.condition}) : used;
+    HW_ASSIGN(Flow flow, build(*node.inputs[0], followed_by(wanted, apply.arguments)));
+    HW_ASSIGN(BoundExprs arguments, bind_all(apply.arguments, flow.row));
+    const Layout& right = node.inputs[1]->row;
+    Exprs columns;
+    for (const std::size_t index : right.used_by(wanted))
+      flow.row.add(columns.emplace_back(right.expr(index)), right.type(index));
+    LateralSide inner{.width = columns.size(), .keeps_unmatched = apply.join == JoinKind::left};
+    HW_ASSIGN(inner.rows, repeated(*node.inputs[1], columns));
+    if (apply.condition) {
+      HW_ASSIGN(inner.condition, bind_predicate(*apply.condition, context_.scope(flow.row), "JOIN ON"));
+    }
+    return Flow{lateral_rows(std::move(flow.rows), std::move(arguments), outer_values(apply), std::move(inner)),
+                flow.row};
+  }
+
   SqlResult<Flow> build(const RelationNode::Apply& apply, const RelationNode& node, const Exprs& used) {
+    if (apply.join) return join_lateral(apply, node, used);
     const RelationNode& input = *node.inputs[0];
     const ExprPtr& result = node.row.expr(input.row.size());
     if (!contains_expr(used, *result)) return build(input, used);
     HW_ASSIGN(Flow flow, build(input, followed_by(used, apply.arguments)));
     HW_ASSIGN(BoundExprs arguments, bind_all(apply.arguments, flow.row));
-    HW_ASSIGN(RowSource inner, repeated(*node.inputs[1]));
-    std::vector<std::shared_ptr<OuterValue>> values;
-    for (const ExprPtr& value : apply.values) values.push_back(value->outer);
-    flow.rows = apply_rows(std::move(flow.rows), std::move(arguments), std::move(values),
+    HW_ASSIGN(RowSource inner, repeated(*node.inputs[1], node.inputs[1]->row.expressions()));
+    flow.rows = apply_rows(std::move(flow.rows), std::move(arguments), outer_values(apply),
                            page_rows(std::move(inner), apply.limit, 0));
     flow.row.add(result, node.row.type(input.row.size()));
     return flow;
@@ -313,8 +334,8 @@ class PullTreeBuilder {
   }
 
   SqlResult<Flow> build(const RelationNode::Recursion& recursion, const RelationNode& node, const Exprs& /*used*/) {
-    HW_ASSIGN(RowSource first, all_columns(*node.inputs[0]));
-    HW_ASSIGN(RowSource next, repeated(*node.inputs[1]));
+    HW_ASSIGN(RowSource first, rows_of(*node.inputs[0], node.inputs[0]->row.expressions()));
+    HW_ASSIGN(RowSource next, repeated(*node.inputs[1], node.inputs[1]->row.expressions()));
     return Flow{
         recurse_rows(std::move(first), std::move(next), recursion.last.rows, {.is_distinct = recursion.is_distinct}),
         node.row};

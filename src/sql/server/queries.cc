@@ -108,7 +108,8 @@ class QueryRequest {
         return pull_combined(query);
     }
     SqlResult<Query> plain = open_->is_pull ? merge_subqueries(query, catalog()) : query;
-    if (!plain && reads_only_tables_and_views(query)) return pull_combined(query);
+    // As in ksqlDB, an HTTP client cannot combine the rows of a stream.
+    if (!plain && (!query.session_zone.empty() || reads_only_tables_and_views(query))) return pull_combined(query);
     HW_ASSIGN(query_, std::move(plain));
     const std::vector<Relation> named = named_sources(query_);
     if (named.empty()) return invalid("Only a pull query can omit FROM.", statement_.position);

@@ -26,14 +26,15 @@ enum class ErrorKind : std::uint8_t {
   too_many,         // the user's requests together exceed one
 };
 
-// Refines ErrorKind::invalid, for clients that expect a code.
+// Refines ErrorKind::invalid and ErrorKind::syntax, for clients that expect a code.
 enum class ErrorCause : std::uint8_t {
   other,
   unknown_source,
   unknown_column,
   unknown_function,
   duplicate_source,
-  bad_value
+  bad_value,
+  unsupported,  // valid in PostgreSQL; the text names the construct
 };
 
 struct Error {
@@ -59,6 +60,10 @@ inline std::unexpected<Error> invalid(std::string text, Position position = {}) 
 
 inline std::unexpected<Error> invalid(ErrorCause cause, std::string text, Position position = {}) {
   return std::unexpected(Error{.text = std::move(text), .position = position, .cause = cause});
+}
+
+inline std::unexpected<Error> unsupported(std::string text, Position position = {}) {
+  return invalid(ErrorCause::unsupported, std::move(text), position);
 }
 
 inline std::unexpected<Error> not_implemented(std::string text, Position position = {}) {

@@ -20,7 +20,7 @@ struct TypeName {
   std::string name;
   std::vector<TypeName> arguments;       // ARRAY: the element; MAP: key and value; STRUCT: the fields
   std::vector<std::string> field_names;  // STRUCT
-  std::vector<std::int64_t> parameters;  // DECIMAL(precision, scale)
+  std::vector<std::int64_t> parameters;  // DECIMAL(precision, scale) or VARCHAR(length)
   Position position;
 };
 

@@ -100,15 +100,16 @@ std::string names_sql(const std::vector<std::string>& names) {
 }
 
 std::string relation_sql(const Relation& relation) {
+  if (relation.unnest) {
+    std::vector<std::string> names = relation.column_names;
+    if (!relation.ordinality.empty()) names.push_back(relation.ordinality);
+    return "UNNEST(" + list_sql(relation.unnested_arrays()) +
+           (relation.ordinality.empty() ? ")" : ") WITH ORDINALITY") +
+           (relation.alias.empty() ? "" : " AS " + quote_identifier(relation.alias) + names_sql(names));
+  }
   const std::string alias = relation.alias == relation.name && relation.column_names.empty()
                                 ? ""
                                 : " AS " + quote_identifier(relation.alias) + names_sql(relation.column_names);
-  if (relation.unnest) {
-    std::vector<std::string> names{relation.column};
-    if (!relation.ordinality.empty()) names.push_back(relation.ordinality);
-    return "UNNEST(" + to_sql(*relation.unnest) + (names.size() > 1 ? ") WITH ORDINALITY" : ")") +
-           (alias.empty() ? "" : alias + names_sql(names));
-  }
   std::string out = relation.name.empty() ? "(" + to_sql(*relation.query) + ")" : quote_identifier(relation.name);
   if (const auto& window = relation.window) {
     const bool hops = window->slide != window->size;
@@ -293,6 +294,7 @@ std::string to_sql(const Query& query) {
            to_sql(*named.query) + ")";
   if (!out.empty()) out += "\n";
   out += query.is_distinct ? "SELECT DISTINCT " : "SELECT ";
+  if (!query.distinct_on.empty()) out += "ON (" + list_sql(query.distinct_on) + ") ";
   for (const SelectItem& item : query.select) out += (&item == query.select.data() ? "" : ", ") + item_sql(item);
   if (query.has_from()) out += "\nFROM " + relation_sql(query.from);
   for (const Join& join : query.joins) out += join_sql(join);

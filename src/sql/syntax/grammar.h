@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -37,11 +38,20 @@ std::int64_t read_duration(TokenCursor& in);
 // Reads ASC, DESC and NULLS after the expression.
 SortItem read_sort_item(TokenCursor& in, ExprPtr expr);
 bool at_query(const TokenCursor& in);
-Query read_query(TokenCursor& in, StatementKind statement);
+// `is_view`: it defines a materialized view.
+Query read_query(TokenCursor& in, StatementKind statement, bool is_view);
+
+// row_count.cc
+// The constant after LIMIT, OFFSET or FETCH FIRST. Nothing stands for NULL.
+std::optional<std::int64_t> read_row_count(TokenCursor& in, EnclosingQuery& query);
 
 // parse_standard.cc
 // Also accepts the spellings of other dialects. DECIMAL without a precision becomes NUMERIC.
 TypeName read_cast_type(TokenCursor& in);
+// Of a column, a parameter or a defined type.
+TypeName read_declared_type(TokenCursor& in);
+// The parentheses after VARCHAR.
+std::int64_t read_text_length(TokenCursor& in);
 bool at_interval(const TokenCursor& in);
 ExprPtr read_interval(TokenCursor& in);
 // An INTERVAL without months, in milliseconds.

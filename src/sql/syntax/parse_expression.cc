@@ -76,24 +76,39 @@ class ExpressionParser {
   }
 
   ExprPtr predicate() {
-    ExprPtr left = concatenation();
+    ExprPtr left = compared(matched());
+    for (Position at = in_.position(); in_.accept("IS"); at = in_.position()) {
+      const bool negated = in_.accept("NOT");
+      const ExprPtr test = null_test(left, at);
+      if (!test) in_.unexpected();
+      if (!test) return left;
+      left = compared(negated ? node(ExprKind::logical_not, at, {}, {test}) : test);
+    }
+    return left;
+  }
+
+  ExprPtr compared(const ExprPtr& left) {
     const Position at = in_.position();
     for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
       if (in_.accept(op)) return comparison(left, op == "!=" ? "<>" : op, at);
     }
+    return left;
+  }
+
+  ExprPtr matched() {
+    ExprPtr left = concatenation();
+    const Position at = in_.position();
     if (in_.peek().kind == TokenKind::symbol && in_.peek().text.contains('~')) return regex_match(left, at);
-    const bool is = in_.accept("IS");
     const bool negated = in_.accept("NOT");
-    ExprPtr test = is ? null_test(left, at) : range_test(left, at);
-    if (test) return negated ? node(ExprKind::logical_not, at, {}, {test}) : test;
-    if (is || negated) in_.unexpected();
+    if (ExprPtr test = range_test(left, at)) return negated ? node(ExprKind::logical_not, at, {}, {test}) : test;
+    if (negated) in_.unexpected();
     return left;
   }
 
   // After the opening parenthesis.
   ExprPtr subquery(Expr expr) {
     if (!query_.read_subquery || !lambda_variables_.empty()) {
-      in_.fail("A subquery can appear only in a query, outside lambdas.", expr.position);
+      in_.unsupported("A subquery can appear only in a query, outside lambdas.", expr.position);
       return make_expr({});
     }
     expr.query = query_.read_subquery();
@@ -112,7 +127,8 @@ class ExpressionParser {
           is_all ? ExprKind::logical_or : ExprKind::logical_and, at, {},
           {node(ExprKind::boolean_literal, at, is_all ? "true" : "false"), node(ExprKind::is_null, at, {}, {left})});
     }
-    if (!is_quantified || !at_select(2)) return node(ExprKind::comparison, at, op, {left, concatenation()});
+    if (!is_quantified || !at_select(2))
+      return node(ExprKind::comparison, at, op, {left, in_.peek().is("NOT") ? negation() : matched()});
     in_.take();
     in_.take();
     if (is_all) op = opposite_comparison(op);
@@ -138,7 +154,7 @@ class ExpressionParser {
   ExprPtr null_test(const ExprPtr& left, Position at) {
     if (in_.peek().is("TRUE") || in_.peek().is("FALSE"))
       return node(ExprKind::logical_not, at, {}, {node(ExprKind::is_distinct, at, {}, {left, primary()})});
-    if (in_.accept("NULL")) return node(ExprKind::is_null, at, {}, {left});
+    if (in_.accept("NULL") || in_.accept("UNKNOWN")) return node(ExprKind::is_null, at, {}, {left});
     if (in_.accept("DISTINCT", "FROM")) return node(ExprKind::is_distinct, at, {}, {left, concatenation()});
     return nullptr;
   }
@@ -245,7 +261,17 @@ class ExpressionParser {
   }
 
   ExprPtr sum() { return arithmetic(&ExpressionParser::product, "+-"); }
-  ExprPtr product() { return arithmetic(&ExpressionParser::unary, "*/%"); }
+  ExprPtr product() { return arithmetic(&ExpressionParser::power, "*/%"); }
+
+  // As in PostgreSQL, a sign binds more tightly, and 2 ^ 3 ^ 2 is 64.
+  ExprPtr power() {
+    ExprPtr left = unary();
+    while (in_.peek().is("^")) {
+      const Position at = in_.take().position;
+      left = operator_call("^", "POWER", {left, unary()}, at);
+    }
+    return left;
+  }
 
   ExprPtr unary() {
     if (!in_.peek().is("-") && !in_.peek().is("+")) return postfix();
@@ -254,11 +280,30 @@ class ExpressionParser {
     return node(ExprKind::sign, op.position, op.text, {nested(&ExpressionParser::unary)});
   }
 
+  static bool has_text_length(const TypeName& type) {
+    return type.parameters.size() == 1 || std::ranges::any_of(type.arguments, has_text_length);
+  }
+
+  // A cast to VARCHAR(n) keeps the first n characters.
+  ExprPtr with_cast_type(Expr cast) {
+    const TypeName type = read_cast_type(in_);
+    if (std::ranges::any_of(type.arguments, has_text_length))
+      in_.unsupported("A cast to VARCHAR(n) inside another type is not supported. Leave out the length.",
+                      type.position);
+    const bool is_cut = type.parameters.size() == 1;
+    cast.type = std::make_shared<TypeName>(is_cut ? TypeName{.name = "TEXT", .position = type.position} : type);
+    ExprPtr whole = finish(std::move(cast));
+    if (!is_cut) return whole;
+    const auto number = [](std::int64_t value) {
+      return make_literal(ExprKind::integer_literal, std::to_string(value));
+    };
+    return operator_call("CAST", "SUBSTRING", {whole, number(1), number(type.parameters[0])}, whole->position);
+  }
+
   ExprPtr casts(ExprPtr operand) {
     while (in_.peek().is("::")) {
       Expr expr{.kind = ExprKind::cast, .text = "::", .args = {operand}, .position = in_.take().position};
-      expr.type = std::make_shared<TypeName>(read_cast_type(in_));
-      operand = finish(std::move(expr));
+      operand = with_cast_type(std::move(expr));
     }
     return operand;
   }
@@ -309,10 +354,10 @@ class ExpressionParser {
     text += token.text;
     if (token.kind == TokenKind::decimal) return node(ExprKind::decimal_literal, at, text);
     if (token.kind == TokenKind::integer) {
-      if (!whole_number<std::int64_t>(text)) in_.fail("The number does not fit in a BIGINT.", at);
+      if (!whole_number<std::int64_t>(text)) in_.unsupported("The number does not fit in a BIGINT.", at);
       return node(ExprKind::integer_literal, at, text);
     }
-    if (std::isinf(std::strtod(text.c_str(), nullptr))) in_.fail("The number does not fit in a DOUBLE.", at);
+    if (std::isinf(std::strtod(text.c_str(), nullptr))) in_.unsupported("The number does not fit in a DOUBLE.", at);
     return node(ExprKind::double_literal, at, text);
   }
 
@@ -346,6 +391,8 @@ class ExpressionParser {
     if (!in_.accept("(")) return named(at);
     if (at_select()) return subquery({.kind = ExprKind::scalar_query, .position = at});
     ExprPtr inner = expression();
+    if (in_.peek().is(","))
+      in_.unsupported("A row constructor, such as (a, b), is not supported. Compare the columns one by one.", at);
     in_.expect(")");
     return inner;
   }
@@ -407,9 +454,9 @@ class ExpressionParser {
   ExprPtr cast(Position at) {
     Expr expr{.kind = ExprKind::cast, .args = {expression()}, .position = at};
     in_.expect("AS");
-    expr.type = std::make_shared<TypeName>(read_cast_type(in_));
+    ExprPtr result = with_cast_type(std::move(expr));
     in_.expect(")");
-    return finish(std::move(expr));
+    return result;
   }
 
   ExprPtr constructor(ExprKind kind, Position at, std::string_view close) {
@@ -471,7 +518,7 @@ class ExpressionParser {
     if (in_.peek().is("ORDER") && !args.empty()) {
       const ExprPtr order = args.emplace_back(aggregate_order());
       if (name != "STRING_AGG" && name != "ARRAY_AGG" && !(name.starts_with("JSON") && name.ends_with("_AGG")))
-        in_.fail("Only STRING_AGG, ARRAY_AGG and the JSON aggregates take ORDER BY.", order->position);
+        in_.unsupported("Only STRING_AGG, ARRAY_AGG and the JSON aggregates take ORDER BY.", order->position);
       if (is_distinct && (order->args.size() > 1 || !same_expr(*order->args[0], *args[0])))
         in_.fail("With DISTINCT, ORDER BY can have only the aggregated value.", order->position);
     }
@@ -481,7 +528,7 @@ class ExpressionParser {
     const ExprPtr order = aggregate_order();
     in_.expect(")");
     if (order->args.size() > 1 || (name != "MODE" && !name.starts_with("PERCENTILE_")))
-      in_.fail("WITHIN GROUP takes one value, after PERCENTILE_CONT, PERCENTILE_DISC or MODE.", order->position);
+      in_.unsupported("WITHIN GROUP takes one value, after PERCENTILE_CONT, PERCENTILE_DISC or MODE.", order->position);
     // Only the direction is needed, and a copy of the value would double the tree at each level.
     Expr direction = *order;
     direction.args = {make_literal(ExprKind::boolean_literal, "true")};
@@ -538,7 +585,7 @@ class ExpressionParser {
     const ExprPtr result = make_aggregate(parts);
     if (!in_.peek().is("OVER") || !is_before_operand()) return result == parts.call ? result : finish(*result);
     if (result != parts.call)
-      in_.fail("DISTINCT and FILTER are not supported with OVER. Use CASE in the argument, or a subquery.", at);
+      in_.unsupported("DISTINCT and FILTER are not supported with OVER. Use CASE in the argument, or a subquery.", at);
     return over(parts.call);
   }
 
@@ -611,14 +658,15 @@ TypeName read_type(TokenCursor& in, std::uint32_t nesting) {
       type.arguments.push_back(read_type(in, nesting + 1));
     }
     in.expect(">");
-  } else if (type.name == "DECIMAL") {
+  } else if (type.name == "DECIMAL" || (type.name == "NUMERIC" && in.peek().is("("))) {
+    type.name = "DECIMAL";
     in.expect("(");
-    type.parameters.push_back(in.integer());
-    in.expect(",");
-    type.parameters.push_back(in.integer());
+    type.parameters = {in.integer(), in.accept(",") ? in.integer() : 0};
     in.expect(")");
-  } else if (type.name == "VARCHAR" && in.accept("(", "STRING")) {  // as DESCRIBE prints it
+  } else if (type.name == "VARCHAR" && in.peek(1).is("STRING") && in.accept("(", "STRING")) {  // as DESCRIBE prints it
     in.expect(")");
+  } else if (type.name == "VARCHAR" && in.peek().is("(")) {
+    type.parameters = {read_text_length(in)};
   }
   return type;
 }

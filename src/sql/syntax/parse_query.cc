@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -14,6 +15,18 @@ constexpr std::int64_t max_duration_ms = std::int64_t{1} << 56;
 // Each use copies the window's expressions.
 constexpr std::size_t max_window_uses = 100;
 constexpr std::size_t max_tested_nesting = 4;
+constexpr std::size_t max_unnested_arrays = 100;
+
+bool at_offset(const TokenCursor& in) {
+  const Token& next = in.peek(1);
+  // After an alias, a parenthesis begins the names of its columns.
+  const bool has_count = next.is("(") && in.peek(2).kind != TokenKind::quoted_identifier &&
+                         (in.peek(2).kind != TokenKind::word || is_reserved(upper_case(in.peek(2).text)));
+  return in.peek().is("OFFSET") && (has_count || (next.kind >= TokenKind::string && next.kind <= TokenKind::floating) ||
+                                    next.is("CAST") || next.is("NULL") ||
+                                    (next.kind == TokenKind::word && in.peek(2).is("(") &&
+                                     !is_reserved(upper_case(next.text)) && !next.is("USING")));
+}
 
 // The first words of these clauses are not reserved, so they are aliases unless the next token says otherwise.
 bool at_unreserved_clause(const TokenCursor& in) {
@@ -21,7 +34,7 @@ bool at_unreserved_clause(const TokenCursor& in) {
   const Token& next = in.peek(1);
   if (first.is("UNION")) return next.is("ALL") || next.is("SELECT") || next.is("DISTINCT") || next.is("(");
   return (first.is("ORDER") && next.is("BY")) || (first.is("USING") && next.is("(")) ||
-         (first.is("FOR") && next.is("SYSTEM_TIME")) || (first.is("OFFSET") && next.kind == TokenKind::integer) ||
+         (first.is("FOR") && next.is("SYSTEM_TIME")) || at_offset(in) ||
          (first.is("FETCH") && (next.is("FIRST") || next.is("NEXT"))) || first.is("EMIT") || first.is("PARTITION");
 }
 
@@ -133,22 +146,27 @@ Emit read_emit(TokenCursor& in) {
   return Emit::final;
 }
 
-void read_limit_and_offset(TokenCursor& in, Query& query) {
-  const auto skip_rows = [&] { return in.accept("ROWS") || in.accept("ROW"); };
-  if (in.accept("LIMIT")) query.limit = in.integer();
-  if (in.accept("OFFSET")) {
-    query.offset = in.integer();
-    skip_rows();
-  }
-  if (query.limit) return;
-  if (in.accept("LIMIT")) {
-    query.limit = in.integer();
-  } else if (in.accept("FETCH")) {
+void read_limit_and_offset(TokenCursor& in, EnclosingQuery& enclosing, Query& query) {
+  const auto at_rows = [&] { return in.peek().is("ROWS") || in.peek().is("ROW"); };
+  const auto read_limit = [&] {
+    if (!in.accept("LIMIT")) return false;
+    if (!in.accept("ALL")) query.limit = read_row_count(in, enclosing);
+    return true;
+  };
+  const auto read_fetch = [&] {
+    if (!in.accept("FETCH")) return false;
     if (!in.accept("FIRST")) in.expect("NEXT");
-    query.limit = in.peek().kind == TokenKind::integer ? in.integer() : 1;
-    if (!skip_rows()) in.unexpected();
+    query.limit = at_rows() ? 1 : read_row_count(in, enclosing);
+    if (!in.accept("ROWS") && !in.accept("ROW")) in.unexpected();
     in.expect("ONLY");
+    return true;
+  };
+  const bool has_limit = read_limit() || read_fetch();
+  if (in.accept("OFFSET")) {
+    query.offset = read_row_count(in, enclosing);
+    if (at_rows()) in.take();
   }
+  if (!has_limit && !read_limit()) read_fetch();
 }
 
 bool has_result_clauses(const Query& query) {
@@ -167,10 +185,16 @@ class QueryParser {
     enclosing_.read_subquery = [this] { return tested_subquery(); };
   }
 
-  Query statement(StatementKind kind) {
+  Query statement(StatementKind kind, bool is_view) {
+    const Position at = in_.position();
     Query result = query(true);
-    if (pull_only_ && (kind != StatementKind::select || result.emit != Emit::none))
-      in_.fail("Only a pull query can have " + std::string(pull_only_->first) + ".", pull_only_->second);
+    if (in_.error() || (kind == StatementKind::select && result.emit == Emit::none)) return result;
+    if (recursion_) in_.unsupported("Only a pull query can have WITH RECURSIVE.", *recursion_);
+    if (constant_rows_ && !is_view)
+      in_.unsupported("Only a pull query or a materialized view can have " + std::string(constant_rows_->first) + ".",
+                      constant_rows_->second);
+    if (is_view && named_sources(result).empty())
+      in_.unsupported("A view that reads no stream, table or other view is not supported.", at);
     return result;
   }
 
@@ -231,7 +255,7 @@ class QueryParser {
   // A union of one SELECT for each row.
   Query values() {
     const Position at = in_.take().position;
-    pull_only_ = {"VALUES", at};
+    constant_rows_ = {"VALUES", at};
     const auto row = [&] {
       Query query{.from = {.position = in_.position()}};
       in_.expect("(");
@@ -255,16 +279,23 @@ class QueryParser {
     Query query{.from = {.position = in_.position()}};
     in_.expect("SELECT");
     query.is_distinct = in_.peek().is("DISTINCT") && in_.accept("DISTINCT");
+    if (query.is_distinct && in_.peek().is("ON")) {
+      in_.take();
+      in_.expect("(");
+      query.distinct_on = read_expressions();
+      in_.expect(")");
+    }
     do {
       query.select.push_back(read_select_item(in_, enclosing_));
     } while (in_.accept(","));
     if (ends_without_from()) {
-      pull_only_ = {"a SELECT without FROM", query.from.position};
+      constant_rows_ = {"a SELECT without FROM", query.from.position};
     } else {
       read_from(query);
     }
     read_clauses(query, windows);
     for (SelectItem& item : query.select) item.expr = with_windows(item.expr, windows);
+    for (ExprPtr& key : query.distinct_on) key = with_windows(key, windows);
     if (const auto rest = find_all(own_expressions(query), names_window); !rest.empty())
       in_.fail("OVER can be used only in SELECT and ORDER BY.", rest[0]->position);
     return query;
@@ -274,7 +305,14 @@ class QueryParser {
     std::size_t first = 0;
     while (first < max_nesting && in_.peek(first).is("(")) ++first;
     const Token& token = in_.peek(first);
-    return first > 0 && !token.is("(") && !token.is("SELECT") && !token.is("WITH") && !token.is("VALUES");
+    return first > 0 && !token.is("(") && !token.is("SELECT") && !token.is("WITH") && !token.is("VALUES") &&
+           !(token.is("TABLE") && in_.peek(first + 2).is(")"));
+  }
+
+  bool has_join_ahead() const {
+    for (std::size_t ahead = 1; in_.peek(ahead).kind != TokenKind::end && !in_.peek(ahead).is(")"); ++ahead)
+      if (in_.peek(ahead).is("JOIN")) return true;
+    return false;
   }
 
   // Parentheses around the first joins change nothing.
@@ -284,20 +322,24 @@ class QueryParser {
     for (; at_parenthesized_join(); ++open) in_.take();
     query.from = relation();
     if (query.from.as_of || query.from.is_lateral)
-      in_.fail("FOR SYSTEM_TIME and LATERAL can appear only on the right side of a join.", query.from.position);
-    if (query.from.unnest) pull_only_ = {"UNNEST or another function at the start of FROM", query.from.position};
+      in_.unsupported("FOR SYSTEM_TIME and LATERAL can appear only on the right side of a join.", query.from.position);
+    if (query.from.unnest) constant_rows_ = {"UNNEST or another function at the start of FROM", query.from.position};
     for (;; --open) {
       while (read_join(query)) {
       }
       if (open == 0) return;
       in_.expect(")");
+      const auto is_next = [&](std::string_view word) { return in_.peek().is(word); };
+      const bool continues = std::ranges::any_of(std::array{"CROSS", "NATURAL", "EXCEPT", "INTERSECT", "FOR"}, is_next);
+      if (const Position at = in_.position(); !continues && !read_alias(in_).empty())
+        in_.unsupported("An alias of a join in parentheses is not supported. Write a subquery.", at);
     }
   }
 
   bool ends_without_from() const {
     const Token& next = in_.peek();
     return next.kind == TokenKind::end || next.is(";") || next.is(")") || next.is("WHERE") || next.is("LIMIT") ||
-           at_unreserved_clause(in_);
+           next.is("GROUP") || next.is("HAVING") || at_unreserved_clause(in_);
   }
 
   static bool names_window(const Expr& expr) { return expr.kind == ExprKind::call && !expr.qualifier.empty(); }
@@ -309,7 +351,8 @@ class QueryParser {
       if (found == windows.end()) {
         in_.fail("No WINDOW clause defines " + quote_identifier(call->qualifier) + ".", call->position);
       } else if (++window_uses_ > max_window_uses) {
-        in_.fail("Named windows may be used at most " + std::to_string(max_window_uses) + " times.", call->position);
+        in_.unsupported("Named windows may be used at most " + std::to_string(max_window_uses) + " times.",
+                        call->position);
       }
       return in_.error() ? call : make_over({call, found->second.window, found->second.frame});
     });
@@ -318,7 +361,7 @@ class QueryParser {
   void count_subqueries(std::size_t count, Position at) {
     subqueries_ += count;
     if (subqueries_ > max_subqueries)
-      in_.fail("A query may have at most " + std::to_string(max_subqueries) + " subqueries.", at);
+      in_.unsupported("A query may have at most " + std::to_string(max_subqueries) + " subqueries.", at);
   }
 
   // After the opening parenthesis.
@@ -333,8 +376,9 @@ class QueryParser {
   // Each level adds the depth of its expressions to a walk of the tree.
   std::shared_ptr<const Query> tested_subquery() {
     if (++tested_nesting_ > max_tested_nesting)
-      in_.fail("Subqueries in expressions may be nested at most " + std::to_string(max_tested_nesting) + " deep.",
-               in_.position());
+      in_.unsupported(
+          "Subqueries in expressions may be nested at most " + std::to_string(max_tested_nesting) + " deep.",
+          in_.position());
     auto result = subquery();
     --tested_nesting_;
     return result;
@@ -353,6 +397,7 @@ class QueryParser {
         in_.fail("WITH defines " + quote_identifier(named.name) + " twice.", named.position);
       if (in_.peek().is("(")) named.column_names = read_column_names(in_);
       in_.expect("AS");
+      if (!in_.accept("NOT", "MATERIALIZED")) in_.accept("MATERIALIZED");  // neither changes the rows
       in_.expect("(");
       if (may_recurse) names_.push_back({{.name = named.name, .is_recursive = true}});
       named.query = subquery();
@@ -360,7 +405,7 @@ class QueryParser {
         named.is_recursive = names_.back().is_used;
         names_.pop_back();
       }
-      if (named.is_recursive) pull_only_ = {"WITH RECURSIVE", named.position};
+      if (named.is_recursive) recursion_ = named.position;
       names_.push_back({named, in_.error() ? 0 : 1 + expanded_subqueries(*named.query)});
       with.push_back(std::move(named));
     } while (in_.accept(","));
@@ -386,6 +431,9 @@ class QueryParser {
 
   Relation source_or_subquery() {
     Relation relation{.position = in_.position()};
+    if (at_parenthesized_join() && has_join_ahead())
+      in_.unsupported("Parentheses around a join are supported only at the start of FROM. Write a subquery.",
+                      relation.position);
     if (in_.peek().is("(")) {
       in_.take();
       relation.query = subquery();
@@ -461,11 +509,11 @@ class QueryParser {
     } else if (name == "GENERATE_SUBSCRIPTS" && call->kind == ExprKind::call) {
       call = make_call("SUBSCRIPT_ARRAY", call->args, at);
     } else if (name == "REGEXP_MATCHES") {
-      in_.fail("REGEXP_MATCHES cannot appear in FROM. Write UNNEST(REGEXP_MATCHES(...)).", at);
+      in_.unsupported("REGEXP_MATCHES cannot appear in FROM. Write UNNEST(REGEXP_MATCHES(...)).", at);
     } else {
       call = make_operator(ExprKind::make_array, {call});
     }
-    return {.alias = name, .position = at, .unnest = call};
+    return {.alias = name, .position = at, .unnest = call, .column_names = {""}};
   }
 
   bool at_table_window() const {
@@ -486,10 +534,15 @@ class QueryParser {
       return relation;
     }
     if (accept_function("UNNEST")) {
-      Relation relation{.position = at, .unnest = expression()};
-      if (in_.peek().is(","))
-        in_.fail("UNNEST takes one array. For a second one, use WITH ORDINALITY and a subscript.", at);
+      const std::vector<ExprPtr> arrays = read_expressions();
       in_.expect(")");
+      if (arrays.size() > max_unnested_arrays)
+        in_.unsupported("UNNEST takes at most " + std::to_string(max_unnested_arrays) + " arrays.", at);
+      Relation relation{.position = at, .unnest = arrays[0]};
+      for (std::size_t i = 1; i <= arrays.size(); ++i) relation.column_names.push_back("UNNEST_" + std::to_string(i));
+      if (arrays.size() > 1)
+        relation.unnest =
+            make_expr({.kind = ExprKind::make_struct, .args = arrays, .names = relation.column_names, .position = at});
       return relation;
     }
     if (!at_table_window()) return function_relation();
@@ -505,6 +558,26 @@ class QueryParser {
     relation.as_of = expression();
   }
 
+  bool at_names() const {
+    return in_.peek(1).kind <= TokenKind::quoted_identifier && (in_.peek(2).is(",") || in_.peek(2).is(")")) &&
+           !in_.peek(3).is("(");
+  }
+
+  void name_elements(Relation& relation) {
+    std::vector<std::string>& columns = relation.column_names;
+    if (columns.size() == 1) columns[0] = relation.alias.empty() || has_cross_as_alias_ ? "UNNEST" : relation.alias;
+    if (!in_.peek().is("(")) return;
+    const Position at = in_.position();
+    std::vector<std::string> names = read_column_names(in_);
+    if (names.size() == columns.size() + 1 && !relation.ordinality.empty()) {
+      relation.ordinality = names.back();
+      names.pop_back();
+    }
+    if (names.size() > columns.size())
+      return in_.unsupported("A function in FROM has one column, and UNNEST one for each array. Name no more.", at);
+    std::ranges::copy(names, columns.begin());
+  }
+
   Relation relation() {
     Relation relation = unaliased_relation();
     if (relation.unnest && in_.peek(1).is("ORDINALITY") && in_.accept("WITH", "ORDINALITY"))
@@ -515,12 +588,11 @@ class QueryParser {
     if (relation.alias.empty()) relation.alias = relation.name;
     if (relation.query && !relation.alias.empty() && in_.peek().is("(")) {
       relation.column_names = read_column_names(in_);
-    } else if (relation.unnest && in_.accept("(")) {
-      relation.column = in_.identifier();
-      if (!relation.ordinality.empty() && in_.accept(",")) relation.ordinality = in_.identifier();
-      in_.expect(")");
     } else if (relation.unnest) {
-      relation.column = relation.alias.empty() || has_cross_as_alias_ ? "UNNEST" : relation.alias;
+      name_elements(relation);
+    } else if (in_.peek().is("(") && relation.alias != relation.name && relation.alias != "TABLESAMPLE" && at_names()) {
+      in_.unsupported("A list of column names after the alias of a table is not supported. Rename them in a subquery.",
+                      in_.position());
     }
     read_as_of(relation);
     return relation;
@@ -556,12 +628,17 @@ class QueryParser {
     return true;
   }
 
-  std::vector<ExprPtr> read_key_expressions() {
-    const bool parenthesized = at_parenthesized_list(in_) && in_.accept("(");
+  std::vector<ExprPtr> read_expressions() {
     std::vector<ExprPtr> expressions;
     do {
       expressions.push_back(expression());
     } while (in_.accept(","));
+    return expressions;
+  }
+
+  std::vector<ExprPtr> read_key_expressions() {
+    const bool parenthesized = at_parenthesized_list(in_) && in_.accept("(");
+    std::vector<ExprPtr> expressions = read_expressions();
     if (parenthesized) in_.expect(")");
     return expressions;
   }
@@ -592,7 +669,7 @@ class QueryParser {
     query.order_by = read_order_by();
     query.emit = read_emit(in_);
     if (query.order_by.empty()) query.order_by = read_order_by();  // after EMIT: the analysis explains the refusal
-    read_limit_and_offset(in_, query);
+    read_limit_and_offset(in_, enclosing_, query);
   }
 
   TokenCursor& in_;
@@ -601,8 +678,9 @@ class QueryParser {
   std::size_t subqueries_ = 0;
   std::size_t window_uses_ = 0;
   std::size_t tested_nesting_ = 0;
-  bool has_cross_as_alias_ = false;                                 // the last relation
-  std::optional<std::pair<std::string_view, Position>> pull_only_;  // a part that other queries cannot have
+  bool has_cross_as_alias_ = false;                                     // the last relation
+  std::optional<std::pair<std::string_view, Position>> constant_rows_;  // a part that reads no source
+  std::optional<Position> recursion_;
 };
 
 }  // namespace
@@ -645,6 +723,8 @@ bool at_query(const TokenCursor& in) {
           (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 
-Query read_query(TokenCursor& in, StatementKind statement) { return QueryParser(in).statement(statement); }
+Query read_query(TokenCursor& in, StatementKind statement, bool is_view) {
+  return QueryParser(in).statement(statement, is_view);
+}
 
 }  // namespace highwater::sql

@@ -117,13 +117,16 @@ TypeName read_element_type(TokenCursor& in) {
   }
   type = read_type(in);
   if (type.name == "DOUBLE") in.accept("PRECISION");
-  if (type.name == "CHARACTER" && in.peek().is("VARYING") && in.accept("VARYING")) type.name = "VARCHAR";
+  if ((type.name == "CHARACTER" || type.name == "CHAR") && in.peek().is("VARYING") && in.accept("VARYING")) {
+    type.name = "VARCHAR";
+    if (in.peek().is("(")) type.parameters = {read_text_length(in)};
+  }
   if (type.name == "TIME" && in.peek().is("WITHOUT") && in.peek(1).is("TIME"))
     for (const std::string_view word : {"WITHOUT", "TIME", "ZONE"}) in.expect(word);
   if (!type.name.starts_with("TIMESTAMP")) return type;
   if (in.accept("(")) {
     if (in.integer() < 3)
-      in.fail(
+      in.unsupported(
           "A TIMESTAMP has millisecond precision, so a precision below 3 is not supported. To truncate a value, use "
           "DATE_TRUNC.",
           type.position);
@@ -143,6 +146,24 @@ TypeName read_cast_type(TokenCursor& in) {
   TypeName type = read_element_type(in);
   if (!in.peek().is("[") || !in.peek(1).is("]") || !in.accept("[", "]")) return type;
   return {.name = "[]", .arguments = {type}, .position = type.position};
+}
+
+TypeName read_declared_type(TokenCursor& in) {
+  TypeName type = read_cast_type(in);
+  if (type.name == "[]") type.name = "ARRAY";
+  TypeName& scalar = type.name == "ARRAY" && !type.arguments.empty() ? type.arguments[0] : type;
+  if (scalar.name == "TIMESTAMP WITH TIME ZONE") scalar.name = "TIMESTAMPTZ";
+  return type;
+}
+
+std::int64_t read_text_length(TokenCursor& in) {
+  constexpr std::int64_t max_length = 10 << 20;  // PostgreSQL's
+  in.expect("(");
+  const Position at = in.position();
+  const std::int64_t length = in.integer();
+  if (length < 1 || length > max_length) in.fail("The length of a VARCHAR must be from 1 to 10485760.", at);
+  in.expect(")");
+  return length;
 }
 
 bool at_interval(const TokenCursor& in) {
@@ -173,9 +194,12 @@ ExprPtr read_interval(TokenCursor& in) {
                       .interval_text = text});
   }
   if (!sum || is_mixed) {
-    in.fail("Write an interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour 30 minutes'.", at);
+    in.unsupported(
+        "This form of an interval is not supported. Write an interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour "
+        "30 minutes'.",
+        at);
   } else if (!fits(sum->milliseconds) || !fits(sum->months * 31 * 86'400'000)) {
-    in.fail("An interval may be at most 2^52 milliseconds.", at);
+    in.unsupported("An interval may be at most 2^52 milliseconds.", at);
   } else if (sum->months == 0) {
     Expr interval = *make_interval(std::llround(sum->milliseconds), at);
     if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
@@ -198,9 +222,9 @@ std::int64_t read_fixed_interval(TokenCursor& in) {
   const ExprPtr interval = read_interval(in);
   const std::optional<std::int64_t> length = fixed_interval(*interval);
   if (is_interval_of_months(*interval)) {
-    in.fail("Months have no fixed length. Group by DATE_TRUNC('month', time) instead.", at);
+    in.unsupported("Months have no fixed length. Group by DATE_TRUNC('month', time) instead.", at);
   } else if (!length) {
-    in.fail("Write this interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour 30 minutes'.", at);
+    in.unsupported("Write this interval as in INTERVAL '90' MINUTE or INTERVAL '1 hour 30 minutes'.", at);
   }
   return sign * length.value_or(0);
 }

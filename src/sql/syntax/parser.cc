@@ -10,7 +10,7 @@ namespace {
 ColumnDefinition read_column(TokenCursor& in) {
   ColumnDefinition column{.position = in.position()};
   column.name = in.identifier();
-  column.type = read_type(in);
+  column.type = read_declared_type(in);
   if (in.accept("KEY")) {
     column.role = ColumnRole::key;
   } else if (in.accept("PRIMARY", "KEY")) {
@@ -47,7 +47,8 @@ class StatementParser {
   using Kind = StatementKind;
 
   Kind statement() {
-    if (in_.peek().is("REFRESH")) in_.fail("A view is updated continuously and needs no REFRESH.", in_.position());
+    if (in_.peek().is("REFRESH"))
+      in_.unsupported("A view is updated continuously and needs no REFRESH.", in_.position());
     if (in_.accept("CREATE")) return create();
     if (in_.accept("INSERT", "INTO")) return insert();
     if (in_.accept("DELETE", "FROM")) return delete_rows();
@@ -69,12 +70,14 @@ class StatementParser {
       out_.value = in_.string();
       return Kind::run_script;
     }
-    if (!at_query(in_) && !in_.accept("SELECT")) in_.unexpected("a statement");
+    const bool has_rows =
+        in_.peek().is("VALUES") || (in_.peek().is("(") && (in_.peek(1).is("(") || in_.peek(1).is("VALUES")));
+    if (!has_rows && !at_query(in_) && !in_.accept("SELECT")) in_.unexpected("a statement");
     return query(Kind::select);
   }
 
   Kind query(Kind kind) {
-    out_.query = std::make_shared<Query>(read_query(in_, kind));
+    out_.query = std::make_shared<Query>(read_query(in_, kind, out_.is_view));
     return kind;
   }
 
@@ -143,7 +146,7 @@ class StatementParser {
     if (in_.accept("TYPE")) {
       new_name();
       in_.expect("AS");
-      out_.type = std::make_shared<TypeName>(read_type(in_));
+      out_.type = std::make_shared<TypeName>(read_declared_type(in_));
       return Kind::create_type;
     }
     out_.or_replace = in_.accept("OR", "REPLACE");
@@ -187,11 +190,11 @@ class StatementParser {
     for (bool more = !in_.peek().is(")"); more; more = in_.accept(",")) {
       ColumnDefinition& parameter = out_.columns.emplace_back(ColumnDefinition{.position = in_.position()});
       parameter.name = in_.identifier();
-      parameter.type = read_type(in_);
+      parameter.type = read_declared_type(in_);
     }
     in_.expect(")");
     in_.expect("RETURNS");
-    out_.type = std::make_shared<TypeName>(read_type(in_));
+    out_.type = std::make_shared<TypeName>(read_declared_type(in_));
     in_.expect("RETURN");
     out_.body = read_expression(in_);
     return Kind::create_function;

@@ -80,6 +80,8 @@ TEST_CASE("the spellings of standard SQL parse, and survive formatting") {
   CHECK(reformatted("SELECT DISTINCT 1 FROM s CROSS JOIN UNNEST(a) u (e) JOIN t FOR SYSTEM_TIME AS OF s.t c ON x") ==
         "SELECT DISTINCT 1 FROM S, UNNEST(A) AS U (E) INNER JOIN T FOR SYSTEM_TIME AS OF S.T AS C ON X");
   CHECK(reformatted("SELECT 1") == "SELECT 1");
+  CHECK(reformatted("SELECT DISTINCT ON (a, 2) -a ^ 2 * 3 FROM UNNEST(x, y) u (a) LIMIT '7'::int / 2 OFFSET NULL") ==
+        "SELECT DISTINCT ON (A, 2) (POWER((-A), 2) * 3) FROM UNNEST(X, Y) AS U (A, UNNEST_2) LIMIT 3");
 }
 
 TEST_CASE("the words of standard SQL are still names") {
@@ -99,7 +101,7 @@ TEST_CASE("the sources of a query include those of unions and of IN") {
   CHECK(named_sources(*statement.value().query).size() == 4);
   CHECK(outcome("SELECT 1 FROM a" + repeated(" UNION ALL SELECT 1 FROM a", 40)).contains("at most 32 subqueries"));
   CHECK(outcome(repeated("SELECT 1 FROM a WHERE k IN (", 5000)).contains("nested at most 4"));
-  CHECK(outcome(repeated("(", 5000) + "SELECT 1").contains("Syntax error"));
+  CHECK(outcome(repeated("(", 5000) + "SELECT 1").contains("at most 32 subqueries"));
 }
 
 TEST_CASE("every kind of statement parses") {

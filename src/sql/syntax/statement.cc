@@ -84,6 +84,7 @@ std::string implicit_name(const ExprPtr& expr) {
   if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
   if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
   if (is_over(*expr)) return implicit_name(split_over(*expr).call);
+  if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "CAST") > 0) return implicit_name(expr->args[0]);
   if (expr->kind == ExprKind::exists_query) return "EXISTS";
   if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "EXTRACT";
   if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "CASE";
@@ -109,6 +110,7 @@ std::vector<ExprPtr> own_expressions(const Query& query) {
     add(join.right);
     all.push_back(join.condition);
   }
+  all.insert(all.end(), query.distinct_on.begin(), query.distinct_on.end());
   all.insert(all.end(), query.group_by.begin(), query.group_by.end());
   all.insert(all.end(), query.partition_by.begin(), query.partition_by.end());
   for (const SortItem& item : query.order_by) all.push_back(item.expr);

@@ -44,16 +44,16 @@ struct Relation {
   Position position;
   std::shared_ptr<const Query> query;  // null for a source
   std::optional<TableWindow> window;
-  ExprPtr as_of;       // FOR SYSTEM_TIME AS OF
-  ExprPtr unnest;      // the array
-  std::string column;  // of its elements
+  ExprPtr as_of;   // FOR SYSTEM_TIME AS OF
+  ExprPtr unnest;  // the array; several are the fields of a STRUCT, see unnested_arrays()
   bool is_lateral = false;
-  std::vector<std::string> column_names;  // for the first columns of a subquery
+  std::vector<std::string> column_names;  // for the first columns of a subquery, or for each array of UNNEST
   std::string ordinality = {};            // the column that numbers the elements of UNNEST; may be empty
   // The query of WITH reads its own name. There, `query` is null.
   bool is_recursive = false;
 
   bool is_source() const { return !name.empty() && !query && !is_recursive; }
+  std::vector<ExprPtr> unnested_arrays() const { return column_names.size() > 1 ? unnest->args : std::vector{unnest}; }
 };
 
 struct JoinWindow {
@@ -131,6 +131,7 @@ struct Query {
   std::optional<std::int64_t> limit;
   std::optional<std::int64_t> offset;
   bool is_distinct = false;
+  std::vector<ExprPtr> distinct_on;  // only with `is_distinct`
   // The SELECTs after this one. Only in a subquery without ORDER BY, EMIT, LIMIT and OFFSET: the parser puts
   // `SELECT * FROM (...)` around any other union.
   std::vector<std::shared_ptr<const Query>> union_all;
@@ -138,7 +139,7 @@ struct Query {
   bool is_union = false;      // the SELECT DISTINCT * that the parser puts around a UNION without ALL
   std::string session_zone;   // of an outermost SELECT from a client of PostgreSQL; otherwise empty
 
-  // Only a pull query may lack FROM.
+  // Only a pull query or a view may lack FROM.
   bool has_from() const { return !from.name.empty() || from.query || from.unnest; }
 };
 

@@ -6,6 +6,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "sql/syntax/parser.h"
+#include "sql/syntax/unsupported.h"
 
 namespace highwater::sql {
 namespace {
@@ -26,9 +27,6 @@ std::string keyword_hint(const Token& token, std::span<const std::string_view> c
 
 // By the word at which the parser stops, or which it has taken for a name just before.
 constexpr std::pair<std::string_view, std::string_view> unsupported_words[] = {
-    {"EXCEPT", " EXCEPT is not supported. Write WHERE x NOT IN (SELECT ...)."},
-    {"GROUPING", " GROUPING SETS are not supported. Combine one GROUP BY for each set with UNION ALL."},
-    {"INTERSECT", " INTERSECT is not supported. Write WHERE x IN (SELECT ...)."},
     {"MATCH_RECOGNIZE",
      " MATCH_RECOGNIZE is not supported. Compare a row with its neighbours by LAG and LEAD with OVER, or join the "
      "stream with itself."},
@@ -36,18 +34,12 @@ constexpr std::pair<std::string_view, std::string_view> unsupported_words[] = {
      " QUALIFY is not supported. Name the function's result in a subquery, and filter it with WHERE in the outer "
      "query."},
     {"USING", " Write JOIN b USING (x), or ON a.x = b.x."},
-    {"VIEW", " Write CREATE MATERIALIZED VIEW name AS SELECT ..., or name the query in a WITH clause."},
     {"WATERMARK", " To declare the event time, write WITH (TIMESTAMP='column')."}};
 
 // For syntax that other SQL dialects have, and for quotes from a word processor.
-std::string_view dialect_hint(const Token& first, const Token* previous, const Token& token, const Token& next) {
+std::string_view dialect_hint(const Token* previous, const Token& token) {
   for (const auto& [word, hint] : unsupported_words)
     if (token.is(word) || (previous != nullptr && previous->is(word))) return hint;
-  if (token.is("ON") && previous != nullptr && previous->is("DISTINCT"))
-    return " DISTINCT ON is not supported. Keep the rows whose ROW_NUMBER() is 1.";
-  if (previous == nullptr && token.is("UPDATE"))
-    return " Records cannot be changed. To replace a row of a table, INSERT one with the same key.";
-  if (first.is("INSERT") && token.is(",") && next.is("(")) return " Write one INSERT per row.";
   for (const std::string_view quote : {"\u2018", "\u2019", "\u201c", "\u201d"})
     if (token.text.starts_with(quote)) return " Replace typographic quotes with straight ones (').";
   return {};
@@ -127,8 +119,7 @@ std::string TokenCursor::hint() const {
       std::ranges::any_of(tokens_, [](const Token& it) { return it.is({"\0", 1}); }))
     return " The text looks like UTF-16 or a byte order mark that was read in another encoding. Save it as plain "
            "UTF-8.";
-  const std::string_view dialect =
-      dialect_hint(tokens_.front(), next_ == 0 ? nullptr : &tokens_[next_ - 1], peek(), peek(1));
+  const std::string_view dialect = dialect_hint(next_ == 0 ? nullptr : &tokens_[next_ - 1], peek());
   if (!dialect.empty()) return std::string(dialect);
   std::string text = keyword_hint(peek(), tried_);
   if (!text.empty() || next_ == 0 || is_reserved(upper_case(tokens_[next_ - 1].text))) return text;
@@ -145,6 +136,8 @@ void TokenCursor::unexpected(std::string_view wanted) {
     fail(token.text[0] == '/' ? "This comment is never closed." : "This quote is never closed.", token.position);
     return;
   }
+  if (std::optional<Error> named = find_unsupported(tokens_, next_))
+    return unsupported(std::move(named->text), named->position);
   std::string text = "Syntax error: expected " + std::string(wanted);
   for (std::size_t i = 0; wanted.empty() && i < tried_.size(); ++i) {
     if (i > 0) text += i + 1 == tried_.size() ? " or " : ", ";
@@ -153,6 +146,13 @@ void TokenCursor::unexpected(std::string_view wanted) {
   if (token.kind == TokenKind::end) return fail(text + ", but the statement ends." + hint(), token.position);
   const std::string quote = ", but found '" + printable(token.text.substr(0, max_shown_bytes)) + "'." + hint();
   error_ = Error{ErrorKind::syntax, text + quote, token.position, quote.size()};
+  next_ = tokens_.size() - 1;
+}
+
+void TokenCursor::unsupported(std::string text, Position where) {
+  if (!error_)
+    error_ =
+        Error{.kind = ErrorKind::syntax, .text = std::move(text), .position = where, .cause = ErrorCause::unsupported};
   next_ = tokens_.size() - 1;
 }
 

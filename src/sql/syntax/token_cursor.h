@@ -35,6 +35,8 @@ class TokenCursor {
   // `wanted` describes what may stand here; if empty, what was tried is listed.
   void unexpected(std::string_view wanted = {});
   void fail(std::string text, Position where, ErrorKind kind = ErrorKind::syntax);
+  // For valid PostgreSQL. The text names the construct.
+  void unsupported(std::string text, Position where);
   const std::optional<Error>& error() const { return error_; }
 
  private:

@@ -3,6 +3,7 @@
 import datetime
 import os
 import subprocess
+import sys
 import threading
 import unittest
 from decimal import Decimal
@@ -83,6 +84,25 @@ def read_frames(url, driver):
     engine.dispose()
 
 
+def read_server_cursors(url, driver):
+    engine = sqlalchemy.create_engine(url.replace("postgresql", f"postgresql+{driver}", 1))
+    with engine.connect().execution_options(stream_results=True, max_row_buffer=2) as connection:
+        for row in connection.execute(sqlalchemy.text("SELECT * FROM typed WHERE id < :id ORDER BY id"), {"id": 9}):
+            yield from (bytes(it) if isinstance(it, memoryview) else it for cell in row for it in (cell if isinstance(cell, list) else [cell]))
+    engine.dispose()
+
+
+def read_binary_cursor(url):
+    with psycopg.connect(url) as connection, connection.cursor("rows", binary=True) as cursor:
+        cursor.execute(ALL).scroll(1)
+        yield [(column.name, column.type_code, column.precision, column.scale) for column in cursor.description]
+        yield from (cell for row in cursor for cell in row)
+
+
+def read_django(url):
+    return lines_of("env", f"PYTHONPATH={downloads.installed('django')}", sys.executable, "read_django.py", url)
+
+
 def lines_of(*command):
     return subprocess.check_output(command, cwd=DRIVERS, encoding="utf-8", env=os.environ | {"CGO_ENABLED": "0"}, timeout=900).splitlines()
 
@@ -99,6 +119,10 @@ READERS = {
     "psycopg 3, values in the text": lambda url: read_cursor(psycopg.ClientCursor(psycopg.connect(url))),
     "pandas on psycopg 2": lambda url: read_frames(url, "psycopg2"),
     "pandas on psycopg 3": lambda url: read_frames(url, "psycopg"),
+    "SQLAlchemy's stream_results on psycopg 2": lambda url: read_server_cursors(url, "psycopg2"),
+    "SQLAlchemy's stream_results on psycopg 3": lambda url: read_server_cursors(url, "psycopg"),
+    "psycopg 3, a binary cursor": read_binary_cursor,
+    "Django": read_django,
     "pgjdbc": read_jdbc,
     "pgx": lambda url: lines_of("go", "run", ".", url)}
 

@@ -1,0 +1,222 @@
+"""The constructs of PostgreSQL's grammar: each gives PostgreSQL's rows, or an error that names it."""
+
+import re
+import subprocess
+import unittest
+
+from tests.harness.databases.postgres import CLIENT, Postgres
+from tests.harness.waiting import PATIENCE
+from tests.sql.support.postgres_port import PostgresTest, Wire, needs_psql
+from tests.sql.support.server import eventually
+
+TABLES = {"users": "id INT PRIMARY KEY, name VARCHAR(20), team CHARACTER VARYING(5), tags INT[]",
+          "posts": "id INT PRIMARY KEY, author INT, score NUMERIC(9, 2), weight DOUBLE PRECISION"}
+ROWS = [*(f"INSERT INTO users VALUES ({it})" for it in ("1, 'ann', 'a', ARRAY[1, 2]", "2, 'bob', 'a', ARRAY[3]", "3, 'cy', NULL, NULL", "4, 'di', 'b', NULL")),
+        *(f"INSERT INTO posts VALUES ({n}, {['NULL', 1, 2, 1][n % 4]}, {n * 7 % 5}.25, {n % 3})" for n in range(1, 12))]
+CHANGES = ["DELETE FROM posts WHERE id IN (2, 7)", "INSERT INTO posts VALUES (20, 4, 9.5, 1)", "INSERT INTO posts VALUES (21, 1, 0.1, 2)",
+           "DELETE FROM users WHERE id = 2"]
+# Pull queries and views read u and p, which show the tables. A view sorts its answer by the columns a and b.
+VIEWS = [
+    "SELECT DISTINCT ON (author) author AS a, id AS b, score FROM p ORDER BY author, score DESC, id",
+    "SELECT DISTINCT ON (2, a) weight AS a, author AS b, id FROM p ORDER BY b DESC, 1, id DESC LIMIT 4 OFFSET 0",
+    "SELECT DISTINCT ON (count(*)) author AS a, count(*) AS b FROM p GROUP BY author ORDER BY count(*), author",
+    "SELECT DISTINCT ON (team) team AS a, 1 AS b FROM u",
+    "SELECT id AS a, (SELECT DISTINCT ON (author) id FROM p WHERE author = u.id ORDER BY author, id DESC) AS b FROM u",
+    "SELECT a, b FROM (SELECT DISTINCT ON (author) author AS a, row_number() OVER (ORDER BY id) AS b FROM p ORDER BY author, id DESC) x WHERE b <= 10",
+    "SELECT id AS a, score AS b FROM (SELECT * FROM p OFFSET 0) x ORDER BY 2, 1 LIMIT '3'::int OFFSET 0",
+    "SELECT id AS a, ntile(4) OVER w AS b, percent_rank() OVER v AS c, cume_dist() OVER v AS d, ntile(30) OVER w AS e FROM p "
+    "WINDOW w AS (ORDER BY score, id), v AS (PARTITION BY author ORDER BY weight)",
+    "SELECT id AS a, -2 ^ id * 2 + 2 ^ 3 ^ 2 + weight ^ 2 AS b FROM p",
+    "SELECT (SELECT count(*) FROM p) AS a, (SELECT max(name) FROM u) AS b",
+    "WITH bounds AS (SELECT 2 AS low) SELECT id AS a, (SELECT id + low) AS b FROM p, bounds WHERE score > low",
+    "SELECT name AS a, id AS b FROM u UNION ALL SELECT 'total', (SELECT count(*)::int FROM u) UNION ALL SELECT 'none', 0",
+    "SELECT n AS a, count(id) AS b FROM generate_series(0, 3) n LEFT JOIN p ON author = n GROUP BY n",
+    "SELECT label AS a, id AS b FROM (VALUES ('a', 'first'), ('b', 'second')) v (team, label) JOIN u USING (team)",
+    "SELECT id AS a, n AS b, x, y FROM u, unnest(tags, ARRAY[name]) WITH ORDINALITY z (x, y, n)",
+    "SELECT u.id AS a, p.id AS b FROM u LEFT JOIN p ON p.author = u.id AND p.id = (SELECT max(id) FROM p q WHERE q.author = u.id)",
+    "SELECT u.id AS a, p.id AS b FROM u FULL JOIN p ON p.author = u.id AND u.id < (SELECT count(*) FROM p q WHERE q.score = p.score)"]
+PULLS = [
+    "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
+    "SELECT u.id, x.id FROM u LEFT JOIN LATERAL (SELECT id FROM p WHERE id > u.id * 3 ORDER BY id LIMIT 2 OFFSET 1) x ON x.id % 2 = 0 ORDER BY 1, 2",
+    "SELECT u.id, x.* FROM u, LATERAL (SELECT p.id, y.n FROM (SELECT * FROM p WHERE author = u.id) p LEFT JOIN LATERAL "
+    "(SELECT count(*) AS n FROM (SELECT * FROM p q WHERE q.score = p.score AND q.id > u.id) q) y ON true) x WHERE x.id > 2 ORDER BY 1, 2",
+    "SELECT t, x.* FROM u, unnest(tags) t CROSS JOIN LATERAL (SELECT t * 2 AS twice, name) x ORDER BY 1 LIMIT 2",
+    "SELECT column_name, d.description FROM information_schema.columns c LEFT JOIN pg_description d ON d.objsubid = c.ordinal_position AND d.objoid = "
+    "(SELECT oid FROM pg_class WHERE relname = c.table_name AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = c.table_schema)) "
+    "WHERE table_name = 'users' ORDER BY 1",
+    "SELECT * FROM unnest(ARRAY[1, 2, 3], ARRAY['a'], ARRAY[1, 2, 3]) z (a, b, c)",
+    *(f"SELECT id FROM p ORDER BY id {page}" for page in (
+        "LIMIT CAST(2 AS bigint) OFFSET (3 - 1) * 2", "LIMIT NULL OFFSET '9'", "OFFSET 1::int8 LIMIT least(5, 2)", "FETCH FIRST (2) ROWS ONLY OFFSET 1")),
+    "SELECT id, author = 1 IS NULL, author IS NULL = false, id IN (1, 2) IS TRUE, (author > 1) IS NOT UNKNOWN, author ISNULL, author NOTNULL FROM p ORDER BY 1",
+    "WITH x AS MATERIALIZED (SELECT ALL name FROM ONLY u) SELECT name::varchar(2), CAST(12345 AS character varying(3)) FROM x ORDER BY 1",
+    "VALUES (1, 'a'), (2, 'b')"]
+# By the words that the error must have.
+REFUSED = {
+    "EXCEPT": ["SELECT 1 EXCEPT SELECT 2", "(SELECT id FROM u) EXCEPT ALL (SELECT id FROM p)"],
+    "INTERSECT": ["SELECT id FROM u WHERE id > 1 INTERSECT SELECT 2"],
+    "GROUPING SETS": ["SELECT team FROM u GROUP BY GROUPING SETS ((team), ())"],
+    "ROLLUP": ["SELECT team FROM u GROUP BY ROLLUP (team)"],
+    "CUBE": ["SELECT team FROM u GROUP BY CUBE (team, name)"],
+    "GROUP BY": ["SELECT 1 FROM u GROUP BY ()", "SELECT team FROM u GROUP BY DISTINCT team"],
+    "NATURAL JOIN": ["SELECT * FROM u NATURAL JOIN p", "SELECT * FROM u a NATURAL LEFT JOIN p b WHERE true"],
+    "TABLESAMPLE": ["SELECT * FROM u TABLESAMPLE SYSTEM (10)", "SELECT * FROM u a TABLESAMPLE BERNOULLI (10)"],
+    "FOR UPDATE": ["SELECT * FROM users FOR UPDATE", "SELECT * FROM users WHERE id = 1 LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED"],
+    "WITH TIES": ["SELECT * FROM u ORDER BY team FETCH FIRST 1 ROW WITH TIES"],
+    "SELECT INTO": ["SELECT id INTO other FROM u"],
+    "without columns": ["SELECT FROM u"],
+    "TABLE name": ["TABLE u", "SELECT * FROM (TABLE u) x"],
+    "ROWS FROM": ["SELECT * FROM ROWS FROM (generate_series(1, 2))"],
+    "USING": ["SELECT id FROM u ORDER BY id USING <", "SELECT * FROM u JOIN p USING (id) AS j", "DELETE FROM users USING p WHERE false"],
+    "Nested joins": ["SELECT 1 FROM u JOIN p JOIN users ON true ON true"],
+    "around a join": ["SELECT 1 FROM u LEFT JOIN (p JOIN users ON true) ON true"],
+    "alias of a join": ["SELECT 1 FROM (u JOIN p ON true) j"],
+    "with types": ["SELECT * FROM json_to_record('{}') AS x (a int)"],
+    "offset of a window frame": ["SELECT sum(id) OVER (ORDER BY weight RANGE 1.5 PRECEDING) FROM p"],
+    "LIMIT": ["SELECT id FROM u LIMIT (SELECT 1)"],
+    "column names": ["SELECT a FROM u x (a)", "CREATE MATERIALIZED VIEW v (a) AS SELECT id FROM u"],
+    "one side": ["SELECT 1 FROM u LEFT JOIN p ON EXISTS (SELECT 1 FROM p q WHERE q.id = u.id + p.id)"],
+    "LATERAL": ["CREATE MATERIALIZED VIEW v AS SELECT u.id, x.score FROM u, LATERAL (SELECT * FROM (SELECT * FROM p WHERE author = u.id) p) x"],
+    "subquery's FROM": ["CREATE MATERIALIZED VIEW v AS SELECT id, (SELECT count(*) FROM (SELECT * FROM p WHERE author = u.id) p) AS n FROM u"],
+    "reads no stream": ["CREATE MATERIALIZED VIEW v AS SELECT 1 AS a"],
+    "GROUPS": ["SELECT sum(id) OVER (ORDER BY id GROUPS 1 PRECEDING) FROM u"],
+    "EXCLUDE": ["SELECT sum(id) OVER (ORDER BY id ROWS 1 PRECEDING EXCLUDE TIES) FROM u"],
+    "named window": ["SELECT sum(id) OVER (w ORDER BY id) FROM u WINDOW w AS (PARTITION BY team)"],
+    "FILTER": ["SELECT count(*) FILTER (WHERE id > 1) OVER () FROM u"],
+    "NTH_VALUE": ["SELECT nth_value(id, 2) OVER () FROM u"],
+    "row constructor": ["SELECT 1 FROM u WHERE (id, name) > (1, 'a')", "SELECT (now(), now()) OVERLAPS (now(), now())"],
+    "SYMMETRIC": ["SELECT 1 BETWEEN SYMMETRIC 2 AND 0"],
+    "COLLATE": ['SELECT name FROM u ORDER BY name COLLATE "ucs_basic"'],
+    "NORMALIZED": ["SELECT name IS NOT NORMALIZED FROM u"],
+    "OVERLAY": ["SELECT overlay('abc' PLACING 'x' FROM 2)"],
+    "VARIADIC": ["SELECT concat(VARIADIC ARRAY['a'])"],
+    "XMLELEMENT": ["SELECT xmlelement(NAME a, 'b')"],
+    "slice": ["SELECT tags[1:2] FROM u", "SELECT tags[:2] FROM u"],
+    "array of arrays": ["SELECT ARRAY[[1], [2]]"],
+    "Bit strings": ["SELECT B'01'"],
+    "U&": ["SELECT U&'\\0041' UESCAPE '\\'"],
+    "type name": ["SELECT point '(1,2)'", "SELECT double precision '1'"],
+    "interval": ["SELECT INTERVAL '1 2:03' DAY TO MINUTE"],
+    "TIME WITH TIME ZONE": ["SELECT '1:00'::time with time zone"],
+    "CHAR(n)": ["SELECT name::char(3) FROM u"],
+    "schema": ["SELECT * FROM other.t"],
+    **{f"operator {it} ": [f"SELECT id {it} 2 FROM u"] for it in ("|", "#", "<<", ">>")},
+    "operator |/ ": ["SELECT |/ 4"],
+    "operator <-> ": ["SELECT point(1, 2) <-> point(2, 3)"],
+    "UPDATE": ["UPDATE users SET name = 'a'", "WITH x AS (UPDATE users SET name = 'a' RETURNING id) SELECT * FROM x"],
+    "ON CONFLICT": ["INSERT INTO users (id) VALUES (1) ON CONFLICT DO NOTHING"],
+    "RETURNING": ["INSERT INTO users (id) VALUES (9) RETURNING id", "DELETE FROM users WHERE id = 1 RETURNING *"],
+    "several rows": ["INSERT INTO users (id) VALUES (8), (9)"],
+    "without WHERE": ["DELETE FROM users"],
+    "NOT NULL": ["CREATE TABLE t (a INT NOT NULL)"],
+    "DEFAULT": ["CREATE TABLE t (a INT DEFAULT 1)"],
+    "PRIMARY KEY": ["CREATE TABLE t (a INT, PRIMARY KEY (a))"],
+    "CASCADE": ["DROP TABLE users CASCADE"],
+    "ALTER TABLE": ["ALTER TABLE users DROP COLUMN name CASCADE"],
+    "CREATE FUNCTION": ["CREATE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT 1'"],
+    "CREATE TYPE": ["CREATE TYPE e AS ENUM ('a')"],
+    "CREATE VIEW": ["CREATE VIEW v AS SELECT 1"],
+    "CREATE UNIQUE INDEX": ["CREATE UNIQUE INDEX ON users (name)"],
+    "CREATE TEMP": ["CREATE TEMP TABLE t (a INT)"],
+    "ANALYZE": ["EXPLAIN (ANALYZE) SELECT 1", "EXPLAIN ANALYZE SELECT 1", "ANALYZE"],
+    "SCROLL": ["DECLARE c SCROLL CURSOR FOR SELECT 1"],
+    **{it.split()[0]: [it] for it in ("TRUNCATE users", "GRANT SELECT ON u TO PUBLIC", "COMMENT ON TABLE users IS 'a'", "LOCK users", "DO 'BEGIN END'",
+                                      "PREPARE q AS SELECT 1", "LISTEN a")}}
+ALL = "SELECT id, score FROM p ORDER BY id"
+# Each is one message of a session.
+CURSOR_SCRIPTS = [
+    ["BEGIN", f"DECLARE c NO SCROLL CURSOR FOR {ALL}", "FETCH 0 FROM c", "FETCH c", "FETCH FORWARD 2 IN c", "MOVE 2 c", "FETCH RELATIVE 2 c",
+     "FETCH ABSOLUTE 9 FROM c", "FETCH ALL c", "FETCH NEXT FROM c", "MOVE ALL IN c", "CLOSE c", "FETCH c", "ROLLBACK"],
+    [f"DECLARE c CURSOR FOR {ALL}", f'DECLARE "C" CURSOR WITH HOLD FOR {ALL}', 'FETCH FIRST FROM "C"', "BEGIN", 'FETCH "C"', "ROLLBACK", 'FETCH "C"',
+     f'DECLARE "C" CURSOR WITH HOLD FOR {ALL}', "DISCARD ALL", 'FETCH "C"'],
+    [f"DECLARE c CURSOR FOR {ALL}; FETCH 2 c", "FETCH c"],
+    *(["BEGIN", f"DECLARE a CURSOR FOR {ALL}; DECLARE next CURSOR WITH HOLD FOR {ALL}", "FETCH a; FETCH 3 next; FETCH a", end, "FETCH a", "FETCH next"]
+      for end in ("COMMIT", "ROLLBACK")),
+    ["BEGIN", f"DECLARE a CURSOR FOR {ALL}", "SAVEPOINT s", f"DECLARE b CURSOR FOR {ALL}", "FETCH a", "ROLLBACK TO s", "FETCH a", "FETCH b", "FETCH a"],
+    ["BEGIN", "DECLARE c CURSOR FOR SELECT absent FROM p", "ROLLBACK", "BEGIN", "DECLARE c CURSOR FOR SELECT 1 / (id - id) FROM p", "FETCH c"],
+    ["BEGIN READ ONLY", "DECLARE c BINARY CURSOR FOR SELECT 1633837924", "FETCH c", "CLOSE ALL", "FETCH c"]]
+
+
+@needs_psql
+class Constructs(PostgresTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.database = cls.enterClassContext(Postgres())
+
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.database.run("DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        for name, columns in TABLES.items():
+            view = f"VIEW {name[0]} AS SELECT * FROM {name}"
+            self.database.run(f"CREATE TABLE {name} ({columns}); CREATE {view}")
+            self.ours(f"CREATE TABLE {name} ({columns}) WITH (kafka_topic='{name}{self.port}', format='JSON', partitions=2); CREATE MATERIALIZED {view}")
+        self.change(ROWS)
+
+    def ours(self, text):
+        return self.database.run(text, port=self.port)
+
+    def change(self, statements):
+        self.database.run(";".join(statements))
+        self.ours(";".join(statements))
+        self.await_equal({f"SELECT id FROM {it} ORDER BY 1": f"SELECT id FROM {it} ORDER BY 1" for it in "up"})
+
+    def await_equal(self, queries):
+        for ours, theirs in queries.items():
+            expected = self.database.run(theirs)
+            eventually(f"{expected!r} of {theirs}", lambda ours=ours, expected=expected: self.ours(ours) == expected)
+
+    def test_pull_queries_have_the_rows_of_postgresql(self):
+        for text in [*(f"SELECT * FROM ({it}) q ORDER BY a, b" for it in VIEWS), *VIEWS[:3], *PULLS]:
+            with self.subTest(text):
+                self.assertEqual(self.ours(text), self.database.run(text))
+        wire = Wire(self, self.port)
+        self.assertEqual(wire.run("SELECT id FROM p ORDER BY 1 LIMIT CAST($1 AS int) OFFSET ($2 - 1) * $1", "2", "3"), ["5", "6"])
+        self.assertEqual(wire.run("SELECT ntile($1) OVER (ORDER BY id) FROM u", "2"), ["1", "1", "2", "2"])
+        self.assertEqual(wire.run("SELECT DISTINCT ON (team) name FROM u ORDER BY name"), ["42000"])
+
+    def test_views_follow_the_rows_of_postgresql(self):
+        queries = {}
+        for number, text in enumerate(VIEWS):
+            self.assertNotIn("WARNING", self.psql(f"CREATE MATERIALIZED VIEW v{number} AS {text}").replace("ERROR", "WARNING"), text)
+            columns = self.database.run(f"\\t off\nSELECT * FROM ({text}) q LIMIT 0").splitlines()[0].replace("|", ", ")
+            queries[f"SELECT {columns} FROM v{number} ORDER BY a, b"] = f"SELECT * FROM ({text}) q ORDER BY a, b"
+        self.await_equal(queries)
+        self.change(CHANGES)
+        self.await_equal(queries)
+
+    def test_a_stream_can_be_counted(self):
+        self.ours("CREATE STREAM seen (n INT) WITH (kafka_topic='seen', value_format='JSON', partitions=2)")
+        self.assertEqual(self.ours("SELECT count(*) FROM seen"), "0")
+        self.ours("".join(f"INSERT INTO seen VALUES ({n});" for n in (1, 1, 4)))
+        self.assertEqual(self.ours("SELECT count(*) FROM seen; SELECT name, count(*) FROM seen JOIN u ON id = n GROUP BY 1 ORDER BY 1"), "3\nann|2\ndi|1")
+
+    def test_what_is_missing_is_named(self):
+        cases = [(words, text) for words, texts in REFUSED.items() for text in texts]
+        self.database.run("CREATE SCHEMA IF NOT EXISTS other; CREATE TABLE IF NOT EXISTS other.t (a INT); ALTER VIEW u RENAME TO shown; CREATE TABLE u AS TABLE users;"
+                          + "".join(f"BEGIN; {text}; ROLLBACK;" for _, text in cases))
+        answers = re.findall("ERROR:  (.*)", self.psql(*(text for _, text in cases)))
+        self.assertEqual(len(answers), len(cases), answers)
+        for (words, text), answer in zip(cases, answers, strict=True):
+            with self.subTest(text):
+                self.assertRegex(answer, f"^0A000: .*{re.escape(words)}")
+        wire = Wire(self, self.port)
+        for text in ("SELECT 1 +", "SELECT * FORM u", "SELECT (1", "SELECT id FROM u WHERE id = = 1", "SELECT u.id a b FROM u", "CREATE TABEL t (a INT)"):
+            self.assertEqual(wire.run(text), ["42601"], text)
+
+    def test_cursors_answer_as_in_postgresql(self):
+        for script in CURSOR_SCRIPTS:
+            with self.subTest(script):
+                ours, theirs = (subprocess.run([*self.database.psql(port=port), "-vON_ERROR_STOP=0", "-vQUIET=off", "-vVERBOSITY=sqlstate", *(f"-c{it}" for it in script)],
+                                               env=CLIENT, capture_output=True, timeout=PATIENCE, check=False) for port in (self.port, None))
+                self.assertEqual((ours.stdout, ours.stderr), (theirs.stdout, theirs.stderr.replace(b"22012", b"22000")))
+
+    def test_a_cursor_streams_more_than_it_holds(self):
+        wire = Wire(self, self.port)
+        rows = "SELECT a * 1000 + b, repeat('x', 100) FROM generate_series(0, $1::int) a, generate_series(1, 1000) b ORDER BY 1"
+        self.assertEqual(wire.run(f"DECLARE c CURSOR WITH HOLD FOR {rows}", "199"), [])
+        self.assertEqual(wire.run("FETCH 2 c") + wire.run("SELECT 7") + wire.run("MOVE 199997 c") + wire.run("FETCH 2 c"), ["1", "2", "7", "200000"])
+
+
+if __name__ == "__main__":
+    unittest.main()
