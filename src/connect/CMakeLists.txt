@@ -75,7 +75,7 @@ highwater_module(connect/connectors/mysql/schema COLD PARSER DEPS common/foundat
 highwater_module(connect/connectors/mysql/types PARSER
   DEPS connect/api connect/connectors/capture connect/connectors/mysql/binlog connect/connectors/mysql/schema serde/datetime)
 highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
-  DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
+  DEPS client/internal common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
   COLD_FILES added_tables chunk_query connector definition.* history.* obstacles options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
@@ -85,7 +85,7 @@ highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_s
 highwater_module(connect/verify/comparison DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/datetime)
 highwater_module(connect/verify/repair COLD DEPS connect/verify/comparison)
 highwater_module(connect/verify COLD
-  DEPS common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
+  DEPS client/internal common/foundation/json common/http common/io/linux connect/api connect/connectors/capture connect/connectors/iceberg/scan
     connect/connectors/iceberg/sink connect/connectors/jdbc/database connect/connectors/jdbc/sink connect/connectors/jdbc/source
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/source connect/connectors/postgres/catalog
     connect/connectors/postgres/client connect/connectors/postgres/source connect/connectors/table_copy connect/connectors/web/elasticsearch

@@ -4,30 +4,10 @@
 
 #include <algorithm>
 
-#include "common/io/linux/clock.h"
+#include "client/internal/read_to_end.h"
 #include "common/protocol/api/error_code.h"
 
 namespace highwater::console {
-namespace {
-
-// Returns false if `should_stop` has interrupted it: an expensive filter can take long for the records of one poll.
-bool deliver_polled(const kafka::Records& records, OffsetRanges& ranges, const TopicReader::OnRecord& on_record,
-                    const std::function<bool()>& should_stop, std::set<std::int32_t>& finished) {
-  Instant asked_at = io::read_monotonic();
-  for (const kafka::Received& record : records) {
-    OffsetRange& range = ranges[record.partition];
-    if (finished.contains(record.partition) || record.offset < range.first) continue;
-    const bool is_inside = record.offset < range.end;
-    range.first = is_inside ? record.offset + 1 : range.end;
-    if (!is_inside || !on_record(record) || range.empty()) finished.insert(record.partition);
-    if (io::read_monotonic() - asked_at < Duration::from_seconds(1)) continue;
-    if (should_stop()) return false;
-    asked_at = io::read_monotonic();
-  }
-  return true;
-}
-
-}  // namespace
 
 std::int64_t offset_count(const OffsetRanges& ranges) {
   std::int64_t count = 0;
@@ -79,31 +59,26 @@ kafka::Partitions TopicReader::unread(const OffsetRanges& ranges) const {
 
 kafka::Result<void> TopicReader::read(OffsetRanges& ranges, const OnRecord& on_record,
                                       const std::function<bool()>& should_stop) {
-  kafka::Partitions open = unread(ranges);
-  if (open.empty()) return {};
-  if (auto done = consumer_.assign(open); !done) return done;
-  if (auto done = consumer_.resume(open); !done) return done;
-  for (const auto& partition : open)
-    if (auto done = consumer_.seek_to(partition, {topic_id_, ranges[partition.index].first}); !done) return done;
-
-  do {
-    const auto records = consumer_.poll(kafka::Milliseconds(100));
-    if (!records) return std::unexpected(records.error());
-    std::set<std::int32_t> finished;
-    if (!deliver_polled(*records, ranges, on_record, should_stop, finished)) return {};
-    // A range may end with transaction markers or compacted offsets, which only move the position.
-    if (records->empty()) {
-      for (const auto& partition : open) {
-        OffsetRange& range = ranges[partition.index];
-        range.first = std::min(std::max(consumer_.position(partition).value_or(0), range.first), range.end);
-        if (range.empty()) finished.insert(partition.index);
-      }
-    }
-    kafka::Partitions paused;
-    for (const std::int32_t index : finished) paused.insert(open.extract({topic_, index}));
-    if (auto done = consumer_.pause(paused); !done) return done;
-  } while (!open.empty() && !should_stop());
-  return {};
+  // A live view waits for records without a limit, and the other callers have their own.
+  kafka::TopicRead reading{.stall_limit = std::nullopt, .poll_time = kafka::Milliseconds(100)};
+  for (const auto& [index, range] : ranges) reading.ranges[{topic_, index}] = {range.first, range.end, topic_id_};
+  // After an offset that the log does not have, the consumer starts again at the earliest one.
+  const auto advance = [&] {
+    for (const auto& [partition, range] : reading.ranges)
+      ranges[partition.index].first = std::max(ranges[partition.index].first, range.next.value_or(0));
+  };
+  reading.should_stop = [&] {
+    advance();
+    return should_stop();
+  };
+  kafka::Result<void> done = kafka::read_to_end(consumer_, reading, [&](const kafka::Received& record) {
+    OffsetRange& range = ranges[record.partition];
+    if (record.offset < range.first) return kafka::AfterRecord::go_on;
+    range.first = record.offset + 1;
+    return on_record(record) ? kafka::AfterRecord::go_on : kafka::AfterRecord::skip_partition;
+  });
+  advance();
+  return done;
 }
 
 kafka::Result<void> TopicReader::limit_to_stable(OffsetRanges& ranges) {

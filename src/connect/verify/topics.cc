@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/internal/read_to_end.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::connect::verify {
@@ -76,37 +77,25 @@ TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit
   for (const char* key : {"group.id", "group.instance.id"}) settings.erase(key);
   auto consumer = kafka::Consumer::open(settings, sink_.environment().runtime);
   if (!consumer) return kafka_error("Creating a consumer", consumer.error());
-  kafka::Partitions partitions;
-  for (const auto& entry : remaining) partitions.insert(entry.first);
-  auto prepared = consumer->assign(partitions);
-  for (const kafka::Partition& partition : partitions)
-    if (prepared) prepared = consumer->seek(partition, value_or_default(starts, partition));
-  if (!prepared) return kafka_error("Reading the topics", prepared.error());
 
   HW_ASSIGN(Pipeline pipeline, Pipeline::create(sink_.config()));
-  for (std::int64_t deadline = monotonic_ms() + request_timeout.count(); !remaining.empty();) {
-    const auto records = consumer->poll(Milliseconds(100));
-    if (!records) return retriable("Reading the topics failed: " + records.error().text);
-    if (sink_.is_cancelled() || (records->empty() && monotonic_ms() > deadline))
-      return retriable("The topics cannot be read");
-    for (const kafka::Received& received : *records) {
-      if (received.offset >=
-          value_or_default(remaining, kafka::Partition{std::string(received.topic), received.partition}))
-        continue;
-      Record record{.origin = std::make_shared<kafka::Received>(received)};
-      if (!pipeline.decode(received, record)) {
-        HW_TRY(visit(nullptr, {}));
-        continue;
-      }
-      const TypedValue value = record.value;
-      const auto verdict = pipeline.transform(record);
-      if (!verdict || *verdict == Verdict::keep) HW_TRY(visit(verdict ? &record : nullptr, value));
-    }
-    if (!records->empty()) deadline = monotonic_ms() + request_timeout.count();
-    std::erase_if(remaining, [&](const auto& entry) {
-      return consumer->lag(entry.first) && consumer->position(entry.first).value_or(0) >= entry.second;
-    });
-  }
+  const auto decode = [&](const kafka::Received& received) -> TaskResult<> {
+    Record record{.origin = std::make_shared<kafka::Received>(received)};
+    if (!pipeline.decode(received, record)) return visit(nullptr, {});
+    const TypedValue value = record.value;
+    const auto verdict = pipeline.transform(record);
+    return !verdict || *verdict == Verdict::keep ? visit(verdict ? &record : nullptr, value) : TaskResult<>();
+  };
+  kafka::TopicRead read{.stall_limit = request_timeout, .should_stop = [this] { return sink_.is_cancelled(); }};
+  for (const auto& [partition, end] : remaining) read.ranges[partition] = {value_or_default(starts, partition), end};
+  TaskResult<> visited;
+  const auto done = kafka::read_to_end(*consumer, read, [&](const kafka::Received& received) {
+    visited = decode(received);
+    return visited ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
+  });
+  HW_TRY(visited);
+  if (!done) return retriable("Reading the topics failed: " + done.error().text);
+  if (!read.is_done()) return retriable("Reading the topics was cancelled");
   return {};
 }
 

@@ -13,8 +13,7 @@ namespace highwater::connect::mirroring {
 namespace {
 
 constexpr Duration reading_time = Duration::from_ms(300);
-constexpr Duration longest_reading_stall = Duration::from_seconds(15);
-constexpr Milliseconds reading_poll_time{20};
+constexpr Milliseconds longest_reading_stall{15'000};
 
 // Workers before Kafka 2.0 could wrap keys and values in an envelope.
 Json stored_json(std::optional<std::string_view> text) {
@@ -77,7 +76,7 @@ kafka::Result<bool> ConnectOffsetReader::read() {
     if (offset_count_ > offsets_max) {
       has_offsets_ = false;
       offset_log_.consumer.reset();
-      offset_log_.ends.reset();
+      offset_log_.reading.reset();
       return std::unexpected(
           kafka::Error{.text = fmt::format("Topic {} has more than {} offsets", offset_log_.topic, offsets_max)});
     }
@@ -98,7 +97,7 @@ kafka::Result<bool> ConnectOffsetReader::find_ends(Log& log) {
   kafka::Offsets ends;
   for (const auto& [partition, end] : admin_->list_offsets(partitions, kafka::latest)) {
     if (!end) return std::unexpected(end.error());
-    if (*end > 0) ends[partition] = *end;
+    ends[partition] = *end;
   }
   const bool is_new = !log.consumer || log.id != facts.id || log.partitions != partitions.size();
   if (is_new) {
@@ -108,41 +107,32 @@ kafka::Result<bool> ConnectOffsetReader::find_ends(Log& log) {
     log.id = facts.id;
     log.partitions = partitions.size();
   }
-  log.ends = std::move(ends);
-  log.advanced_at = io::read_monotonic();
+  log.reading = kafka::TopicRead::up_to(ends);
+  log.reading->stall_limit = longest_reading_stall;
+  log.reading->is_assigned = true;
   return is_new;
 }
 
 kafka::Result<bool> ConnectOffsetReader::read_log(Log& log, const std::function<void()>& clear,
                                                   const std::function<void(const kafka::Received&)>& apply) {
   if (log.topic.empty()) return true;
-  if (!log.ends) {
+  if (!log.reading) {
     HW_ASSIGN(const bool is_new, find_ends(log));
     if (is_new) clear();
   }
-  const auto is_reached = [&](const auto& end) { return log.consumer->position(end.first).value_or(-1) >= end.second; };
-  for (const Instant deadline = io::read_monotonic() + reading_time; io::read_monotonic() < deadline;) {
-    std::erase_if(*log.ends, is_reached);
-    if (log.ends->empty()) {
-      log.ends.reset();
-      return true;
-    }
-    const auto records = log.consumer->poll(reading_poll_time);
-    if (!records) {
-      log.ends.reset();
-      log.consumer.reset();
-      return std::unexpected(records.error());
-    }
-    for (const kafka::Received& record : *records) apply(record);
-    if (records->empty()) continue;
-    // Records behind the ends are no progress: another partition may be stuck.
-    if (log.ends->contains({log.topic, records->begin()->partition})) log.advanced_at = io::read_monotonic();
-  }
-  if (io::read_monotonic() < log.advanced_at + longest_reading_stall) return false;
-  log.ends.reset();
-  return std::unexpected(log.consumer->trouble().value_or(
-      kafka::Error{.kind = kafka::Error::Kind::timed_out,
-                   .text = fmt::format("Topic {} cannot be read to its end; a transaction may be open", log.topic)}));
+  log.reading->should_stop = [deadline = io::read_monotonic() + reading_time] {
+    return io::read_monotonic() >= deadline;
+  };
+  const auto done = kafka::read_to_end(*log.consumer, *log.reading, [&](const kafka::Received& record) {
+    apply(record);
+    return kafka::AfterRecord::go_on;
+  });
+  if (done && !log.reading->is_done()) return false;
+  log.reading.reset();
+  if (done) return true;
+  // After a stall, the next read goes on from the same positions.
+  if (done.error().kind != kafka::Error::Kind::timed_out) log.consumer.reset();
+  return std::unexpected(done.error());
 }
 
 void ConnectOffsetReader::apply_offset(const kafka::Received& record) {

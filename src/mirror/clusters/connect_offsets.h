@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/foundation/base/time.h"
+#include "client/internal/read_to_end.h"
 #include "mirror/clusters/clusters.h"
 
 namespace highwater::connect::mirroring {
@@ -64,8 +64,7 @@ class ConnectOffsetReader {
     std::string topic, id;
     std::size_t partitions = 0;
     std::optional<kafka::Consumer> consumer;
-    std::optional<kafka::Offsets> ends;  // that are not reached yet
-    Instant advanced_at;
+    std::optional<kafka::TopicRead> reading;  // up to ends that are not reached yet
   };
 
   // Returns whether the log is read from its start.

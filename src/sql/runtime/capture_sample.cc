@@ -7,8 +7,8 @@
 #include <functional>
 #include <map>
 
+#include "client/internal/read_to_end.h"
 #include "common/foundation/base/utf8.h"
-#include "common/io/linux/wait.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/types/precise_time.h"
 
@@ -26,29 +26,17 @@ SqlResult<void> visit_last_events(Clients& clients, const Source& source, const 
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"auto.offset.reset", "earliest"},
                                                              {"isolation.level", "read_uncommitted"},
                                                              {"fetch.max.wait.ms", "20"}}));
-  const kafka::Partitions partitions = all_partitions(source.topic, static_cast<std::int32_t>(extent.ends.size()));
-  if (const auto assigned = consumer.assign(partitions); !assigned) return cluster_error(context, assigned.error());
-  kafka::Offsets ends;
-  for (std::size_t index = 0; const kafka::Partition& partition : partitions) {
-    ends[partition] = extent.ends[index];
-    const auto moved =
-        consumer.seek_to(partition, {extent.id, std::max(extent.starts[index++], ends[partition] - last_offsets)});
-    if (!moved) return cluster_error(context, moved.error());
-  }
-  const auto is_unread = [&](const auto& end) { return consumer.position(end.first).value_or(-1) < end.second; };
+  kafka::TopicRead read{.time_limit = limit};
+  for (std::size_t index = 0; index < extent.ends.size(); ++index)
+    read.ranges[{source.topic, static_cast<std::int32_t>(index)}] = {
+        std::max(extent.starts[index], extent.ends[index] - last_offsets), extent.ends[index], extent.id};
   const kafka::BlockingScope blocking;
-  const Instant deadline = io::deadline_after(limit);
-  while (std::ranges::any_of(ends, is_unread)) {
-    if (io::has_passed(deadline)) return unavailable(context + " in time.");
-    const auto records = consumer.poll(kafka::Milliseconds(20));
-    if (!records) return cluster_error(context, records.error());
-    for (const kafka::Received& record : *records) {
-      // A truncate event has no key, and may be of a table that no longer has columns.
-      if ((record.key || !source.has_envelope) && record.value &&
-          record.offset < ends[{source.topic, record.partition}])
-        visit(record);
-    }
-  }
+  const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
+    // A truncate event has no key, and may be of a table that no longer has columns.
+    if ((record.key || !source.has_envelope) && record.value) visit(record);
+    return kafka::AfterRecord::go_on;
+  });
+  if (!done) return cluster_error(context, done.error());
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "client/internal/read_to_end.h"
 #include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "sql/formats/schema_header.h"
@@ -75,29 +76,22 @@ class FormerRowDeleter {
 
   SqlResult<void> read(const kafka::Offsets& ends) {
     HW_ASSIGN(kafka::Consumer consumer, clients_.open_consumer());
-    kafka::Partitions unread;
-    for (const auto& [partition, end] : ends) unread.insert(partition);
-    if (const auto assigned = consumer.assign(unread); !assigned)
-      return cluster_error("Cannot read the topic", assigned.error());
-    const Instant deadline = io::deadline_after(phase_limit);
-    while (!unread.empty()) {
-      if (io::has_passed(deadline))
-        return invalid(fmt::format("Reading the topic took over {} s", phase_limit.count() / 1000));
-      const auto records = consumer.poll(phase_poll);
-      if (!records) return cluster_error("Cannot read the topic", records.error());
-      for (const kafka::Received& record : *records) {
-        if (record.value && record.offset >= writer_.ends[static_cast<std::size_t>(record.partition)]) return not_own();
-        visit(record);
-      }
-      if (bytes_ > max_former_key_bytes)
-        return invalid(
-            fmt::format("The rows that a terminated query left in the topic were not deleted, because collecting their "
-                        "keys for tombstones needs more than {} MiB of memory",
-                        max_former_key_bytes >> 20));
-      std::erase_if(unread, [&](const kafka::Partition& partition) {
-        return consumer.position(partition).value_or(-1) >= ends.at(partition);
-      });
-    }
+    kafka::TopicRead rows = kafka::TopicRead::up_to(ends);
+    rows.time_limit = phase_limit;
+    bool is_own = true;
+    const auto done = kafka::read_to_end(consumer, rows, [&](const kafka::Received& record) {
+      is_own = !record.value || record.offset < writer_.ends[static_cast<std::size_t>(record.partition)];
+      visit(record);
+      return is_own && bytes_ <= max_former_key_bytes ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
+    });
+    if (!is_own) return not_own();
+    if (bytes_ > max_former_key_bytes)
+      return invalid(
+          fmt::format("The rows that a terminated query left in the topic were not deleted, because collecting their "
+                      "keys for tombstones needs more than {} MiB of memory",
+                      max_former_key_bytes >> 20));
+    if (!done && done.error().kind == kafka::Error::Kind::timed_out) return invalid(done.error().text);
+    if (!done) return cluster_error("Cannot read the topic", done.error());
     return {};
   }
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "common/io/linux/wait.h"
+#include "client/internal/read_to_end.h"
 #include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
@@ -25,28 +25,16 @@ struct KeySample {
 bool add_sampled_keys(kafka::Consumer& consumer, const std::string& topic_id, const kafka::Offsets& from,
                       const kafka::Offsets& ends, KeySample& sample) {
   const auto count = static_cast<std::int32_t>(ends.size());
-  kafka::Partitions open;
-  for (const auto& [partition, offset] : from) {
-    if (!consumer.seek_to(partition, {topic_id, offset})) return false;
-    open.insert(partition);
-  }
-  const auto is_done = [&](const kafka::Partition& partition) {
-    const std::int64_t last = std::min(from.at(partition) + sampled_records, ends.at(partition));
-    return consumer.position(partition).value_or(-1) >= last && consumer.pause({partition});
-  };
-  if (!consumer.resume(open)) return false;
-  const Instant deadline = io::deadline_after(sampling_limit);
-  for (std::erase_if(open, is_done); !open.empty(); std::erase_if(open, is_done)) {
-    const auto records = consumer.poll(kafka::Milliseconds(20));
-    if (!records || io::has_passed(deadline)) return false;
-    for (const kafka::Received& record : *records) {
-      if (!record.key) continue;
-      sample.placer.partitioner.note(*record.key, record.partition, count);
-      if (!sample.placer.partitioner.may_be_one()) return false;
-      if (sample.keys.size() < convincing_keys) sample.keys.emplace(*record.key);
-    }
-  }
-  return true;
+  kafka::TopicRead read{.time_limit = sampling_limit};
+  for (const auto& [partition, offset] : from)
+    read.ranges[partition] = {offset, std::min(offset + sampled_records, ends.at(partition)), topic_id};
+  const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
+    if (!record.key) return kafka::AfterRecord::go_on;
+    sample.placer.partitioner.note(*record.key, record.partition, count);
+    if (sample.keys.size() < convincing_keys) sample.keys.emplace(*record.key);
+    return sample.placer.partitioner.may_be_one() ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
+  });
+  return done && sample.placer.partitioner.may_be_one();
 }
 
 KeyPlacement take_sample(Clients& clients, const std::string& topic, KeySample& sample) {
@@ -65,7 +53,6 @@ KeyPlacement take_sample(Clients& clients, const std::string& topic, KeySample& 
     if (end - sampled_records > starts->at(partition)) tails[partition] = end - sampled_records;
   }
   if (records == 0) return KeyPlacement::consistent;
-  if (!consumer->assign(partitions)) return KeyPlacement::unknown;
   const kafka::BlockingScope blocking;
   sample.placer.partitions = static_cast<std::int32_t>(partitions.size());
   if (!add_sampled_keys(*consumer, facts->id, *starts, *ends, sample) ||

@@ -4,9 +4,10 @@
 
 #include <deque>
 #include <future>
+#include <map>
 
 #include "client/internal/partitioner.h"
-#include "common/io/linux/wait.h"
+#include "client/internal/read_to_end.h"
 #include "sql/formats/schema_header.h"
 
 namespace highwater::sql {
@@ -14,7 +15,6 @@ namespace {
 
 constexpr std::size_t max_searched_tables = 100;
 constexpr kafka::Milliseconds search_limit{60'000};
-constexpr kafka::Milliseconds search_poll{100};
 constexpr std::size_t max_tombstones = 10 * max_deleted_keys;
 
 struct KeyPlace {
@@ -46,32 +46,27 @@ class RowSearch {
     HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"isolation.level", "read_uncommitted"}}));
     const auto ends = consumer.offsets_for(partitions, kafka::latest);
     if (!ends) return read_error(ends.error());
-    kafka::Partitions unread;
+    kafka::TopicRead read{.time_limit = search_limit};
     for (const auto& [partition, end] : *ends) {
       if (usual[partition] > end) usual[partition] = 0;  // the log was truncated
-      if (usual[partition] < end) unread.insert(partition);
+      read.ranges[partition] = {usual[partition] > 0 ? std::optional(usual[partition]) : std::nullopt, end};
     }
-    if (const auto assigned = consumer.assign(unread); !assigned) return read_error(assigned.error());
-    for (const kafka::Partition& partition : unread) {
-      const auto moved = consumer.seek(partition, usual[partition] > 0 ? usual[partition] : kafka::earliest);
-      if (!moved) return read_error(moved.error());
+    SqlResult<void> visited;
+    const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
+      visited = visit(record);
+      if (!visited) unusual_offsets_.try_emplace(record.partition, record.offset);
+      return visited ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
+    });
+    for (const auto& [partition, range] : read.ranges) {
+      const auto unusual = unusual_offsets_.find(partition.index);
+      usual[partition] = unusual != unusual_offsets_.end() ? unusual->second : range.next.value_or(0);
     }
-    const Instant deadline = io::deadline_after(search_limit);
-    while (!unread.empty()) {
-      if (io::has_passed(deadline))
-        return unavailable(
-            fmt::format("Nothing was deleted: topic '{}' could not be searched for the keys within {} s.{}", topic_,
-                        search_limit.count() / 1000,
-                        unusual_partitions_.empty() ? " Repeat the statement to continue the search." : ""));
-      const auto records = consumer.poll(search_poll);
-      if (!records) return read_error(records.error());
-      for (const kafka::Received& record : *records) HW_TRY(visit(record));
-      std::erase_if(unread, [&](const kafka::Partition& partition) {
-        const std::int64_t position = consumer.position(partition).value_or(-1);
-        if (position >= 0 && !unusual_partitions_.contains(partition.index)) usual[partition] = position;
-        return position >= ends->at(partition);
-      });
-    }
+    HW_TRY(visited);
+    if (!done && done.error().kind == kafka::Error::Kind::timed_out)
+      return unavailable(fmt::format("Nothing was deleted: topic '{}' could not be searched for the keys. {}.{}",
+                                     topic_, done.error().text,
+                                     unusual_offsets_.empty() ? " Repeat the statement to continue the search." : ""));
+    if (!done) return read_error(done.error());
     places.merge(found_);
     return {};
   }
@@ -89,8 +84,9 @@ class RowSearch {
     if (!decoded.value_or(false)) return {};  // queries skip it too
     KeyPlace place{record.partition, std::string(*record.key)};
     if (has_key_schema_) place.schema_header = schema_header(record.headers, serde::RecordPart::key);
-    if (std::string usual; !unusual_partitions_.contains(record.partition))
-      if (!codec_->encode(&key_, usual) || usual_place(usual) != place) unusual_partitions_.insert(record.partition);
+    if (std::string usual; !unusual_offsets_.contains(record.partition))
+      if (!codec_->encode(&key_, usual) || usual_place(usual) != place)
+        unusual_offsets_[record.partition] = record.offset;
     if (!wanted_.contains(key_)) return {};
     // A tombstone may belong to a transaction that is aborted, so it removes nothing here.
     if (record.value) found_.insert(place);
@@ -107,7 +103,8 @@ class RowSearch {
   std::int32_t partitions_;
   bool has_key_schema_;
   Row key_;
-  std::set<std::int32_t> unusual_partitions_;  // have a key that INSERT would write or place differently
+  // By partition: the first record whose key INSERT would write or place differently, or at which the search failed.
+  std::map<std::int32_t, std::int64_t> unusual_offsets_;
   std::set<KeyPlace> found_;
 };
 

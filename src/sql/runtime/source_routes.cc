@@ -9,7 +9,7 @@
 
 #include "client/internal/default_partitioners.h"
 #include "client/internal/partition_counts.h"
-#include "common/io/linux/wait.h"
+#include "client/internal/read_to_end.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/operators/plan.h"
 #include "streams/operators/serializer.h"
@@ -43,28 +43,25 @@ SqlResult<Partitioners> matching_partitioners(const KeyEvidence& evidence, std::
                                                              {"fetch.max.wait.ms", "20"}}));
   const auto ends = consumer.offsets_for(partitions, kafka::latest);
   if (!ends) return cluster_error(context, ends.error());
-  if (const auto assigned = consumer.assign(partitions); !assigned) return cluster_error(context, assigned.error());
-  const auto is_unread = [&](const auto& end) { return consumer.position(end.first).value_or(-1) < end.second; };
   Partitioners matching(client::default_partitioners.begin(), client::default_partitioners.end());
   std::set<std::size_t> seen;
-  const Instant deadline = io::deadline_after(key_search_limit);
-  while (seen.size() < deciding_keys && std::ranges::any_of(*ends, is_unread)) {
-    if (io::has_passed(deadline))
-      return matching.size() > 1 ? unavailable(context + " in time.") : SqlResult<Partitioners>(matching);
-    const auto records = consumer.poll(kafka::Milliseconds(20));
-    if (!records) return cluster_error(context, records.error());
-    for (const kafka::Received& record : *records) {
-      std::string_view key = record.key.value_or("");
-      if (!key.starts_with(evidence.prefix) || key.size() <= evidence.prefix.size() + evidence.suffix_bytes) continue;
-      key.remove_prefix(evidence.prefix.size());
-      key.remove_suffix(evidence.suffix_bytes);
-      seen.insert(std::hash<std::string_view>()(key));
-      std::erase_if(matching, [&](const client::DefaultPartitioner& it) {
-        return it.partition(key, earlier_count) != record.partition && it.partition(key, count) != record.partition;
-      });
-    }
-  }
-  return matching;
+  kafka::TopicRead read = kafka::TopicRead::up_to(*ends);
+  read.time_limit = key_search_limit;
+  read.should_stop = [&] { return seen.size() >= deciding_keys; };
+  const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
+    std::string_view key = record.key.value_or("");
+    if (!key.starts_with(evidence.prefix) || key.size() <= evidence.prefix.size() + evidence.suffix_bytes)
+      return kafka::AfterRecord::go_on;
+    key.remove_prefix(evidence.prefix.size());
+    key.remove_suffix(evidence.suffix_bytes);
+    seen.insert(std::hash<std::string_view>()(key));
+    std::erase_if(matching, [&](const client::DefaultPartitioner& it) {
+      return it.partition(key, earlier_count) != record.partition && it.partition(key, count) != record.partition;
+    });
+    return kafka::AfterRecord::go_on;
+  });
+  if (done || (done.error().kind == kafka::Error::Kind::timed_out && matching.size() <= 1)) return matching;
+  return cluster_error(context, done.error());
 }
 
 const RepartitionStep* omitted_repartition(const Plan& plan, const Source& source) {

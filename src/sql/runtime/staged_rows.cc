@@ -6,8 +6,8 @@
 #include <functional>
 #include <unordered_map>
 
+#include "client/internal/read_to_end.h"
 #include "common/io/linux/clock.h"
-#include "common/io/linux/wait.h"
 #include "common/protocol/api/error_code.h"
 #include "sql/runtime/query_supervisor.h"
 #include "streams/runtime/settings.h"
@@ -16,8 +16,6 @@ namespace highwater::sql {
 namespace {
 
 constexpr kafka::Milliseconds publication_limit{900'000};  // the default of transaction.max.timeout.ms
-constexpr kafka::Milliseconds staged_read_limit{60'000};   // without progress
-constexpr kafka::Milliseconds staged_poll{20};
 constexpr std::size_t max_compared_bytes = std::size_t{128} << 20;
 constexpr std::size_t bytes_per_compared_row = 128;
 
@@ -161,19 +159,14 @@ class RowPublisher {
   SqlResult<void> read(const kafka::Partition& partition, const std::function<bool(const kafka::Received&)>& visit) {
     const std::int64_t end = ends_.at(partition);
     if (end == 0) return {};
-    const std::string context = fmt::format("Cannot read topic '{}'", partition.topic);
     HW_ASSIGN(kafka::Consumer consumer, clients_.open_consumer());
-    if (const auto assigned = consumer.assign({partition}); !assigned) return cluster_error(context, assigned.error());
-    for (Instant deadline = io::deadline_after(staged_read_limit); consumer.position(partition).value_or(-1) < end;) {
-      if (stop_.stop_requested()) return unavailable("The server is stopping.");
-      if (io::has_passed(deadline))
-        return unavailable(context + ": a transaction is open, or its broker is unavailable.");
-      const auto records = consumer.poll(staged_poll);
-      if (!records) return cluster_error(context, records.error());
-      for (const kafka::Received& record : *records)
-        if (record.offset >= end || !visit(record)) return {};
-      if (!records->empty()) deadline = io::deadline_after(staged_read_limit);
-    }
+    kafka::TopicRead rows = kafka::TopicRead::up_to({{partition, end}});
+    rows.should_stop = [this] { return stop_.stop_requested(); };
+    const auto done = kafka::read_to_end(consumer, rows, [&](const kafka::Received& record) {
+      return visit(record) ? kafka::AfterRecord::go_on : kafka::AfterRecord::skip_partition;
+    });
+    if (!done) return cluster_error(fmt::format("Cannot read topic '{}'", partition.topic), done.error());
+    if (!rows.is_done()) return unavailable("The server is stopping.");
     return {};
   }
 

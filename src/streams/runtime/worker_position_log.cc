@@ -1,7 +1,7 @@
 // How a worker keeps the PositionLog, and reads it when a source has been restored.
-#include <utility>
 #include <vector>
 
+#include "client/internal/read_to_end.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "streams/runtime/position_log.h"
@@ -10,26 +10,16 @@
 namespace highwater::streams {
 namespace {
 
-// A crashed instance's open transaction holds up the reader until it times out.
-constexpr std::int64_t longest_standstill_ms = 60'000;
-
 Result<PositionLog> read_log(const Instance& instance, const ClusterTopic& topic) {
   const kafka::Partition partition{topic.name, 0};
   HW_ASSIGN(kafka::Offsets ends, uncommitted_ends(instance, {partition}));
   HW_ASSIGN(kafka::Consumer consumer, kafka::Consumer::open(instance.settings.restore_consumer, instance.runtime));
-  HW_TRY(consumer.assign({partition}));
-  HW_TRY(consumer.seek_to(partition, {topic.id, 0}));
+  kafka::TopicRead read{.ranges = {{partition, {0, ends[partition], topic.id}}}};
   PositionLog log;
-  std::int64_t moved_at = monotonic_ms();
-  for (std::int64_t position = 0; position < ends[partition];) {
-    HW_ASSIGN(const kafka::Records records, consumer.poll(Milliseconds(100)));
-    for (const kafka::Received& record : records) log.add(record.key.value_or(""), record.value.value_or(""));
-    HW_ASSIGN(const std::int64_t next, consumer.position(partition));
-    if (std::exchange(position, next) != next) moved_at = monotonic_ms();
-    if (monotonic_ms() - moved_at < longest_standstill_ms) continue;
-    return std::unexpected(consumer.trouble().value_or(
-        Error{.kind = Error::Kind::timed_out, .text = "A transaction is open in topic '" + topic.name + "'"}));
-  }
+  HW_TRY(kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
+    log.add(record.key.value_or(""), record.value.value_or(""));
+    return kafka::AfterRecord::go_on;
+  }));
   return log;
 }
 

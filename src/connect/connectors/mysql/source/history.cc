@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/internal/read_to_end.h"
 #include "common/foundation/base/try.h"
 #include "connect/connectors/mysql/schema/table_changes.h"
 
@@ -72,30 +73,30 @@ TaskResult<> History::recover(const Offset& offset, mysql_schema::Catalog& catal
 
 TaskResult<> History::read(kafka::Consumer& consumer, const OnRecord& on_record) {
   const kafka::Partition partition{options_.history_topic, 0};
-  if (const auto assigned = consumer.assign({partition}); !assigned) return error_of("Reading", assigned.error());
   const auto first = consumer.offsets_for({partition}, kafka::earliest);
   const auto last = first ? consumer.offsets_for({partition}, kafka::latest) : first;
   if (!last) return error_of("Reading", last.error());
   if (first->empty() || last->empty()) return retriable("The offsets of the schema history topic are not known yet");
-  std::int64_t next = first->begin()->second;
-  if (const auto sought = consumer.seek(partition, next); !sought) return error_of("Reading", sought.error());
-  for (int idle_steps = 0; next < last->begin()->second; ++idle_steps) {
-    if (context_.is_cancelled() || idle_steps > max_idle_steps)
-      return retriable("Timed out reading the records of the schema history topic " + options_.history_topic);
-    const auto records = consumer.poll(wait_step);
-    if (!records) return error_of("Reading", records.error());
-    for (const kafka::Received& received : *records) {
-      idle_steps = 0;
-      if (!received.value) continue;
-      const auto record = HistoryRecord::parse(*received.value);
-      if (!record)
-        return unusable(fmt::format("has an unreadable record at offset {}: {}", received.offset, record.error().text));
-      if (record->prefix == options_.prefix && !record->ddl.empty()) HW_TRY(on_record(received, *record));
-    }
-    next = consumer.position(partition).value_or(next);
-  }
+  const std::int64_t end = last->begin()->second;
+  kafka::TopicRead history{.ranges = {{partition, {first->begin()->second, end}}},
+                           .should_stop = [this] { return context_.is_cancelled(); }};
+  const auto visit = [&](const kafka::Received& received) -> TaskResult<> {
+    if (!received.value) return {};
+    const auto record = HistoryRecord::parse(*received.value);
+    if (!record)
+      return unusable(fmt::format("has an unreadable record at offset {}: {}", received.offset, record.error().text));
+    return record->prefix == options_.prefix && !record->ddl.empty() ? on_record(received, *record) : TaskResult<>();
+  };
+  TaskResult<> visited;
+  const auto done = kafka::read_to_end(consumer, history, [&](const kafka::Received& received) {
+    visited = visit(received);
+    return visited ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
+  });
+  HW_TRY(visited);
+  if (!done) return error_of("Reading", done.error());
+  if (!history.is_done()) return retriable("The task was stopped while it read the schema history topic");
   const std::lock_guard lock(mutex_);
-  end_ = next;
+  end_ = end;
   return {};
 }
 
