@@ -6,7 +6,7 @@ highwater_compile_together(mirror_commands mirror/cli mirror/mirror_maker/comman
 
 highwater_module(mirror/clusters COLD DEPS client/internal common/auth/providers common/foundation/regex common/http
   common/io/linux common/protocol/api connect/api)
-highwater_module(mirror/inventory COLD DEPS common/foundation/crypto common/foundation/json mirror/clusters)
+highwater_module(mirror/inventory COLD DEPS common/foundation/crypto common/foundation/json common/protocol/api mirror/clusters)
 highwater_module(mirror/cli ADMIN
   DEPS toolkit/command toolkit/comparison toolkit/framework toolkit/queries toolkit/service_client client/internal common/auth/bearer common/http common/io/linux
     common/io/tls common/link common/machines/sasl common/program common/protocol/api common/protocol/messages common/protocol/records connect/api

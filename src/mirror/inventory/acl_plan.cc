@@ -6,6 +6,8 @@
 #include <span>
 #include <utility>
 
+#include "common/protocol/api/acl_names.h"
+
 namespace highwater::connect::mirroring {
 namespace {
 
@@ -14,20 +16,6 @@ using kafka::Acl;
 // By Kafka's numbers, from 2.
 constexpr std::array<std::string_view, 6> acl_resource_names{
     "topic", "group", "cluster", "transactional id", "delegation token", "user"};
-constexpr std::array<std::string_view, 14> acl_operation_names{"ALL",
-                                                               "READ",
-                                                               "WRITE",
-                                                               "CREATE",
-                                                               "DELETE",
-                                                               "ALTER",
-                                                               "DESCRIBE",
-                                                               "CLUSTER_ACTION",
-                                                               "DESCRIBE_CONFIGS",
-                                                               "ALTER_CONFIGS",
-                                                               "IDEMPOTENT_WRITE",
-                                                               "CREATE_TOKENS",
-                                                               "DESCRIBE_TOKENS",
-                                                               "TWO_PHASE_COMMIT"};
 
 std::string acl_word(std::span<const std::string_view> names, int number) {
   if (number < 2 || std::cmp_greater_equal(number - 2, names.size())) return std::to_string(number);
@@ -37,11 +25,11 @@ std::string acl_word(std::span<const std::string_view> names, int number) {
 }  // namespace
 
 std::string acl_name(const Acl& acl) {
-  return fmt::format("{} {} {} on {} {}{}{}", acl.permission == Acl::Permission::allow ? "ALLOW" : "DENY",
-                     acl.principal, acl_word(acl_operation_names, std::to_underlying(acl.operation)),
-                     acl_word(acl_resource_names, std::to_underlying(acl.resource)),
-                     acl.pattern == Acl::Pattern::prefixed ? "prefix " : "", acl.name,
-                     acl.host == "*" ? "" : " from " + acl.host);
+  return fmt::format(
+      "{} {} {} on {} {}{}{}", acl.permission == Acl::Permission::allow ? "ALLOW" : "DENY", acl.principal,
+      acl_word(std::span(api::acl_names::operations).subspan(2), std::to_underlying(acl.operation)),
+      acl_word(acl_resource_names, std::to_underlying(acl.resource)),
+      acl.pattern == Acl::Pattern::prefixed ? "prefix " : "", acl.name, acl.host == "*" ? "" : " from " + acl.host);
 }
 
 bool acl_applies(const Acl& acl, const TopicNames& topics, const NameFilter& groups) {

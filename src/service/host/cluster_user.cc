@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <mutex>
+#include <utility>
 
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/clock.h"
+#include "common/protocol/api/acl_names.h"
 
 namespace highwater::services {
 namespace {
@@ -190,23 +192,7 @@ UserPtr make_local_user(std::string_view name, std::string id) {
 }
 
 std::string_view operation_name(api::AclOperation operation) {
-  constexpr std::string_view operations[] = {"UNKNOWN",
-                                             "ANY",
-                                             "ALL",
-                                             "READ",
-                                             "WRITE",
-                                             "CREATE",
-                                             "DELETE",
-                                             "ALTER",
-                                             "DESCRIBE",
-                                             "CLUSTER_ACTION",
-                                             "DESCRIBE_CONFIGS",
-                                             "ALTER_CONFIGS",
-                                             "IDEMPOTENT_WRITE",
-                                             "CREATE_TOKENS",
-                                             "DESCRIBE_TOKENS",
-                                             "TWO_PHASE_COMMIT"};
-  return operations[static_cast<std::size_t>(operation)];
+  return api::acl_names::name_of(api::acl_names::operations, std::to_underlying(operation));
 }
 
 std::string resource_text(const Permission& permission) {
