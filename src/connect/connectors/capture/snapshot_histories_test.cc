@@ -111,7 +111,9 @@ class CaptureHistory {
     const Rows& rows = site.database.latest().at(table);
     return consumer_.has(table, rows) && (table == keyless_table || world.copy.tables[sink_name(table)] == rows);
   }
-  bool shows_gap(const std::string& table) const { return std::ranges::count(site.gaps, table, &TableGap::table) > 0; }
+  bool shows_gap(const std::string& table) const {
+    return std::ranges::count(site.gaps, table, &TableGap::table) > 0 || (table == keyed_table && has_refused_signal_);
+  }
 
   test_copy::World world;
   Site site;
@@ -168,6 +170,8 @@ class CaptureHistory {
       if (topic != sink_name(keyless_table)) world.topics.append(topic, std::move(record));
     }
     if (draw(commit_odds_) == 0) site.offset = source_->offset();
+    if (source_->status().starts_with("Aborting the incremental snapshot of " + keyed_table))
+      has_refused_signal_ = true;
     check_settled_tables();
   }
 
@@ -222,7 +226,8 @@ class CaptureHistory {
   bool has_stops_;
   std::uint64_t commit_odds_;  // 1 is delivery exactly once
   std::uint64_t restart_odds_;
-  std::uint64_t write_bound_;  // of the ordinary transactions in a step
+  std::uint64_t write_bound_;        // of the ordinary transactions in a step
+  bool has_refused_signal_ = false;  // in the status, for the table whose unlogged writes only a signal may tell
   std::unique_ptr<ModelSource> source_;
   std::list<test_copy::Task> sinks_;
   PlainConsumer consumer_;
@@ -244,7 +249,7 @@ TEST_CASE("an ordinary history of capture ends equal, without a stop, a gap or a
     REQUIRE(history.is_source_done());
     REQUIRE(history.is_committed());
     CHECK(!history.source_status().starts_with("The incremental snapshot"));
-    CHECK((history.site.gaps.empty() && history.world.gaps.empty()));
+    CHECK((history.site.gaps.empty() && history.world.gaps.empty() && !history.shows_gap(keyed_table)));
     for (const std::string& table : model_tables) {
       CAPTURE(table);
       REQUIRE(history.is_equal(table));
