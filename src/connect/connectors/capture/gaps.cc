@@ -34,8 +34,9 @@ Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context) : o
   const Json stored = Json::parse(offset["gaps"].text()).value_or(Json());
   for (const Json& item : stored.items())
     if (entries_.size() < max_gaps && (item.at(0).text() == all_tables || options.tables.admits(item.at(0).text())))
-      entries_.push_back(
-          {{item.at(0).text(), item.at(2).text()}, static_cast<TableEvent>(item.at(1).as_int().value_or(0))});
+      entries_.push_back({{item.at(0).text(), item.at(2).text()},
+                          static_cast<TableEvent>(item.at(1).as_int().value_or(0)),
+                          item.at(3).as_bool().value_or(false)});
   publish();
 }
 
@@ -92,6 +93,22 @@ void Gaps::on_read(const std::string& table, Reread read) {
   remove([&](const Entry& entry) { return entry.gap.table == table && closes_gap(read, entry.event); });
 }
 
+void Gaps::on_reading(const std::string& table, FromStart from_start) {
+  reading_ = table;
+  bool has_cleared = false;
+  for (Entry& entry : entries_)
+    if (from_start == FromStart::yes && entry.gap.table == table)
+      has_cleared = std::exchange(entry.is_after_read_start, false) || has_cleared;
+  if (has_cleared) publish();
+}
+
+void Gaps::on_reread(const std::string& table, Reread read) {
+  reading_.clear();
+  remove([&](const Entry& entry) {
+    return entry.gap.table == table && !entry.is_after_read_start && closes_gap(read, entry.event);
+  });
+}
+
 void Gaps::close(const std::function<bool(const std::string&)>& is_chosen) {
   remove([&](const Entry& entry) { return is_chosen(entry.gap.table); });
 }
@@ -110,10 +127,15 @@ void Gaps::add_to(Json& offset) const {
 
 // The first reason stays, since it tells from when on a copy is incomplete.
 void Gaps::add(const std::string& table, TableEvent event, const std::string& problem) {
-  const bool is_known =
-      std::ranges::any_of(entries_, [&](const Entry& one) { return one.event == event && one.gap.table == table; });
+  const auto known =
+      std::ranges::find_if(entries_, [&](const Entry& one) { return one.event == event && one.gap.table == table; });
+  const bool is_after_read_start = table == reading_ && closes_gap(Reread::replace, event);
   if (!recurs(event)) log().warn("{}", problem);
-  if (is_known) return;
+  if (known != entries_.end()) {
+    if (!is_after_read_start || std::exchange(known->is_after_read_start, true)) return;
+    has_changed_ = true;
+    return publish();
+  }
   if (entries_.size() == max_gaps) {
     // Gaps that recur would displace each other at every event.
     const auto oldest =
@@ -122,7 +144,7 @@ void Gaps::add(const std::string& table, TableEvent event, const std::string& pr
     entries_.erase(oldest);
   }
   if (recurs(event)) log().warn("{}", problem);
-  entries_.push_back({{table, shortened_reason(problem)}, event});
+  entries_.push_back({{table, shortened_reason(problem)}, event, is_after_read_start});
   has_changed_ = true;
   publish();
 }
@@ -137,7 +159,9 @@ void Gaps::publish() {
   Json stored = Json::array();
   std::vector<TableGap> shown;
   for (const Entry& entry : entries_) {
-    stored.push(Json::array({entry.gap.table, static_cast<std::int64_t>(entry.event), entry.gap.reason}));
+    Json item = Json::array({entry.gap.table, static_cast<std::int64_t>(entry.event), entry.gap.reason});
+    if (entry.is_after_read_start) item.push(true);
+    stored.push(std::move(item));
     shown.push_back(entry.gap);
   }
   for (const auto& [cause, gaps] : lasting_) shown.insert(shown.end(), gaps.begin(), gaps.end());

@@ -40,6 +40,11 @@ class Gaps {
   TaskResult<bool> on_lost_log(const std::string& table, InSnapshot read);
   // All rows of the table were sent.
   void on_read(const std::string& table, Reread read);
+  // The same for an incremental snapshot, which calls the first with each query. It does not close a gap that has
+  // arisen after its first rows were read.
+  enum class FromStart : bool { no, yes };
+  void on_reading(const std::string& table, FromStart from_start);
+  void on_reread(const std::string& table, Reread read);
   // The user has declared these tables complete.
   void close(const std::function<bool(const std::string& table)>& is_chosen);
   // Replaces the gaps that last as long as their cause, such as a foreign key. They are shown, but not stored. `cause`
@@ -56,6 +61,7 @@ class Gaps {
   struct Entry {
     TableGap gap;
     TableEvent event = TableEvent::unrecoverable;
+    bool is_after_read_start = false;
   };
 
   void remove(const std::function<bool(const Entry&)>& is_closed);
@@ -66,6 +72,7 @@ class Gaps {
   std::vector<Entry> entries_;  // oldest first; at most one for a table and an event
   std::string stored_;          // their text in the offset
   std::map<TableEvent, std::vector<TableGap>> lasting_;
+  std::string reading_;  // the table of on_reading()
   bool has_changed_ = false;
 };
 

@@ -221,7 +221,7 @@ bool SnapshotQueue::cancel(const std::string& table) {
 void SnapshotQueue::complete_first(Gaps& gaps) {
   const SnapshotRequest& request = requests.front();
   gaps.log().info("The incremental snapshot of {} is complete", request.table);
-  if (reads_all_rows(request)) gaps.on_read(request.table, request.replaces ? Reread::replace : Reread::add);
+  if (reads_all_rows(request)) gaps.on_reread(request.table, request.replaces ? Reread::replace : Reread::add);
   finish_first();
 }
 

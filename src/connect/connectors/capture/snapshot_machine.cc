@@ -30,6 +30,7 @@ SnapshotMachine::SnapshotMachine(const Json& offset, SnapshotReader& reader, Gap
   const bool was_whole = queue_.progress.definition == whole_read_mark;
   if (was_whole) queue_.progress = {};
   if (was_whole || queue_.requests.empty() || !request().replaces) queue_.replacement.clear();
+  if (!queue_.requests.empty() && !queue_.progress.last.empty()) gaps_.on_reading(request().table, Gaps::FromStart::no);
 }
 
 void SnapshotMachine::add_to(Json& offset) const {

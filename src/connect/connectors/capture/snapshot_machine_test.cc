@@ -8,7 +8,8 @@ namespace {
 
 // A quiet database with one row in each table.
 struct QuietSite {
-  explicit QuietSite(Dialect dialect) : site(dialect, connector, random, now_ms) {
+  explicit QuietSite(Dialect dialect, Properties settings = {{"highwater.copy", "true"}})
+      : connector(std::move(settings)), site(dialect, connector, random, now_ms) {
     site.is_busy = false;
     for (const std::string& table : model_tables)
       site.database.commit_alone({{.table = table, .after = {{1, Row{.n = 1}}}}});
@@ -26,7 +27,7 @@ struct QuietSite {
     return operations;
   }
 
-  Connector connector{{{"highwater.copy", "true"}}};
+  Connector connector;
   Random random{1};
   std::int64_t now_ms = 1'000'000;
   Site site;
@@ -74,6 +75,27 @@ TEST_CASE("a table that may not be read is a gap until it may, and other tables 
   quiet.site.lasting_failure.reset();
   quiet.now_ms += 1000;
   CHECK(quiet.run(*source) == "tr");
+  CHECK(quiet.site.gaps.empty());
+}
+
+TEST_CASE("a read closes only the gaps that are older than its first rows, also across a restart") {
+  QuietSite quiet(Dialect::postgres, {{"highwater.copy", "false"}});
+  ModelDatabase& database = quiet.site.database;
+  const Entry signal{.kind = Entry::Kind::signal, .table = keyed_table, .signal_type = "execute-snapshot"};
+  quiet.site.chunk_rows = 1;
+  for (const std::int64_t id : {2, 3}) database.commit_alone({{.table = keyed_table, .after = {{id, Row()}}}});
+  database.commit_alone({signal});
+  auto source = start_model_source(quiet.site);
+  REQUIRE(source->poll_batch(10));
+  database.commit_alone(
+      {{.kind = Entry::Kind::table_event, .table = keyed_table, .event = TableEvent::altered_values}});
+  REQUIRE(source->poll_batch(10));
+  quiet.site.offset = source->offset();
+  source = start_model_source(quiet.site);
+  CHECK(quiet.run(*source) == "r");
+  CHECK(quiet.site.gaps.size() == 1);
+  database.commit_alone({signal});
+  CHECK(quiet.run(*source) == "rrr");
   CHECK(quiet.site.gaps.empty());
 }
 

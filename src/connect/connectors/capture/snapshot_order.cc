@@ -61,6 +61,7 @@ TaskResult<> SnapshotMachine::start_read(std::vector<Record>& records) {
   if (phase_ != Phase::idle || !queue_.has_work() || !reader_.may_start() || clock_() < due_) return {};
   const bool begins = marks_.is_due();
   const bool is_first = begins || (queue_.progress.last.empty() && queue_.replacement.empty());
+  gaps_.on_reading(request().table, Gaps::FromStart{!window_ && (begins || queue_.progress.last.empty())});
   HW_ASSIGN(ReadResult result, reader_.start({request(), begins ? SnapshotProgress() : queue_.progress, is_first,
                                               needs_whole_, retry_.failures()}));
   if (auto* running = std::get_if<Running>(&result)) {
