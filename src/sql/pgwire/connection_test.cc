@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "sql/pgwire/cursor.h"
 #include "sql/pgwire/test_host.h"
 
 namespace highwater::sql::pg {
