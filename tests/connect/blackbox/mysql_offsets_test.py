@@ -62,6 +62,25 @@ class Offsets(CaptureTest):
                 self.assertEqual(self.ids(name, len(ids)), ids)
                 self.assertEqual([value["status"] for _, value in self.records(f"{name}.transaction", len(bounds) + 2)], [*bounds, "BEGIN", "END"])
 
+    @unittest.skipUnless(IS_MARIADB, "only MariaDB has annotations, and no BEGIN")
+    def test_the_offsets_of_releases_that_do_not_know_mariadb_are_exact(self):
+        """Debezium 2.3 counts three events for each statement. Debezium 2.4 stores the end of its last event, by its number here."""
+        cases = (("counted", 0, {"event": 6, "row": 1}, 4), ("committed", 0, {"event": 10, "transaction_id": "file=binlog,pos=4"}, 7),
+                 ("within", 6, {"row": 1}, 4), ("beaten", 5, {}, 3), ("complete", 9, {"row": 2}, 7))
+        for name, event, members, first in cases:
+            with self.subTest(name):
+                self.database.sql(f"CREATE TABLE {name} (id int PRIMARY KEY)")
+                self.stream(name, config={"include.query": str(name == "beaten")})
+                self.stop(name)
+                file, start = self.database.position()
+                self.database.sql(f"BEGIN; {''.join(f'INSERT INTO {name} VALUES ({n}), ({n + 1});' for n in (1, 3, 5))} COMMIT")
+                position = self.database.sql(f"SHOW BINLOG EVENTS IN '{file}' FROM {start}")[event][4] if event else start
+                self.set_offset(name, {"file": file, "pos": position} | members)
+                self.database.sql(f"INSERT INTO {name} VALUES (7)")
+                self.resume(name)
+                self.wait_for_offset(name)
+                self.assertEqual(self.ids(name, 1), list(range(first, 8)))
+
     def test_a_recovery_does_not_drop_an_interrupted_snapshot(self):
         self.database.sql(f"CREATE TABLE halted (n bigint unsigned); INSERT INTO halted VALUES ({TOO_LARGE})")
         self.capture("halted", config=STRICT)

@@ -49,7 +49,7 @@ TaskResult<> LogReader::start(const Position& position, Role role) {
   end_ = position.at;
   mysql::BinlogRequest request{.server_id = role == Role::replica ? options_->server_id : lookup_server_id(),
                                .heartbeat = heartbeat_interval,
-                               .wants_statements = options_->includes_query};
+                               .wants_statements = options_->includes_query || role == Role::annotated_lookup};
   if (started_by_gtid_) {
     request.gtids = position.gtids->dump_argument();
   } else {

@@ -14,8 +14,9 @@ namespace highwater::connect::mysql_source {
 
 class LogReader {
  public:
-  // The `replica` has database.server.id. Any number of readers for a `lookup` can run beside it.
-  enum class Role : std::uint8_t { replica, lookup };
+  // The `replica` has database.server.id. Any number of readers for a `lookup` can run beside it. An
+  // `annotated_lookup` gets MariaDB's annotations of statements whatever the options say.
+  enum class Role : std::uint8_t { replica, lookup, annotated_lookup };
 
   LogReader(const Options& options, const TaskContext& context) : options_(&options), context_(&context) {}
 

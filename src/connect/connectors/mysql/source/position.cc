@@ -87,10 +87,11 @@ Result<Offset> Offset::from_json(const Json& json) {
 
 Json Offset::to_json() const {
   if (sent && !is_in_snapshot) {
-    Json json = sent->start.to_json();
-    json.add("event", sent->event);
-    json.add("row", sent->rows);
-    if (!sent->transaction.empty()) json.add("transaction_id", sent->transaction);
+    const SentRows& rows = stored_sent ? *stored_sent : *sent;
+    Json json = rows.start.to_json();
+    json.add("event", rows.event);
+    json.add("row", rows.rows);
+    if (!rows.transaction.empty()) json.add("transaction_id", rows.transaction);
     return json;
   }
   Json json = position.to_json();

@@ -76,8 +76,9 @@ struct Offset {
   std::string open_transaction;
   std::int64_t open_changes = 0;
   std::int64_t open_filter = 0;
-  std::optional<SentRows> sent;  // until the stream has passed them, the offset keeps Debezium's form
-  Coordinates sent_statement;    // its end: Debezium's position follows its last DDL statement, but its GTIDs do not
+  std::optional<SentRows> sent;         // until the stream has passed them, the offset keeps Debezium's form
+  std::optional<SentRows> stored_sent;  // that form, if old_offsets.h has restated `sent`
+  Coordinates sent_statement;  // its end: Debezium's position follows its last DDL statement, but its GTIDs do not
   // Of the last transaction, for people.
   std::uint32_t time = 0;
   std::uint32_t server_id = 0;

@@ -17,6 +17,7 @@
 #include "connect/connectors/mysql/source/added_tables.h"
 #include "connect/connectors/mysql/source/change_stream.h"
 #include "connect/connectors/mysql/source/obstacles.h"
+#include "connect/connectors/mysql/source/old_offsets.h"
 #include "connect/connectors/mysql/source/snapshot.h"
 
 namespace highwater::connect::mysql_source {
@@ -35,7 +36,7 @@ class BinlogSource final : public CaptureTask {
         gaps_(context.offset(partition_), options_, context) {}
 
   TaskResult<> start(const Config& config) {
-    HW_ASSIGN(const std::optional<Offset> stored, stored_offset());
+    HW_ASSIGN(std::optional<Offset> stored, stored_offset());
     if (stored && !stored->is_in_snapshot && !options_.streams()) return {};
     if (stored) HW_TRY(options_.refuse_obstacles({}));
     HW_TRY(tls_files_.load(config.values(), context_, options_.connection));
@@ -56,6 +57,7 @@ class BinlogSource final : public CaptureTask {
     HW_TRY(incremental_->open_signal_topic(context_.offset(partition_)));
     bool is_resumed = false;
     if (stored && options_.streams()) {
+      HW_TRY(restate_old_offset(*stored, connection, server_, options_, context_));
       HW_ASSIGN(is_resumed, resume(connection, *stored));
     }
     if (!is_resumed) HW_TRY(stored && options_.streams() ? start_over(connection, *stored) : start_first(connection));
