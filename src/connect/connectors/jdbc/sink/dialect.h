@@ -93,6 +93,15 @@ class Database {
   virtual TaskResult<Answer> count_cascades(const std::string& table) = 0;
   // Within a transaction, which it may commit. It waits briefly for the open transactions that have written the table.
   virtual TaskResult<Commented> set_comment(const std::string& table, const std::string& comment) = 0;
+
+  // Those of prepare() since the last call.
+  std::set<std::string> take_warnings() { return std::exchange(warnings_, {}); }
+
+ protected:
+  void add_warnings(const Alterations& planned) { warnings_.insert(planned.warnings.begin(), planned.warnings.end()); }
+
+ private:
+  std::set<std::string> warnings_;
 };
 
 // The SQL of side_tables.h that differs between the servers.

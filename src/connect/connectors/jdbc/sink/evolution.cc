@@ -4,7 +4,10 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/utf8.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
+#include "serde/cdc/types.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -16,6 +19,23 @@ bool needs_null(const Statement& statement, const StoredColumn& column) {
   if (column.is_nullable || column.is_key || statement.removes()) return false;
   if (column.field != nullptr) return column.field->schema.is_optional();
   return !column.is_filled && statement.mode != InsertMode::update;
+}
+
+std::string wanted_type(const StoredColumn& column, const TypeRules& rules) {
+  return rules.type_of(column.keeps_encoding ? without_logical_type(column.field->schema) : column.field->schema);
+}
+
+// The field's own type could round what the column has.
+std::string advised_type(const StoredColumn& column, const std::string& wanted, const TypeRules& rules) {
+  const auto wider = rules.is_text(column.type) ? std::nullopt : rules.wider_type(column.type, wanted);
+  return wider && *wider != column.type ? *wider : wanted;
+}
+
+std::string encoding_warning(const Statement& statement, const StoredColumn& column) {
+  return fmt::format(
+      "The column {} of {} gets its numbers as JSON objects of a scale and a Base64 value, because its type is {}. For "
+      "plain numbers, copy into a new table, and take an incremental snapshot if the topic lacks rows",
+      printable(column.name), statement.table, column.type);
 }
 
 // Foreign text: the databases name the column of a refused value only in their message.
@@ -52,7 +72,9 @@ Alterations plan_alterations(const Statement& statement, std::span<const StoredC
   Alterations planned;
   for (const StoredColumn& column : columns) {
     const bool has_type = column.field != nullptr && column.field->schema.name() != untyped_name;
-    const std::string wanted = has_type ? rules.type_of(column.field->schema) : "";
+    const std::string wanted = has_type ? wanted_type(column, rules) : "";
+    if (column.keeps_encoding && !statement.removes() && cdc::is_variable_decimal(column.field->schema))
+      planned.warnings.push_back(encoding_warning(statement, column));
     if (!wanted.empty() && column.comment == untyped_comment && rules.is_text(column.type)) {
       planned.own.push_back({&column, wanted, column.is_nullable, own_comment(wanted)});
       continue;
@@ -68,7 +90,8 @@ Alterations plan_alterations(const Statement& statement, std::span<const StoredC
             {&column, type, is_nullable, is_required && !is_nullable ? own_required_comment(type) : own_comment(type)});
     }
     if (relaxes || common != column.type)
-      planned.advised.push_back({&column, common.value_or(wanted), column.is_nullable || relaxes, {}});
+      planned.advised.push_back(
+          {&column, common ? *common : advised_type(column, wanted, rules), column.is_nullable || relaxes, {}});
   }
   return planned;
 }
@@ -79,7 +102,7 @@ std::optional<Alteration> plan_widening(const Change& change, const StoredColumn
   if (column.comment.starts_with(own_comment(""))) return std::nullopt;
   if (column.field == nullptr || change.value_of(*column.field, options).is_null())
     return needs_null(*change.statement, column) ? std::optional(Alteration{&column, column.type}) : std::nullopt;
-  const auto type = rules.wider_type(column.type, rules.type_of(column.field->schema));
+  const auto type = rules.wider_type(column.type, wanted_type(column, rules));
   if (!type || *type == column.type ||
       (rules.is_text(*type) && !rules.is_text(column.type) && kind == Widening::same_kind))
     return std::nullopt;

@@ -23,6 +23,7 @@ struct StoredColumn {
   std::string comment;
   const Column* field = nullptr;  // null if the statement has none for it
   bool is_key = false;
+  bool keeps_encoding = false;  // of that field, as in logical_types.h
 
   bool is_own() const;
 };
@@ -46,6 +47,7 @@ struct Alteration {
 struct Alterations {
   std::vector<Alteration> own;      // to be made now
   std::vector<Alteration> advised;  // may explain a refusal
+  std::vector<std::string> warnings;
 };
 
 struct TypeRules {

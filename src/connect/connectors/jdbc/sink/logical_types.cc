@@ -63,6 +63,24 @@ const LogicalType* find_logical_type(const Schema& schema) {
   return nullptr;
 }
 
+const LogicalType* logical_type(const Schema& schema, const Options& options) {
+  const LogicalType* type = find_logical_type(schema);
+  if (type == nullptr || options.is_debezium) return type;
+  const bool is_time = type->name.starts_with("time.") && type->form != Form::year;
+  return is_time || type->form == Form::variable_decimal ? type : nullptr;
+}
+
+bool keeps_encoding(const Schema& schema, ColumnContent column, const Options& options) {
+  if (options.is_debezium || column == ColumnContent::other) return false;
+  if (schema.type() == Type::array) return keeps_encoding(schema.element(), column, options);
+  return (column == ColumnContent::text || serde::is_integer(schema.type())) &&
+         logical_type(schema, options) != nullptr;
+}
+
+Schema without_logical_type(const Schema& schema) {
+  return schema.type() == Type::array ? Schema::array(without_logical_type(schema.element())) : schema.with_name("");
+}
+
 bool holds_text(const Schema& bytes) {
   const auto type = bytes.parameter(source_type_parameter);
   return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&

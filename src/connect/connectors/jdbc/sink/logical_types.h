@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "connect/api/record.h"
+#include "connect/connectors/jdbc/sink/options.h"
 
 namespace highwater::connect::jdbc_sink {
 
@@ -41,6 +42,14 @@ struct LogicalType {
 
 // Null for any other schema.
 const LogicalType* find_logical_type(const Schema& schema);
+// The same for those that the connector's class converts. Confluent's takes only times and decimals.
+const LogicalType* logical_type(const Schema& schema, const Options& options);
+
+enum class ColumnContent : std::uint8_t { numbers, text, other };  // text includes JSON and bytes
+// Whether Confluent's class writes such a field as Debezium encodes it, because its column was made for that.
+bool keeps_encoding(const Schema& schema, ColumnContent column, const Options& options);
+// The type that carries the encoding.
+Schema without_logical_type(const Schema& schema);
 
 // The source sends a type without a mapping as the bytes of its text.
 bool holds_text(const Schema& bytes);

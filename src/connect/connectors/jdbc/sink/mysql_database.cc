@@ -519,7 +519,10 @@ class MysqlDatabase final : public Database {
       found.targets.back().matches_null =
           is_key && table.ddl.contains(fmt::format("UNIQUE KEY {}", my::null_keys_index));
       found.targets.back().keeps_text = named.is_captured;
-      table.stored[*id].field = &column;
+      StoredColumn& stored = table.stored[*id];
+      stored.field = &column;
+      found.targets.back().is_own_value = stored.is_own() && !is_key && stored.type != "json";
+      stored.keeps_encoding = my::keeps_encoding(column.schema, found.targets.back(), options_);
       if (is_key) found.key.insert(*id);
       found.has_key_field = found.has_key_field || table.primary_key.contains(*id);
     }
@@ -564,6 +567,7 @@ class MysqlDatabase final : public Database {
       HW_ASSIGN(Match found, match(named, table));
       const Alterations alterations =
           statement.is_internal ? Alterations() : plan_alterations(named, found.stored, type_rules(), options_);
+      add_warnings(alterations);
       if (!found.missing.empty() || !alterations.own.empty()) {
         HW_TRY(alter(named, table, found.missing, alterations.own));
         continue;

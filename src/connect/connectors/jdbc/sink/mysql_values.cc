@@ -86,8 +86,7 @@ class Literal {
       : sql_(sql), schema_(schema), target_(target), options_(options) {}
 
   Result<void> append(const Value& value) {
-    // Confluent's class does not know the logical types, but their numbers would be misread as dates.
-    const LogicalType* type = options_.is_debezium || is_temporal(target_.kind) ? find_logical_type(schema_) : nullptr;
+    const LogicalType* type = keeps_encoding(schema_, target_, options_) ? nullptr : logical_type(schema_, options_);
     return type == nullptr ? append_plain(value) : append_logical(value, *type);
   }
 
@@ -414,7 +413,9 @@ Target Target::of(std::string_view type) {
 
 std::string column_type(const Schema& schema, const Options& options) {
   const bool is_debezium = options.is_debezium;
-  if (const LogicalType* type = is_debezium ? find_logical_type(schema) : nullptr) {
+  if (const LogicalType* type = logical_type(schema, options)) {
+    // As Connect's timestamps. MySQL's TIMESTAMP covers only 1970 to 2038.
+    if (type->form == Form::zoned_timestamp && !is_debezium) return "datetime(6)";
     const std::size_t bits = type->form == Form::bits ? fixed_length(schema).value_or(0) : 0;
     return bits >= 1 && bits <= 64 ? fmt::format("bit({})", bits) : type->mysql_type;
   }
@@ -452,6 +453,15 @@ std::string column_type(const Schema& schema, const Options& options) {
       break;
   }
   return "json";
+}
+
+// The sink's own text column was made for a string, so the source's column has changed its type.
+bool keeps_encoding(const Schema& schema, const Target& target, const Options& options) {
+  const bool is_text = target.kind == Kind::json || (target.kind <= Kind::binary && !target.is_own_value);
+  const ColumnContent content = is_text                                                  ? ColumnContent::text
+                                : target.kind >= Kind::exact && target.kind <= Kind::bit ? ColumnContent::numbers
+                                                                                         : ColumnContent::other;
+  return jdbc_sink::keeps_encoding(schema, content, options);
 }
 
 Result<void> append_literal(std::string& sql, const Value& value, const Schema& schema, const Target& target,

@@ -43,10 +43,14 @@ struct Target {
   bool is_generated = false;
   bool ignores_spelling = false;  // its collation takes some different strings as equal
   bool keeps_text = false;        // so a number does not take text such as 007
+  bool is_own_value = false;      // the sink has defined it, and it is neither a key nor JSON
 };
 
 // Without a length for keys and without a character set. Structs, maps and arrays become json.
 std::string column_type(const Schema& schema, const Options& options);
+
+// As in logical_types.h.
+bool keeps_encoding(const Schema& schema, const Target& target, const Options& options);
 
 // The session's time zone must be UTC. Fails if the column would hold another value; the error does not quote it.
 Result<void> append_literal(std::string& sql, const Value& value, const Schema& schema, const Target& target,

@@ -191,12 +191,15 @@ TaskResult<PostgresDatabase::Table> PostgresDatabase::describe(const std::string
   return described;
 }
 
-// The table's columns point into `named` afterwards.
+// The table's columns point into `named` afterwards, and its targets are those for `named`.
 Alterations PostgresDatabase::alterations_of(const Statement& named, Table& table) const {
   for (StoredColumn& column : table.columns) {
     const auto field = std::ranges::find(named.columns, column.name, &Column::name);
     column.field = field == named.columns.end() ? nullptr : &*field;
     column.is_key = std::cmp_less(field - named.columns.begin(), named.key_count);
+    Target& target = table.targets[column.name];
+    target.is_own_value = column.is_own() && !column.is_key;
+    column.keeps_encoding = column.field != nullptr && pg::keeps_encoding(column.field->schema, target, *options_);
   }
   return named.is_internal ? Alterations() : plan_alterations(named, table.columns, type_rules(), *options_);
 }
@@ -221,7 +224,9 @@ TaskResult<std::string> PostgresDatabase::changes_of(const Statement& statement,
     missing.push_back(&column);
   }
   std::string changes;
-  for (const Alteration& alteration : alterations_of(named, table).own)
+  const Alterations alterations = alterations_of(named, table);
+  add_warnings(alterations);
+  for (const Alteration& alteration : alterations.own)
     changes += pg::alter_column_sql(named, alteration, *options_) + ";";
   if (missing.empty()) return changes;
   HW_ASSIGN(const pg::ExtensionTypes extensions, postgres_catalog::read_extension_types(connection_, settings_));
@@ -234,6 +239,7 @@ PostgresDatabase::Prepared PostgresDatabase::prepared_for(const Statement& state
   Prepared prepared{.named =
                         statement.named_for([&](const std::string& name) { return table.targets.contains(name); })};
   const Statement& named = prepared.named;
+  const Alterations alterations = alterations_of(named, table);
   const bool may_round = options_->may_round || (options_->may_round_uncaptured && !statement.is_captured);
   for (std::size_t index = 0; index < named.columns.size(); ++index) {
     const auto found = table.targets.find(named.columns[index].name);
@@ -245,7 +251,7 @@ PostgresDatabase::Prepared PostgresDatabase::prepared_for(const Statement& state
   if (pg::compares_spelling(named, prepared.targets))
     prepared.same_key_sql = pg::change_sql(named, prepared.targets, pg::KeyMatch::same_bytes);
   prepared.needs_row = named.action == Action::amend || pg::compares_identity(named, prepared.targets);
-  for (const Alteration& alteration : alterations_of(named, table).advised) {
+  for (const Alteration& alteration : alterations.advised) {
     const StoredColumn& column = *alteration.column;
     prepared.advice.push_back({column.name, alteration.type == column.type ? "" : column.type,
                                pg::alter_column_sql(named, alteration, *options_)});
@@ -556,7 +562,8 @@ Refusal PostgresDatabase::refusal_of(const postgres::Rows& error, const Step& st
   if (error.sql_state() == "23502" && step.change && changes[*step.change].has_null_key())
     refusal.reason +=
         ". The record's key contains a null, for example from a view that groups by a nullable column. Use COALESCE in "
-        "the view, or give the table UNIQUE NULLS NOT DISTINCT in place of its primary key and NOT NULL";
+        "the view with a value that no row has, or give the table UNIQUE NULLS NOT DISTINCT in place of its primary "
+        "key and NOT NULL";
   return refusal;
 }
 

@@ -27,10 +27,6 @@ using Kind = Target::Kind;
 
 constexpr std::size_t max_padded_bits = 65'536;
 
-const LogicalType* logical_type(const Schema& schema, const Options& options) {
-  return options.is_debezium ? find_logical_type(schema) : nullptr;
-}
-
 bool is_sql_array(const Schema& schema, const Options& options) {
   if (schema.type() != Type::array || !schema.element()) return false;
   const LogicalType* type = logical_type(schema.element(), options);
@@ -436,9 +432,20 @@ std::string column_type(const Schema& schema, const Options& options, const Exte
   return "jsonb";
 }
 
+// The sink's own text column was made for a string, so the source's column has changed its type.
+bool keeps_encoding(const Schema& schema, const Target& target, const Options& options) {
+  const bool is_text = (target.kind == Kind::text || target.kind == Kind::bytea) && !target.is_own_value;
+  const ColumnContent content = is_text || target.kind == Kind::json ? ColumnContent::text
+                                : target.kind == Kind::number        ? ColumnContent::numbers
+                                                                     : ColumnContent::other;
+  return jdbc_sink::keeps_encoding(schema, content, options);
+}
+
 Result<void> append_column_text(std::string& out, const Value& value, const Schema& schema, Target target,
                                 const Options& options) {
   const bool is_array = schema.type() == Type::array && schema.element();
+  const bool is_encoded = keeps_encoding(schema, target, options);
+  if (is_array && is_encoded) return append_column_text(out, value, without_logical_type(schema), target, options);
   if (target.is_array ? is_array
                       : target.kind != Kind::json && target.kind != Kind::vector && is_sql_array(schema, options))
     return append_array(out, value, schema.element(), target, options);
@@ -453,7 +460,7 @@ Result<void> append_column_text(std::string& out, const Value& value, const Sche
     return {};
   }
   const std::size_t start = out.size();
-  const LogicalType* type = logical_type(schema, options);
+  const LogicalType* type = is_encoded ? nullptr : logical_type(schema, options);
   HW_TRY(type == nullptr ? append_plain(out, value, schema, target.kind, options)
                          : append_logical(out, value, schema, *type, target.kind, options));
   const bool is_same_float = target.limit == Target::Limit::single && value.type() == Type::float32;

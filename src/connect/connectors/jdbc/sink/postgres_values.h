@@ -39,6 +39,7 @@ struct Target {
   bool ignores_spelling = false;  // different strings may be equal, as in citext
   bool takes_any_text = false;    // a bytea that the sink has created, so that text is no input syntax for it
   bool is_nullable = false;
+  bool is_own_value = false;  // the sink has defined it, and it is no key
 
   // Set by limit_digits().
   enum class Limit : std::uint8_t { none, padding, number, single, seconds, day };
@@ -54,6 +55,8 @@ using ExtensionTypes = std::map<std::string, std::string>;
 
 // Structs, maps and nested arrays become jsonb.
 std::string column_type(const Schema& schema, const Options& options, const ExtensionTypes& extensions = {});
+// As in logical_types.h.
+bool keeps_encoding(const Schema& schema, const Target& target, const Options& options);
 // The value is not null. Fails if it has no text for the target.
 Result<void> append_column_text(std::string& out, const Value& value, const Schema& schema, Target target,
                                 const Options& options);

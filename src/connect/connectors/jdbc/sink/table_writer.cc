@@ -26,6 +26,7 @@ TaskResult<Outcome> TableWriter::write(std::span<const Change> changes, const Be
   std::size_t count = changes.size();
   for (int attempts = 0; attempts < max_table_changes;) {
     HW_ASSIGN(count, database_->prepare(changes.first(count)));
+    for (const std::string& warning : database_->take_warnings()) context_.report_warning(warning);
     const std::size_t tried = count;
     HW_ASSIGN(const bool has_changed, record_origins(changes.first(count)));
     std::optional<Outcome> outcome;
