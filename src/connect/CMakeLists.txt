@@ -77,7 +77,7 @@ highwater_module(connect/connectors/mysql/types PARSER
 highwater_module(connect/connectors/mysql/source PARSER CONNECTORS mysql_source
   DEPS client/internal common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/capture connect/connectors/mysql/binlog
     connect/connectors/mysql/catalog connect/connectors/mysql/client connect/connectors/mysql/schema connect/connectors/mysql/types
-  COLD_FILES added_tables chunk_query connector definition.* history.* obstacles options schema_changes server)
+  COLD_FILES added_tables chunk_query connector definition.* history.* obstacles old_offsets options schema_changes server)
 highwater_module(connect/connectors/postgres/source PARSER CONNECTORS postgres_source
   DEPS common/foundation/crypto common/foundation/json common/http common/io/linux connect/api connect/connectors/capture
     connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc serde/datetime
@@ -109,8 +109,8 @@ highwater_module(connect/connectors/files/hdfs CONNECTORS hdfs
 highwater_module(connect/connectors/files/s3 CONNECTORS s3
   DEPS common/foundation/crypto common/http common/object_store connect/api connect/connectors/files/writer connect/connectors/web/client)
 highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
-  DEPS common/foundation/json common/http connect/api connect/connectors/origins connect/connectors/table_copy connect/connectors/web/client
-    serde/cdc)
+  DEPS common/foundation/crypto common/foundation/json common/http connect/api connect/connectors/origins connect/connectors/table_copy
+    connect/connectors/web/client serde/cdc serde/datetime serde/plain)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
 highwater_module(connect/cli ADMIN DEPS toolkit/command toolkit/comparison toolkit/service_client common/http common/program connect/api

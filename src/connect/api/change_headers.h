@@ -31,5 +31,7 @@ inline constexpr std::string_view schemas_only_header = "__highwater.schemas.onl
 inline constexpr std::string_view old_row_header = "__highwater.before";
 // The event's source block.
 inline constexpr std::string_view source_block_header = "__highwater.source";
+// Without a value: the event's key had several fields, and the transforms have left a single value.
+inline constexpr std::string_view partial_key_header = "__highwater.key.partial";
 
 }  // namespace highwater::connect

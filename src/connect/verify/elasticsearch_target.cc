@@ -1,3 +1,4 @@
+#include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
 #include "connect/connectors/web/elasticsearch/servers.h"
 #include "connect/connectors/web/elasticsearch/sink.h"
@@ -30,7 +31,7 @@ struct Index final : comparison::Table {
         for (std::size_t i = 0; i < cells.size(); ++i) {
           const Json& value = hit["_source"][columns[wanted[i]].name];
           texts[i] = value.is_string() ? value.text() : value.dump();
-          if (const auto ms = value.as_int(); ms && columns[wanted[i]].type.kind == Kind::instant)
+          if (const auto ms = whole_number<std::int64_t>(texts[i]); ms && columns[wanted[i]].type.kind == Kind::instant)
             comparison::append_timestamp(texts[i].erase(), *ms, 1'000'000);
           cells[i] = value.is_null() ? comparison::Cell() : texts[i];
         }

@@ -32,11 +32,11 @@ class Copies(unittest.TestCase):
         self.platform = self.enterContext(Platform(BINARY, {"group.initial.rebalance.delay.ms": 0}))
         self.lab = Lab(self.platform.bootstrap, self.platform.start("connect", worker_settings("search")))
 
-    def capture(self, name, partitions=1):
+    def capture(self, name, partitions=1, times="connect"):
         """Returns the topic of the table."""
         topic = f"{name}.public.{name}"
         self.platform.tool("topic", "create", topic, "--partitions", str(partitions))
-        self.lab.create(name, self.postgres.source(name, f"public.{name}") | {"highwater.copy": "true", "time.precision.mode": "connect"})
+        self.lab.create(name, self.postgres.source(name, f"public.{name}") | {"highwater.copy": "true", "time.precision.mode": times})
         return topic
 
     def copy(self, name, topic, config):
@@ -80,6 +80,59 @@ class Copies(unittest.TestCase):
         findings = ("id=7: differs in day, counts", "id=8: missing in the copy", "id=2000: only in the copy")
         self.assertEqual(self.verify("verified"), ("different", *findings))
         self.assertEqual(self.verify("verified", "--repair", "--delete-other-rows", "1"), ("equal", *(f"{text} (repaired)" for text in findings)))
+
+    def found(self, index, field, **bounds):
+        self.search.post(f"/{index}/_refresh")
+        return sorted(hit["_id"] for hit in self.search.post(f"/{index}/_search", {"query": {"range": {field: bounds}}}).json()["hits"]["hits"])
+
+    def test_debeziums_numbers_and_times_can_be_searched(self):
+        self.postgres.run("""CREATE TABLE n (id int PRIMARY KEY, price numeric, day date, at timestamp, coarse timestamp(3), stamp timestamptz);
+                             INSERT INTO n SELECT id, price, t, t, t, t::timestamptz FROM (VALUES (1, 7, '1960-01-02 03:04:05.678901'::timestamp),
+                               (2, 12.345, '2024-03-04 12:00:00.000001'), (3, NULL, 'infinity'), (4, NULL, '0044-03-15 BC'), (5, NULL, '12024-01-01')) v(id, price, t)""")
+        topic = self.capture("n", times="adaptive")
+        sinks = {"mapped": {}, "dynamic": {"schema.ignore": "true"}}
+        for name, config in sinks.items():
+            self.copy(name, topic, routed(".*", name) | config)
+            self.assertEqual(self.verify(name), ("equal",))
+            self.lab.remove(name)
+        self.postgres.run("ALTER TABLE n ADD later timestamp; INSERT INTO n SELECT 6, 0.5, day, at, coarse, stamp, at FROM n WHERE id = 2")
+        for name, config in sinks.items():
+            self.copy(name, topic, routed(".*", name) | config)
+            self.assertEqual(self.verify(name), ("equal",))
+            self.assertEqual(self.search.documents(name)["2"]["price"], 12.345)
+            self.assertEqual(self.found(name, "price", gt=12.3, lt=12.4), ["2"])
+            self.assertEqual(self.found(name, "later", gte="2024-03-04", lte="2024-03-04"), ["6"])
+            for field in ("day", "at", "coarse", "stamp"):
+                self.assertEqual([self.found(name, field, gte="2024-03-04", lte="2024-03-04"), self.found(name, field, lt="1961-01-01")], [["2", "6"], ["1", "4"]])
+            self.assertNotIn("last_error", self.lab.worker.get(f"/connectors/{name}/status").text)
+
+    def test_fields_that_were_mapped_for_the_encoding_keep_it(self):
+        self.postgres.run("CREATE TABLE o (id int PRIMARY KEY, price numeric, day date, at timestamp); INSERT INTO o VALUES (1, 12.345, '1970-01-03', '1970-01-01 00:00:01')")
+        fields = {"day": {"type": "integer"}, "at": {"type": "long"}, "price": {"properties": {"scale": {"type": "integer"}, "value": {"type": "binary"}}}}
+        self.search.put("/o.public.o", {"mappings": {"properties": fields}})
+        self.copy("encoded", self.capture("o", times="adaptive"), {})
+        self.expect("""SELECT 1 AS id, '{"scale": 3, "value": "MDk="}'::json AS price, 2 AS day, 1000000 AS at""", "o.public.o")
+        self.lab.wait_for_trouble("encoded", "The number price is written as an object")
+
+    def test_a_key_of_several_columns_gives_a_document_for_each_row(self):
+        self.postgres.run(r"""CREATE TABLE k (sale text, line text, at timestamp DEFAULT '2024-01-01', n int, PRIMARY KEY (sale, line, at));
+                              INSERT INTO k VALUES ('a', '1'), ('a', '2'), ('a:b', 'c'), ('a', 'b:c'), ('a\', 'b:c'), ('', ''), (repeat('x', 600), '1'), (repeat('x', 600), '2')""")
+        topic = self.capture("k", partitions=2, times="adaptive")
+        self.copy("lines", topic, TRUNCATES | {"transforms": "row"})
+        self.copy("partial", topic, routed(".*", "partial") | {"transforms.id.field": "at"})
+        self.lab.wait_for_trouble("partial", "overwrite each other")
+        self.lab.remove("partial")
+        for sql, count in (("", 8), ("DELETE FROM k WHERE line = '2'; UPDATE k SET line = '3' WHERE line = '1'", 6)):
+            self.postgres.run(sql)
+            self.assertEqual((self.verify("lines"), len(self.search.documents(topic))), (("equal",), count))
+        time = "1704067200000000"
+        document = self.search.documents(topic)[f"a:3:{time}"]
+        self.search.delete(f"/{topic}/_doc/a:3:{time}")
+        self.search.put(f"/{topic}/_doc/z:9:{time}", document | {"sale": "z", "line": "9"})
+        self.assertEqual(self.verify("lines")[0], "different")
+        self.assertEqual((self.verify("lines", "--repair", "--delete-other-rows", "1")[0], len(self.search.documents(topic))), ("equal", 6))
+        self.postgres.run("TRUNCATE k; INSERT INTO k VALUES ('a', '3')")
+        self.lab.wait("the truncate", lambda: list(self.search.documents(topic)) == [f"a:3:{time}"], interval=0.3)
 
     def forward(self, request):
         with self.search.open(request.method, request.target, request.body or None) as response:

@@ -1,7 +1,6 @@
 """What the tests of copies in Elasticsearch share."""
 
 PLACEHOLDER = "__debezium_unavailable_value"
-# As in the manual.
 UNWRAP = {"transforms": "id,row", "transforms.id.type": "org.apache.kafka.connect.transforms.ExtractField$Key", "transforms.id.field": "id",
           "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
 

@@ -76,8 +76,11 @@ Result<Verdict, RecordError> Pipeline::transform(Record& record) {
   if (!keeps_change_events_ || record.value.value.is_null() || !cdc::is_envelope(record.value))
     return apply_all(record);
   TypedValue source = cdc::member_named(record.value, "source");
+  const bool had_key_fields = serde::is_container(record.key.value.type()) && record.key.value.size() > 1;
   auto verdict = cdc::operation_code(record.value) == 't' ? route_truncate(record) : apply_all(record);
   record.headers.push_back({std::string(source_block_header), std::move(source)});
+  if (had_key_fields && !serde::is_container(record.key.value.type()))
+    record.headers.push_back({std::string(partial_key_header), {}});
   return verdict;
 }
 

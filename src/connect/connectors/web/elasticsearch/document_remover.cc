@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
+#include "connect/connectors/web/elasticsearch/document_ids.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -27,7 +28,7 @@ class DocumentRemover final : public origins::RemovalTarget {
 
   TaskResult<> mark(std::span<const origins::MarkedRow> rows) override {
     for (const origins::MarkedRow& row : rows)
-      if (const auto id = id_of_key(row.record->key.value); id && marks_.size() <= max_marked_documents)
+      if (const auto id = id_of_key(row.record->key); id && marks_.size() <= max_marked_documents)
         marks_[std::hash<std::string>()(*id)] |= row.mark;
     return {};
   }

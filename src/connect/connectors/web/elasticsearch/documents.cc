@@ -9,11 +9,11 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "connect/api/lists.h"
+#include "connect/connectors/web/elasticsearch/document_ids.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
 
-constexpr std::size_t max_id_bytes = 512;
 constexpr std::size_t max_index_bytes = 255;
 constexpr std::string_view upsert_start = R"({"doc_as_upsert":true,"doc":)";
 // A truncate event tells a document that was written again by its version, which an equal one would keep.
@@ -25,11 +25,8 @@ bool map_is_object(const Schema& schema, const DocumentOptions& options) {
 }
 
 void append_document(std::string& out, const Value& value, const Schema& schema, const DocumentOptions& options,
-                     const Json& dates) {
-  if (dates.is_bool() && (value.type() == Type::date || value.type() == Type::int32)) {
-    out += std::to_string(std::clamp<std::int64_t>(value.as_int(), INT32_MIN, INT32_MAX) * day_ms);
-    return;
-  }
+                     const FieldForm& form) {
+  if (append_converted(out, value, schema, form.kind)) return;
   if (!schema || value.type() != schema.type() || !serde::is_container(value.type()))
     return serde::append_json(out, value, schema);
   const bool is_object = value.type() == Type::map ? map_is_object(schema, options) : value.type() == Type::structure;
@@ -37,16 +34,16 @@ void append_document(std::string& out, const Value& value, const Schema& schema,
   for (std::size_t i = 0; i < value.size(); ++i) {
     if (i > 0) out += ',';
     if (value.type() == Type::array) {
-      append_document(out, value[i], schema.element(), options, dates);
+      append_document(out, value[i], schema.element(), options, form);
     } else if (value.type() == Type::structure) {
       append_json_string(out, schema.fields()[i].name);
-      append_document(out += ':', value[i], schema.fields()[i].schema, options, dates[schema.fields()[i].name]);
+      append_document(out += ':', value[i], schema.fields()[i].schema, options, form.member(i));
     } else if (is_object) {
       append_json_string(out, value.key(i).as_string());
       append_document(out += ':', value.value(i), schema.value(), options, {});
     } else {
-      append_document(out += R"({"key":)", value.key(i), schema.key(), options, dates["key"]);
-      append_document(out += R"(,"value":)", value.value(i), schema.value(), options, dates["value"]);
+      append_document(out += R"({"key":)", value.key(i), schema.key(), options, form.member(0));
+      append_document(out += R"(,"value":)", value.value(i), schema.value(), options, form.member(1));
       out += '}';
     }
   }
@@ -121,19 +118,6 @@ Result<std::string> index_of(const Record& record, const DocumentOptions& option
   return index_name(value_or_default(options.indexes, record.topic, record.topic));
 }
 
-Result<std::string> id_of_key(const Value& key) {
-  if (key.is_null()) return failure("the key is the document id and cannot be null; see key.ignore");
-  if (serde::is_integer(key.type())) return std::to_string(key.as_int());
-  if (key.type() != Type::string) {
-    return failure(fmt::format("a key of type {} cannot be a document id; use the transform ExtractField$Key",
-                               serde::type_name(key.type())));
-  }
-  const std::string_view id = key.as_string();
-  if (id.empty() || id.size() > max_id_bytes || !is_utf8(id))
-    return failure(fmt::format("a document id must be 1 to {} bytes of UTF-8", max_id_bytes));
-  return std::string(id);
-}
-
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
   IndexMap indexes;
   for (const std::string& entry : entries) {
@@ -146,6 +130,8 @@ Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
 
 Json mapping_of(const Schema& schema, const DocumentOptions& options) {
   if (schema.type() == Type::array) return mapping_of(schema.element(), options);
+  if (point_in_time_of(schema)) return Json::object({{"type", "date"}});
+  if (cdc::is_variable_decimal(schema)) return Json::object({{"type", "double"}});
   if (schema.type() == Type::string) {
     const Json keyword = Json::object({{"type", "keyword"}, {"ignore_above", 256}});
     return Json::object({{"type", "text"}, {"fields", Json::object({{"keyword", keyword}})}});
@@ -163,7 +149,7 @@ Json mapping_of(const Schema& schema, const DocumentOptions& options) {
   return Json::object({{"properties", properties}});
 }
 
-Result<Action> make_action(const Record& record, const DocumentOptions& options, const Json& dates) {
+Result<Action> make_action(const Record& record, const DocumentOptions& options, const FieldForm& forms) {
   const Value& value = record.value.value;
   if (!value.is_null() && value.type() != Type::structure && value.type() != Type::map) {
     return failure(fmt::format("a value of type {} cannot be a document; for JSON, use JsonConverter",
@@ -173,7 +159,7 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
   Action action{.record = &record, .index = std::move(index)};
   const bool uses_key = value.is_null() || options.uses_keys_of(record.topic);
   if (uses_key) {
-    HW_ASSIGN(action.id, id_of_key(record.key.value));
+    HW_ASSIGN(action.id, id_of_key(record.key));
   } else if (!options.generates_ids || options.upserts) {
     action.id = fmt::format("{}+{}+{}", record.origin->topic, record.origin->partition, record.origin->offset);
   }
@@ -192,7 +178,7 @@ Result<Action> make_action(const Record& record, const DocumentOptions& options,
   if (value.is_null()) return action;
   if (is_update) action.upsert_start = options.truncates ? forced_upsert_start : upsert_start;
   out += action.upsert_start;
-  append_document(out, value, record.value.schema, options, dates);
+  append_document(out, value, record.value.schema, options, forms);
   out += is_update ? "}\n" : "\n";
   return action;
 }

@@ -11,11 +11,11 @@
 
 #include "common/foundation/json/json.h"
 #include "connect/api/record.h"
+#include "connect/connectors/web/elasticsearch/field_forms.h"
 
 namespace highwater::connect::elasticsearch {
 
 inline constexpr std::string_view index_map_key = "topic.to.external.resource.mapping";
-inline constexpr std::int64_t day_ms = 86'400'000;
 
 using IndexMap = std::map<std::string, std::string>;  // by topic
 
@@ -45,13 +45,11 @@ struct Action {
 
 Result<std::string> index_name(std::string_view topic);
 Result<std::string> index_of(const Record& record, const DocumentOptions& options);
-Result<std::string> id_of_key(const Value& key);
 // Entries of TOPIC:INDEX.
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
 Json mapping_of(const Schema& schema, const DocumentOptions& options);
-// A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item. `dates` is as
-// in IndexFields.
-Result<Action> make_action(const Record& record, const DocumentOptions& options, const Json& dates = {});
+// A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item.
+Result<Action> make_action(const Record& record, const DocumentOptions& options, const FieldForm& forms = {});
 // Null for a delete.
 Json document_of(const Action& action);
 // Takes the unavailable fields from the document that the action replaces, as far as that has their values.

@@ -2,6 +2,10 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
+
+#include "connect/connectors/web/elasticsearch/document_ids.h"
+
 namespace highwater::connect::elasticsearch {
 namespace {
 
@@ -35,7 +39,46 @@ TEST_CASE("a date is written in milliseconds only where the index reads those") 
   const Schema schema = Schema::structure({{"a", Schema::array(Type::date)}, {"b", Type::date}});
   const Record record =
       record_with(Value::int64(5), {schema, Value::structure({Value::array({Value::date(-1)}), Value::date(2)})});
-  CHECK(document_of(*make_action(record, {}, Json::object({{"a", true}}))).dump() == R"({"a":[-86400000],"b":2})");
+  CHECK(document_of(*make_action(record, {}, {.members = {{FieldForm::Kind::milliseconds}}})).dump() ==
+        R"({"a":[-86400000],"b":2})");
+}
+
+TEST_CASE("a time has all its digits, or is in milliseconds beyond the years that the server reads") {
+  const auto text_of = [](const char* name, const Value& value) {
+    std::string out;
+    append_converted(out, value, Schema(value.type()).with_name(std::string("io.debezium.time.") + name),
+                     FieldForm::Kind::time_text);
+    if (!out.empty()) CHECK(is_own_time_text(Json::parse(out)->text()));
+    return out;
+  };
+  CHECK(text_of("MicroTimestamp", Value::int64(-1)) == R"("1969-12-31T23:59:59.999999Z")");
+  CHECK(text_of("NanoTimestamp", Value::int64(1)) == R"("1970-01-01T00:00:00.000000001Z")");
+  CHECK(text_of("MicroTimestamp", Value::int64(9'223'372'036'825'200'000)) == R"("9223372036825200")");
+  CHECK(text_of("IsoDate", Value::string("1970-01-02Z")) == R"("1970-01-02T00:00:00.000000Z")");
+  CHECK(text_of("ZonedTimestamp", Value::string("+10000-01-01T00:00:00Z")) == R"("253402300800000")");
+  CHECK(text_of("ZonedTimestamp", Value::string("2024-01-01T00:00:00Z")).empty());
+  CHECK(text_of("MicroTime", Value::int64(1)).empty());
+}
+
+TEST_CASE("keys of several fields have different ids") {
+  const Schema pair = Schema::structure({{"a", Type::string}, {"b", Type::string}});
+  std::vector<Value> parts{Value(), Value::string(std::string(600, 'x')), Value::string("\xff")};
+  for (const char* text : {"", ":", "\\", "\\:", ":\\", "\\\\", "\\N", "N", "a", "a:"})
+    parts.push_back(Value::string(text));
+  std::set<std::string> ids;
+  for (const Value& first : parts)
+    for (const Value& second : parts) ids.insert(id_of_key({pair, Value::structure({first, second})}).value());
+  CHECK(ids.size() == parts.size() * parts.size());
+  CHECK(std::ranges::all_of(ids, [](const std::string& id) { return id.size() <= 512; }));
+}
+
+TEST_CASE("an id survives ExtractField and a wider type") {
+  const auto id_of = [](const Value& value) {
+    return id_of_key({Schema::structure({{"a", value.type()}}), Value::structure({value})}).value();
+  };
+  CHECK(id_of(Value::string("a:b")) == "a:b");
+  CHECK(id_of(Value::int32(70)) == "70");
+  CHECK(id_of(Value::decimal(serde::Decimal(7000, 2))) == "70");
 }
 
 TEST_CASE("a placeholder gives way only to a value of the former document") {

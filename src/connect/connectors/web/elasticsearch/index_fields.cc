@@ -4,7 +4,6 @@
 
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
-#include "connect/connectors/web/elasticsearch/documents.h"
 #include "serde/cdc/event.h"
 
 namespace highwater::connect::elasticsearch {
@@ -24,9 +23,10 @@ std::vector<serde::Field> properties_of(const Schema& schema) {
   return {schema.fields().begin(), schema.fields().end()};
 }
 
-bool has_days(const Schema& schema) {
-  if (schema.type() == Type::array) return has_days(schema.element());
-  return counts_days(schema) || std::ranges::any_of(properties_of(schema), has_days, &serde::Field::schema);
+bool has_forms(const Schema& schema) {
+  if (schema.type() == Type::array) return has_forms(schema.element());
+  return schema.type() == Type::date || point_in_time_of(schema) || cdc::is_variable_decimal(schema) ||
+         std::ranges::any_of(properties_of(schema), has_forms, &serde::Field::schema);
 }
 
 // The server takes a name with dots for nested objects.
@@ -36,48 +36,125 @@ const Json& property_in(const Json& mapping, std::string_view name) {
   return property_in(mapping["properties"][name.substr(0, dot)], name.substr(dot + 1));
 }
 
-// A text counts too: an ingest pipeline may have made it of days.
-bool has_other_unit(const Json& source) {
-  if (source.is_number() || source.is_string()) return source.as_int().value_or(1) % day_ms != 0;
-  return std::ranges::any_of(source.items(), has_other_unit) ||
-         std::ranges::any_of(source.members(), has_other_unit, &Json::Member::value);
+bool is_object_mapping(const Json& mapping) {
+  const std::string& type = mapping["type"].text();
+  return type.empty() || type == "object" || type == "nested";
 }
 
-struct DateSearch {
-  Servers& servers;
-  std::string index_path;
-  std::vector<std::string>& in_days;
+// What some documents have in a field.
+struct FieldSample {
+  bool is_refused = false;
+  bool has_numbers = false;
+  bool has_own_text = false;
+  bool has_other_text = false;
+  bool has_partial_days = false;  // if the numbers are milliseconds
 
-  TaskResult<bool> has_days_at(const std::string& path) const {
+  void add(const Json& source) {
+    if (source.is_string()) (is_own_time_text(source.text()) ? has_own_text : has_other_text) = true;
+    has_numbers = has_numbers || source.is_number();
+    has_partial_days = has_partial_days || (source.is_number() && source.as_int().value_or(1) % day_ms != 0);
+    for (const Json& item : source.items()) add(item);
+    for (const Json::Member& member : source.members()) add(member.value);
+  }
+};
+
+class FormSearch {
+ public:
+  // Whether a field that the mapping lacks is in no document yet.
+  enum class Unmapped : std::uint8_t { is_new, may_exist };
+
+  FormSearch(Servers& servers, std::string index_path, IndexFields& fields)
+      : servers_(servers), index_path_(std::move(index_path)), fields_(fields) {}
+
+  TaskResult<FieldForm> forms_in(const Schema& schema, const Json& mapping, const std::string& path,
+                                 Unmapped unmapped) const {
+    if (schema.type() == Type::array) return forms_in(schema.element(), mapping, path, unmapped);
+    if (!has_forms(schema)) return FieldForm();
+    const bool is_new = mapping.is_null() && unmapped == Unmapped::is_new;
+    if (cdc::is_variable_decimal(schema)) return FieldForm{is_new ? Kind::fraction : decimal_form(mapping, path)};
+    if (!serde::is_container(schema.type())) {
+      HW_ASSIGN(const Kind kind,
+                is_new&& point_in_time_of(schema) ? Kind::time_text : time_form(schema, mapping, path));
+      return FieldForm{kind};
+    }
+    if (mapping.contains("dynamic"))
+      unmapped = mapping["dynamic"].text() == "true" ? Unmapped::is_new : Unmapped::may_exist;
+    if (mapping["enabled"] == false || !is_object_mapping(mapping)) unmapped = Unmapped::may_exist;
+    FieldForm form;
+    for (const serde::Field& field : properties_of(schema)) {
+      HW_ASSIGN(form.members.emplace_back(), forms_in(field.schema, property_in(mapping, field.name),
+                                                      path.empty() ? field.name : path + "." + field.name, unmapped));
+    }
+    return form;
+  }
+
+ private:
+  using Kind = FieldForm::Kind;
+
+  Kind decimal_form(const Json& mapping, const std::string& path) const {
+    if (mapping.is_null()) return Kind::unchanged;
+    if (!is_object_mapping(mapping) && !mapping["type"].text().starts_with("flat")) return Kind::number;
+    fields_.encoded_decimals.push_back(path);
+    return Kind::unchanged;
+  }
+
+  TaskResult<Kind> time_form(const Schema& schema, const Json& mapping, const std::string& path) const {
+    const auto time = point_in_time_of(schema);
+    const std::string &type = mapping["type"].text(), &format = mapping["format"].text();
+    const bool is_date = type.starts_with("date"), is_count = serde::is_integer(schema.type());
+    if (is_count && (type == "text" || type == "keyword")) {
+      HW_ASSIGN(const FieldSample sample, sample_at(path));
+      return sample.has_numbers || sample.is_refused ? Kind::unchanged : Kind::time_text;
+    }
+    const bool takes_milliseconds = is_date && (format.empty() || format.contains("epoch_millis"));
+    if (takes_milliseconds && counts_days(schema)) return days_form(schema, path);
+    if (!time || !is_date || !(format.empty() || format.contains("date_optional_time"))) return Kind::unchanged;
+    if (!is_count) return Kind::time_text;
+    const bool is_right_as_number = takes_milliseconds && time->unit_ns == millisecond_ns;
+    HW_ASSIGN(const bool may_be_kept, is_right_as_number ? true : has_pipeline());
+    if (!may_be_kept) return Kind::time_text;
+    // An ingest pipeline may convert the number itself.
+    HW_ASSIGN(const FieldSample sample, sample_at(path));
+    const bool is_unused = !sample.is_refused && !sample.has_numbers && !sample.has_other_text;
+    return sample.has_own_text || (is_unused && !is_right_as_number) ? Kind::time_text : Kind::unchanged;
+  }
+
+  // Another text counts as days: an ingest pipeline may have made it of them.
+  TaskResult<Kind> days_form(const Schema& schema, const std::string& path) const {
+    HW_ASSIGN(const FieldSample sample, sample_at(path));
+    if (sample.has_own_text && point_in_time_of(schema)) return Kind::time_text;
+    if (!sample.is_refused && !sample.has_partial_days && !sample.has_own_text && !sample.has_other_text)
+      return Kind::milliseconds;
+    fields_.dates_in_days.push_back(path);
+    return Kind::unchanged;
+  }
+
+  TaskResult<bool> has_pipeline() const {
+    HW_ASSIGN(const http::Response response, servers_.call("GET", index_path_ + "/_settings?flat_settings=true"));
+    const Json indexes = body_of(response);
+    return std::ranges::any_of(indexes.members(), [](const Json::Member& index) {
+      const Json& settings = index.value["settings"];
+      return settings.contains("index.default_pipeline") || settings.contains("index.final_pipeline");
+    });
+  }
+
+  TaskResult<FieldSample> sample_at(const std::string& path) const {
     const Json query = Json::object({{"size", sampled_documents},
                                      {"_source", path},
                                      {"query", Json::object({{"exists", Json::object({{"field", path}})}})}});
-    HW_ASSIGN(const http::Response response, servers.call("POST", index_path + "/_search", query.dump()));
-    if (!response.ok()) return true;  // it cannot be ruled out
+    HW_ASSIGN(const http::Response response, servers_.call("POST", index_path_ + "/_search", query.dump()));
+    if (!response.ok()) return FieldSample{.is_refused = true};
     const Json found = body_of(response);
     if (found["_shards"]["successful"] != found["_shards"]["total"])
       return repeatable("Some shards of an index are not available");
-    return std::ranges::any_of(found["hits"]["hits"].items(),
-                               [](const Json& hit) { return has_other_unit(hit["_source"]); });
+    FieldSample sample;
+    for (const Json& hit : found["hits"]["hits"].items()) sample.add(hit["_source"]);
+    return sample;
   }
 
-  TaskResult<Json> dates_in(const Schema& schema, const Json& mapping, const std::string& path) const {
-    if (schema.type() == Type::array) return dates_in(schema.element(), mapping, path);
-    if (counts_days(schema)) {
-      const bool takes_milliseconds = !mapping.contains("format") || mapping["format"].text().contains("epoch_millis");
-      if (!mapping["type"].text().starts_with("date") || !takes_milliseconds) return Json();
-      HW_ASSIGN(const bool keeps_days, has_days_at(path));
-      if (keeps_days) in_days.push_back(path);
-      return keeps_days ? Json() : Json(true);
-    }
-    Json dates;
-    for (const serde::Field& field : properties_of(schema)) {
-      HW_ASSIGN(Json own, dates_in(field.schema, property_in(mapping, field.name),
-                                   path.empty() ? field.name : path + "." + field.name));
-      if (!own.is_null()) dates.add(field.name, std::move(own));
-    }
-    return dates;
-  }
+  Servers& servers_;
+  std::string index_path_;
+  IndexFields& fields_;
 };
 
 std::optional<cdc::NumberColumn> number_column(std::string_view type) {
@@ -90,7 +167,7 @@ std::optional<cdc::NumberColumn> number_column(std::string_view type) {
 }  // namespace
 
 bool IndexFields::matter_for(const Schema& schema) {
-  return schema.type() == Type::structure && (cdc::is_captured_schema(schema.name()) || has_days(schema));
+  return schema.type() == Type::structure && (cdc::is_captured_schema(schema.name()) || has_forms(schema));
 }
 
 TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& index, const Schema& schema) {
@@ -99,8 +176,8 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
   const Json mapping = mapping_in(response);
   IndexFields fields;
   if (!response.ok()) fields.refusal = web::describe(server, response);
-  const DateSearch search{servers, path, fields.dates_in_days};
-  HW_ASSIGN(fields.dates, search.dates_in(schema, mapping, ""));
+  const auto unmapped = response.ok() ? FormSearch::Unmapped::is_new : FormSearch::Unmapped::may_exist;
+  HW_ASSIGN(fields.forms, FormSearch(servers, path, fields).forms_in(schema, mapping, "", unmapped));
   for (std::size_t field = 0; cdc::is_captured_schema(schema.name()) && field < schema.fields().size(); ++field) {
     const auto column = number_column(property_in(mapping, schema.fields()[field].name)["type"].text());
     if (column && !serde::is_integer(schema.fields()[field].schema.type())) fields.numbers.emplace_back(field, *column);
@@ -109,8 +186,10 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
 }
 
 std::optional<std::size_t> IndexFields::changed_field(const Value& row) const {
-  for (const auto& [field, column] : numbers)
-    if (cdc::changes_as_number(row[field], column)) return field;
+  for (const auto& [field, column] : numbers) {
+    const auto decimal = cdc::variable_decimal(row[field]);
+    if (cdc::changes_as_number(decimal ? Value::decimal(*decimal) : row[field], column)) return field;
+  }
   return std::nullopt;
 }
 

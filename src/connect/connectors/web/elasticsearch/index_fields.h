@@ -1,4 +1,5 @@
-// What the mapping of an index means for the records of one schema.
+// What the mapping of an index means for the records of one schema. A field keeps the form in which earlier documents
+// have it.
 #pragma once
 
 #include <cstddef>
@@ -7,16 +8,17 @@
 #include <utility>
 #include <vector>
 
+#include "connect/connectors/web/elasticsearch/field_forms.h"
 #include "connect/connectors/web/elasticsearch/servers.h"
-#include "serde/cdc/types.h"
 
 namespace highwater::connect::elasticsearch {
 
 struct IndexFields {
-  // Nested as a document, with true for each date that the index reads as milliseconds.
-  Json dates;
-  // Paths of other such dates. Earlier documents have days there, so new ones keep that unit.
+  FieldForm forms;
+  // Paths of the date fields in which earlier documents have days.
   std::vector<std::string> dates_in_days;
+  // Paths of the decimals that are mapped as objects of a scale and a value.
+  std::vector<std::string> encoded_decimals;
   // The fields of a captured row that the index converts to numbers.
   std::vector<std::pair<std::size_t, cdc::NumberColumn>> numbers;
   // Why the mapping is unknown, so that the others are empty.

@@ -15,6 +15,7 @@
 #include "common/http/url.h"
 #include "connect/api/change_headers.h"
 #include "connect/connectors/table_copy/copy_machine.h"
+#include "connect/connectors/web/elasticsearch/document_ids.h"
 #include "connect/connectors/web/elasticsearch/document_remover.h"
 #include "connect/connectors/web/elasticsearch/index_fields.h"
 #include "connect/connectors/web/elasticsearch/unchanged_values.h"
@@ -87,7 +88,9 @@ class BulkSink final : public SinkTask, private table_copy::Target {
         (uses_keys ? table_copy::operation_of(record) == 't' : origins::header_text(record, operation_header) == "t");
     if (record.value.value.is_null() && !truncates) {
       const std::string& behavior = config_.text("behavior.on.null.values");
-      if (behavior == "fail") return std::unexpected(invalid("the value is null; see behavior.on.null.values"));
+      if (behavior == "fail")
+        return std::unexpected(
+            invalid("the value is null; to delete the document, set behavior.on.null.values=delete"));
       if (behavior == "ignore" || record.key.value.is_null()) return {};
     }
     auto index = index_of(record, options_);
@@ -108,7 +111,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
 
   std::vector<Value> key_of(const RowChange& change) const override {
     const Record& record = *change.record;
-    return {options_.uses_keys_of(record.topic) ? Value::string(id_of_key(record.key.value).value_or("")) : Value()};
+    return {options_.uses_keys_of(record.topic) ? Value::string(id_of_key(record.key).value_or("")) : Value()};
   }
 
   TaskResult<bool> writes_truncate(const RowChange& change) override {
@@ -141,7 +144,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     const Record& record = *change.record;
     const auto& [schema, row] = record.value;
     const IndexFields* fields = known_fields(change.table, schema);
-    auto action = fields != nullptr ? make_action(record, options_, fields->dates) : make_action(record, options_);
+    auto action = fields != nullptr ? make_action(record, options_, fields->forms) : make_action(record, options_);
     if (!action) return machine_.refuse(change, invalid(action.error().text));
     if (!row.is_null() && fields == nullptr) {
       HW_TRY(learn_fields(change.table, record));
@@ -160,6 +163,13 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     if (options_.truncates) {
       std::string& index = index_of_topic_.try_emplace(std::string(record.origin->topic), change.table).first->second;
       if (index != change.table) index.clear();
+    }
+    if (std::ranges::count(record.headers, partial_key_header, &Header::key) > 0 &&
+        partly_keyed_.insert(change.table).second) {
+      context_.report_warning(fmt::format(
+          "The ids in the index {} are one value of a key with several columns, so rows that share this value "
+          "overwrite each other. Unless it is unique, remove the key's transform, and rebuild the index. {}",
+          change.table, rebuild_advice));
     }
     const auto field = fields.changed_field(record.value.value);
     if (!field) return {};
@@ -226,6 +236,12 @@ class BulkSink final : public SinkTask, private table_copy::Target {
           fmt::format("The date {} is written in days since 1970, because the index {} already has dates in that form "
                       "or the sink is not allowed to search the index. Unless an ingest pipeline converts these "
                       "values, searches read them as milliseconds. {}",
+                      printable(path), index, rebuild_advice));
+    }
+    for (const std::string& path : fields.encoded_decimals) {
+      context_.report_warning(
+          fmt::format("The number {} is written as an object of a scale and a Base64 value, because the index {} maps "
+                      "it as an object. {}",
                       printable(path), index, rebuild_advice));
     }
     if (++learned_schemas_ % max_known_schemas == 0) indexes_.clear();
@@ -327,6 +343,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   std::map<std::string, FieldsBySchema> indexes_;  // that are prepared
   std::size_t learned_schemas_ = 0;
   std::map<std::string, std::string> index_of_topic_;  // empty if it has several
+  std::set<std::string> partly_keyed_;                 // indexes that have had the warning
   // A repeated write() continues with these.
   std::span<RowChange> batch_;
   table_copy::WriteResult result_;
