@@ -12,12 +12,15 @@ namespace highwater::services {
 
 namespace {
 
+bool has(std::uint32_t operations, api::AclOperation operation) {
+  return (operations & (1U << static_cast<unsigned>(std::to_underlying(operation)))) != 0;
+}
+
 // True if the cluster does not tell.
 bool may_have(const ClusterProbe& probe, const Permission& permission) {
   const std::string name(permission.name);
   auto operations = probe.authorized_operations(permission.resource, {&name, 1});
-  return !operations ||
-         ((*operations)[name] & (1U << static_cast<unsigned>(std::to_underlying(permission.operation)))) != 0;
+  return !operations || has((*operations)[name], permission.operation);
 }
 
 }  // namespace
@@ -40,6 +43,18 @@ std::optional<std::string> find_missing_right(kafka::Config config, const kafka:
                        operation_name(needed.operation), resource_text(needed));
   }
   return std::nullopt;
+}
+
+std::vector<std::string> find_denied_topics(kafka::Config config, const kafka::Runtime& runtime,
+                                            api::AclOperation operation, std::vector<std::string> topics) {
+  if (topics.empty()) return {};
+  config.emplace("client.id", api::rights_client_id);
+  const auto probe = ClusterProbe::open(config, runtime);
+  if (!probe) return {};
+  auto operations = (*probe)->authorized_operations(api::AclResource::topic, topics);
+  if (!operations) return {};
+  std::erase_if(topics, [&](const std::string& topic) { return has((*operations)[topic], operation); });
+  return topics;
 }
 
 }  // namespace highwater::services

@@ -4,6 +4,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "service/host/service.h"
 
@@ -15,5 +16,8 @@ std::optional<std::string> find_missing_own_right(const Context& context, std::s
 // The same for the login in `config`.
 std::optional<std::string> find_missing_right(kafka::Config config, const kafka::Runtime& runtime,
                                               std::span<const Permission> permissions);
+// The topics on which the login in `config` lacks the right. None if the cluster does not respond. Blocks.
+std::vector<std::string> find_denied_topics(kafka::Config config, const kafka::Runtime& runtime,
+                                            api::AclOperation operation, std::vector<std::string> topics);
 
 }  // namespace highwater::services

@@ -3,10 +3,12 @@
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/regex/regex.h"
 #include "connect/api/kafka_source.h"
 #include "connect/runtime/config/copy_topics.h"
 #include "connect/runtime/config/topic_roles.h"
 #include "connect/runtime/rest/api.h"
+#include "service/host/own_rights.h"
 
 namespace highwater::connect {
 namespace {
@@ -82,6 +84,27 @@ std::optional<usage::Trouble> expiry_warning(const Api& api, const services::Use
       fmt::format("To keep them, run: highwater topic alter {} -c retention.ms=-1 -c retention.bytes=-1", expiring[0])};
 }
 
+// The cluster leaves the topics that a consumer may not see out of its pattern's matches, without an error. The
+// worker may see them with its own login.
+std::optional<usage::Trouble> unread_topics_problem(const Api& api, const services::User& user,
+                                                    const ConnectorConfig& sink, const ClusterTopics& cluster) {
+  const std::string_view pattern = trim(sink.common.text("topics.regex"));
+  const auto regex = Regex::compile(pattern);
+  if (pattern.empty() || !regex || !sink.consumer.contains("security.protocol")) return std::nullopt;
+  std::vector<std::string> topics;
+  for (const std::string& topic : cluster.names)
+    if (!topic.starts_with("__") && regex->matches(topic).value_or(false)) topics.push_back(topic);
+  const std::vector<std::string> unread =
+      services::find_denied_topics(sink.consumer, api.environment().runtime, api::AclOperation::read, topics);
+  if (unread.empty()) return std::nullopt;
+  const std::set<std::string> shown = describable_topics(user, unread).value_or(std::set<std::string>());
+  const std::string others = unread.size() > 1 ? fmt::format(" and {} more", unread.size() - 1) : "";
+  return usage::Trouble{unread.size() == topics.size() ? "stalled" : "incomplete",
+                        fmt::format("Its topics.regex matches {}{}, which its consumer may not read",
+                                    shown.empty() ? "a topic" : "the topic " + *shown.begin(), others),
+                        "Grant the consumer's user READ on these topics, or exclude them from the pattern"};
+}
+
 ApiResult<Dependent> describe_use(const Api& api, const services::User& user, const std::string& name,
                                   const ConnectorState& state, const ClusterTopics& cluster) {
   const TaskEnvironment& environment = api.environment();
@@ -99,6 +122,8 @@ ApiResult<Dependent> describe_use(const Api& api, const services::User& user, co
                             {cluster.names, environment.statuses.topics(name), environment.worker.tracks_topics})};
   if (!dependent.trouble && parsed.is_restricted && parsed.errors.empty() && dependent.state == "running")
     dependent.trouble = usage::parse_trouble(api.owners().pattern_problem(parsed, cluster.names));
+  if (!dependent.trouble && !dependent.group.empty() && parsed.errors.empty() && dependent.state == "running")
+    dependent.trouble = unread_topics_problem(api, user, parsed, cluster);
   dependent.warning = usage::parse_trouble(api.owners().work_warning(name, state));
   if (!dependent.warning) dependent.warning = expiry_warning(api, user, parsed.own, dependent);
   if (is_mirror && parsed.type->name.starts_with("io.highwater.")) HW_TRY(add_mirrored_topics(api, dependent));
