@@ -50,7 +50,9 @@ TaskResult<> TableGaps::report_replacement(const std::string& table, Remedy reme
   const std::string text = "Rows may be missing: the table was dropped or replaced after the sink had written it";
   return store({table, "replaced"}, remedy == Remedy::repair
                                         ? with_repair(text)
-                                        : text + ". Stop the sink, empty the table, and reset the offsets");
+                                        : text +
+                                              ". Stop the sink, give it a new table, and reset the offsets; take an "
+                                              "incremental snapshot if the topic lacks rows");
 }
 
 TaskResult<> TableGaps::report_rows(const std::string& table, const std::string& cause, std::string_view text) {
@@ -189,7 +191,8 @@ TaskResult<> TableGaps::report_surplus(const std::string& table, const std::stri
   return store_once(
       {table, "surplus " + origin},
       fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. To correct this, "
-                  "configure the sink to upsert by primary key into a new table, and reset the offsets",
+                  "configure the sink to upsert by primary key into a new table, and reset the offsets; take an "
+                  "incremental snapshot if the topic lacks rows",
                   origin.empty() ? "its source" : origin, cause));
 }
 

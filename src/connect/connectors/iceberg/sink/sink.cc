@@ -300,7 +300,8 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
   bool ignores_unrouted() const { return config_.text("highwater.iceberg.unrouted.records") == "ignore"; }
 
   static Refusal unrouted(std::string_view reason) {
-    return {.reason = fmt::format("{}; see highwater.iceberg.unrouted.records", reason)};
+    return {.reason = fmt::format(
+                "{}; if no table is meant to get such records, see highwater.iceberg.unrouted.records", reason)};
   }
 
   // Frees an eighth of a limit, so that the sorting is rare.

@@ -83,7 +83,7 @@ TaskResult<> TableWriter::check_key(const Record& record) {
     if (count > 1 && !record.origin->key)
       return unusable(
           fmt::format("topic {} has several partitions and records without a key, so the changes of a row "
-                      "have no order. Give the records a key, as with message.key.columns",
+                      "have no order. Give the records a unique key, as with message.key.columns",
                       topic));
     if (count > 1)
       return unusable(fmt::format(

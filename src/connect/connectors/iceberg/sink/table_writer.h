@@ -112,7 +112,8 @@ class TableWriter {
   using Applied = TaskResult<Outcome>;
 
   static constexpr std::string_view no_key_reason =
-      "it has no identifier fields, and the record's key has no fields. Set iceberg.tables.default-id-columns";
+      "it has no identifier fields, and the record's key has no fields. Set iceberg.tables.default-id-columns to "
+      "columns that are unique together";
   static Outcome refusal(RowError reason) { return std::unexpected(std::move(reason)); }
 
   TaskResult<std::optional<State>> load();

@@ -32,7 +32,7 @@ Result<const ResultColumn*> column_named(std::span<const ResultColumn> columns, 
 auto admits_null(std::string_view name) {
   return failure(
       fmt::format("its column {} is nullable, and rows with NULL in that column would not be read; make it NOT NULL, "
-                  "or set validate.non.null=false",
+                  "or accept that loss with validate.non.null=false",
                   name));
 }
 
