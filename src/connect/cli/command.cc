@@ -405,7 +405,8 @@ Result<int> run_on_connector(const Arguments& arguments, const std::string& name
   const Endpoint& endpoint = site.endpoints.of(*cluster);
   if (cluster->is_apache && (command == "verify" || command == "hand-over")) {
     HW_TRY(endpoint.call("GET", path_of(name)));
-    return failure(fmt::format("Connector {} runs on Apache's workers, which do not support {}.", name, command));
+    return failure(fmt::format("Connector {} runs on Apache's workers, which do not support {}.{}", name, command,
+                               command == "verify" ? " " + move_sink_advice(name, cluster->worker().url) : ""));
   }
   if (command == "resume" && cluster->is_apache && !cluster->runs(name) && !site.clusters.unanswered.empty() &&
       site.chosen.empty())

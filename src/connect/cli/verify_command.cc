@@ -153,6 +153,14 @@ std::vector<tools::ArgumentRule> verify_rules() {
           output_format_rule};
 }
 
+std::string move_sink_advice(const std::string& sink, std::string_view old_url) {
+  return fmt::format(
+      "Move the sink to the Highwater cluster of its source with `highwater connector migrate --from {} --connector "
+      "{}`. A sink that must stay gets missing and outdated rows from an incremental snapshot of the source, but keeps "
+      "deleted ones.",
+      old_url, printable(sink));
+}
+
 int verify_connector(const Endpoint& endpoint, const tools::Arguments& arguments) {
   const std::string name = arguments.text("name").value_or("");
   const std::string path = "/connectors/" + http::escape(name) + "/verification";
@@ -164,6 +172,10 @@ int verify_connector(const Endpoint& endpoint, const tools::Arguments& arguments
   const auto status = connect::and_then(options_of(arguments), [&](const Json& options) {
     return follow(endpoint, path, options, !wants_json(arguments));
   });
+  if (!status && status.error().cause == Failure::Cause::not_found &&
+      !endpoint.call("GET", "/connectors/" + http::escape(name)))
+    return report({fmt::format("{} It may run in another Connect cluster. {}", status.error().text,
+                               move_sink_advice(name, "URL"))});
   if (!status) return report({tools::with_cluster_named(status.error().text, arguments)});
   std::vector<comparison::Part> parts = parts_of(*status, wants_json(arguments) && arguments.has("--dry-run"));
   for (comparison::Part& part : parts)

@@ -37,9 +37,11 @@ TaskResult<> Connector::check_unchanged() const {
 TaskResult<> Connector::check_running() const {
   HW_TRY(check_unchanged());
   const ConnectorPtr state = environment_.configs.find(name_);
+  if (state && state->target == TargetState::paused) return fatal(fmt::format("the connector {} is paused", name_));
+  // Resuming a source that has moved would run it twice.
   if (state && state->target != TargetState::started)
     return fatal(
-        fmt::format("the connector {} is {}", name_, state->target == TargetState::paused ? "paused" : "stopped"));
+        fmt::format("the connector {} is stopped{}", name_, config_.type->is_sink() ? "" : moved_source_advice));
   for (const auto& [job, status] : environment_.statuses.of_connector(name_))
     if (status.state == JobState::failed)
       return fatal(

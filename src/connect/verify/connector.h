@@ -11,6 +11,9 @@
 
 namespace highwater::connect::verify {
 
+inline constexpr std::string_view moved_source_advice =
+    "; if the source runs in another Connect cluster, move the sink there with `highwater connector migrate`";
+
 class Connector final : public TaskContext {
  public:
   // The environment outlives the object.

@@ -141,14 +141,19 @@ void Verification::report_omissions(Survey& survey) {
     if (request_.topics.empty() &&
         comparison::retrying(*this, timeout, [&] { return survey.is_emptied(topic, *this, timeout); }).value_or(false))
       continue;
-    add_unknown(topic,
-                "no database source connector was found that sends a table through this topic to the sink; only "
-                "connectors that you may modify are considered");
+    add_unknown(
+        topic,
+        fmt::format("no database source connector was found that sends a table through this topic to the sink; only "
+                    "connectors that you may modify are considered{}",
+                    moved_source_advice));
   }
   if (results_.empty() && table_count_ == 0)
-    add_unknown(request_.own.sink,
-                "no database source connector was found that sends a table to the sink; only connectors that you may "
-                "modify are considered");
+    add_unknown(
+        request_.own.sink,
+        fmt::format(
+            "no database source connector was found that sends a table to the sink; only connectors that you may "
+            "modify are considered{}",
+            moved_source_advice));
 }
 
 TaskResult<> Verification::verify_all() {

@@ -8,7 +8,7 @@ from typing import Any
 
 from tests.connect.support.migrations import KILLED, Migration, running_on
 from tests.harness.cases.page_runner import commands_of
-from tests.harness.connect.connect_api import JSON, SINK, SOURCE, append, cluster_settings, offsets, status, wait_for_lines, wait_for_states
+from tests.harness.connect.connect_api import JSON, SINK, SOURCE, STRING, append, cluster_settings, offsets, status, wait_for_lines, wait_for_states
 from tests.harness.connect.connector_fixture import PLAIN, Lab
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY
@@ -160,6 +160,34 @@ class Migrate(unittest.TestCase):
         self.assertEqual(plan["connectors"][0]["action"], "stay")
         self.assertEqual(self.new.worker.get("/connectors").json(), [])
         self.assertIn("has no connector missing", self.migration.run("--connector", "missing", statuses=(1,)))
+
+    def test_the_converters_of_one_of_our_workers_need_no_file(self):
+        self.copy_file("plain")
+        with Migration(self.old.worker, self.new.worker) as migration:
+            self.assertEqual(migration.plan()["plain"]["added_settings"], {"key.converter": STRING, "value.converter": STRING})
+            migration.run("--execute")
+        self.check_copy()
+
+    @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    def test_a_repair_of_a_sink_that_was_left_behind_names_the_move(self):
+        schemas = {"key.converter": JSON, "value.converter": JSON, "value.converter.schemas.enable": "true"}
+        database = self.capture("left", schemas)
+        self.old.create("left-copy", database.change_event_sink("copy") | schemas | {"topics": "left.public.t"})
+        self.old.wait("the copy", lambda: database.rows("SELECT * FROM copy"))
+        self.assertIn("only the sinks that move too", self.migration.run("--execute", "--connector", "left"))
+        database.run("DELETE FROM copy; INSERT INTO t VALUES (2)")
+
+        def repair(*workers):
+            done = self.platform.command("connector", "verify", "left-copy", "--repair", "--url", ",".join(worker.url for worker in workers))
+            return done.returncode, done.stdout + done.stderr
+
+        for workers in ((self.new.worker,), (self.new.worker, self.old.worker)):
+            code, output = repair(*workers)
+            self.assertEqual(code, 1)
+            self.assertIn("highwater connector migrate", output)
+        self.migration.run("--execute", "--connector", "left-copy")
+        code, output = repair(self.new.worker, self.old.worker)
+        self.assertEqual((code, database.run("SELECT count(*) FROM copy")), (0, "2"), output)
 
     def test_the_plan_hides_passwords_in_worker_settings(self):
         path = write_properties(f"{self.files}/worker.properties", {"producer.schema.registry.url": "http://user:hunter2@127.0.0.1:1"})

@@ -109,6 +109,9 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
   if (!old_cluster) return failure(replace_all(old_cluster.error().text, "--url", "--from"));
   Survey survey{.old_cluster = std::move(*old_cluster)};
   survey.old_cluster.settings = std::move(old_settings);
+  if (survey.old_cluster.is_highwater())
+    survey.old_cluster.converters =
+        properties_of(call_worker(workers.old_worker, "GET", "/migrations").value_or(Json())["converters"]);
   HW_ASSIGN(survey.new_cluster, read_cluster(workers.new_worker));
   const auto stored = call_worker(workers.new_worker, "GET", "/migrations");
   if (!stored && stored.error().code != 0) return std::unexpected(stored.error());

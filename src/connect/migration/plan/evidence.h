@@ -28,7 +28,8 @@ struct Cluster {
   Properties versions;  // of the plug-ins, by class
   // Of the old cluster, if the user gave its file. Of the new one, those that GET /migrations shows.
   std::optional<Properties> settings;
-  Identity identity = {};  // only of the old cluster
+  Identity identity = {};      // only of the old cluster
+  Properties converters = {};  // the same, as far as GET /migrations shows them
 
   bool is_highwater() const { return root["commit"].text().starts_with("highwater-"); }
 };

@@ -111,6 +111,9 @@ void plan_whole_move(const Evidence& evidence, const Cluster& old_cluster, Prope
   // The warning about the slot advises this command.
   for (const auto& [key, text] : assessment.warnings)
     if (key != "slot.name") plan.notes.push_back(text);
+  if (!evidence.on_old->is_sink() &&
+      trimmed_value(plan.translation.config, "connector.class").starts_with("io.debezium."))
+    plan.notes.emplace_back("`highwater connector verify` can compare and repair only the sinks that move too.");
   move_from(plan, forward_steps, Phase::preparing);
 }
 
@@ -157,6 +160,19 @@ void plan_return_of_deleted(const Instance& on_old, const Cluster& old_cluster, 
   plan.steps.insert(plan.steps.begin() + 1, create_new);
 }
 
+// Such a release refuses the offset, and ignores the schema history's records with GTIDs. MySQL's GTIDs have a colon.
+void check_reads_gtids(const Evidence& evidence, const Translation& translation, ConnectorPlan& plan) {
+  const auto release = parse_release(translation.version);
+  const auto has_mariadb_gtids = [](const Json& entry) {
+    const std::string& gtids = entry["offset"]["gtids"].text();
+    return !gtids.empty() && !gtids.contains(':');
+  };
+  if (release && *release < Release{2, 5} && evidence.offsets &&
+      std::ranges::any_of(evidence.offsets->items(), has_mariadb_gtids))
+    plan.reasons.emplace_back(
+        "Its offset has MariaDB's GTIDs, which Debezium reads only from 2.5 on. Upgrade Debezium first.");
+}
+
 void plan_move_back(const Evidence& evidence, const Cluster& old_cluster, ConnectorPlan& plan) {
   const Phase phase = evidence.progress.phase;
   if (phase == Phase::none) {
@@ -170,7 +186,9 @@ void plan_move_back(const Evidence& evidence, const Cluster& old_cluster, Connec
     plan_return_of_deleted(*evidence.on_old, old_cluster, plan);
   } else {
     plan.reasons = evidence.assessment.obstacles;
-    plan.notes = translate(*evidence.on_old, old_cluster).return_notes;
+    const Translation translation = translate(*evidence.on_old, old_cluster);
+    plan.notes = translation.return_notes;
+    if (phase == Phase::moved && !old_cluster.is_highwater()) check_reads_gtids(evidence, translation, plan);
     note_lost_reports(*evidence.on_new, plan);
     if (phase == Phase::moved) check_can_leave(*evidence.on_new, evidence.offsets, plan);
     if (const std::string keys = differing_keys(evidence); !keys.empty())

@@ -209,5 +209,19 @@ TEST_CASE("copying offsets removes those of an earlier connector") {
         R"([{"partition":{"a":3},"offset":{"n":2}},{"partition":{"a":2},"offset":null}])");
 }
 
+TEST_CASE("a connector does not return to a Debezium that cannot read its GTIDs") {
+  const auto outcome = [](const char* version, const char* gtids) {
+    const Json entry = Json::object({{"offset", Json::object({{"gtids", gtids}})}});
+    const Evidence moved{.on_old = instance_in("STOPPED"),
+                         .on_new = instance_in("RUNNING"),
+                         .progress = {.phase = Phase::moved},
+                         .offsets = Json::array({entry})};
+    return plan_for(moved, Direction::back, apache_with(version)).connectors.at(0).outcome;
+  };
+  CHECK(outcome("2.4.2.Final", "0-1-7") == Outcome::stay);
+  CHECK(outcome("2.4.2.Final", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-7") == Outcome::move);
+  CHECK(outcome("2.5.4.Final", "0-1-7") == Outcome::move);
+}
+
 }  // namespace
 }  // namespace highwater::connect::migration

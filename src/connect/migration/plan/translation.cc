@@ -64,16 +64,24 @@ class Translator {
     out_.added.push_back({key, text, why});
   }
 
+  std::string unknown_converter(const std::string& key) const {
+    return fmt::format(
+        "The connector inherits {0} from its worker, whose API does not show that setting{1}. {2}dd the worker's lines "
+        "{0}=CLASS and {0}.* to {3}.{4}",
+        key, cluster_.settings ? ", and the file of --worker-config lacks it" : "",
+        cluster_.settings ? "A" : "Pass the worker's file to --worker-config, or a",
+        cluster_.settings ? "that file" : "the connector",
+        cluster_.is_highwater()
+            ? fmt::format(" If the worker has none, add {}=org.apache.kafka.connect.json.JsonConverter.", key)
+            : " A container may have them as environment variables.");
+  }
+
   void inherit_converter(const std::string& key) {
     if (has(key)) return;
-    Properties settings = cluster_.settings.value_or(Properties());
+    const bool is_in_file = cluster_.settings && cluster_.settings->contains(key);
+    const Properties& settings = is_in_file ? *cluster_.settings : cluster_.converters;
     if (!settings.contains(key)) {
-      if (key != "header.converter")
-        out_.obstacles.push_back(
-            fmt::format("The connector inherits {} from its worker, whose API does not show that setting. Pass the "
-                        "worker's file to "
-                        "--worker-config.",
-                        key));
+      if (key != "header.converter") out_.obstacles.push_back(unknown_converter(key));
       return;
     }
     // These had no effect.

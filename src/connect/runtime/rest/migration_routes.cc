@@ -32,6 +32,21 @@ Json last_progress(const Api& api, const std::string& name) {
   return api.environment().offsets.last_read(progress_owner, Json::object({{"connector", name}}));
 }
 
+// Without the default header converter, and without one that has a secret.
+Json inheritable_converters(const WorkerConfig& worker) {
+  Json shown = Json::object();
+  for (const std::string key : {"key.converter", "value.converter", "header.converter"}) {
+    Properties own = worker.converters;
+    std::erase_if(own, [&](const auto& entry) { return !entry.first.starts_with(key); });
+    const auto is_secret = [&](const auto& entry) {
+      return is_secret_key(entry.first) || worker.secrets.redact(entry.second) != entry.second;
+    };
+    if (trimmed_value(own, key).ends_with("SimpleHeaderConverter") || std::ranges::any_of(own, is_secret)) continue;
+    for (const auto& [name, value] : own) shown.add(name, value);
+  }
+  return shown;
+}
+
 Reply list_migrations(Api& api, const Request& /*request*/) {
   HW_ASSIGN(const auto stored, or_status(503, api.environment().offsets.read(progress_owner)));
   Json connectors = Json::object();
@@ -43,7 +58,8 @@ Reply list_migrations(Api& api, const Request& /*request*/) {
   for (const auto& [prefix, client] : {std::pair{"producer.", &worker.producer}, {"consumer.", &worker.consumer}})
     for (const auto& [key, value] : *client)
       if (migration::is_portable_client_key(prefix + key)) settings.set(prefix + key, worker.secrets.redact(value));
-  return ok(Json::object({{"settings", settings}, {"connectors", connectors}}));
+  return ok(Json::object(
+      {{"settings", settings}, {"converters", inheritable_converters(worker)}, {"connectors", connectors}}));
 }
 
 Reply store_progress(Api& api, const Request& request) {
