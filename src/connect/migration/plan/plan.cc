@@ -170,7 +170,8 @@ void check_reads_gtids(const Evidence& evidence, const Translation& translation,
   if (release && *release < Release{2, 5} && evidence.offsets &&
       std::ranges::any_of(evidence.offsets->items(), has_mariadb_gtids))
     plan.reasons.emplace_back(
-        "Its offset has MariaDB's GTIDs, which Debezium reads only from 2.5 on. Upgrade Debezium first.");
+        "Its offset has MariaDB's GTIDs, which this release of Debezium refuses. Upgrade Debezium, and give both "
+        "connectors the class MariaDbConnector.");
 }
 
 void plan_move_back(const Evidence& evidence, const Cluster& old_cluster, ConnectorPlan& plan) {

@@ -39,7 +39,7 @@ TEST_CASE("values become PostgreSQL's input text") {
         R"({"a\"\\",NULL,"NULL"})");
   const Schema micros = Schema(Type::int64).with_name("io.debezium.time.MicroTimestamp");
   CHECK(column_text(Value::int64(1), micros, {.is_debezium = true}) == "1970-01-01 00:00:00.000001000+00:00:00");
-  CHECK(column_text(Value::int64(1), micros) == "1");
+  CHECK(column_text(Value::int64(1), micros, {}, {.kind = Target::Kind::number}) == "1");
   const Schema duration = Schema(Type::int64).with_name("io.debezium.time.MicroTime");
   CHECK(column_text(Value::int64(-1'500'000), duration, {.is_debezium = true}) == "-00:00:01.500000000");
   const Schema misnamed = Schema(Type::int32).with_name("io.debezium.data.Json");

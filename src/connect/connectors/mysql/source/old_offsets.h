@@ -1,4 +1,4 @@
-// The offsets that Debezium stores for MariaDB if it does not follow that server's GTIDs, as before 2.5. They are told
+// The offsets that Debezium stores for MariaDB if it does not follow that server's GTIDs. They are told
 // apart by what the binlog has at their position, because the connector's class and adapter matter as well as the
 // release.
 //
