@@ -59,7 +59,11 @@ class RegistryConverter final : public Converter {
     auto serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
     if (!serialized && serialized.error().kind == serde::Error::Kind::incompatible && table_schemas_ != nullptr) {
       const auto added = add_changed_table(topic, schema);
-      if (!added && added.error().is_retriable()) return task_error(added.error());
+      if (!added && added.error().is_retriable())
+        return retriable(
+            fmt::format("The table of topic {} has changed, and the registry refuses its new schema. Set the "
+                        "compatibility of its subjects to NONE, or correct this: {}",
+                        topic, added.error().text));
       if (added) serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
     }
     if (!serialized) return encoding_error(serialized.error(), topic, options_.part);
