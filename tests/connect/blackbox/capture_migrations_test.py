@@ -26,7 +26,7 @@ STEPS = [
     ("DROP note", "DROP note", {"note": None}),
     ("ALTER id TYPE bigint", "MODIFY id bigint", {}),
     ("ADD line int NOT NULL DEFAULT 1; ALTER TABLE {0} ALTER line DROP DEFAULT, DROP CONSTRAINT {0}_pkey, ADD PRIMARY KEY (id, line)",
-     "ADD line int NOT NULL, DROP PRIMARY KEY, ADD PRIMARY KEY (id, line)", {"line": 2}),
+     "ADD line int NOT NULL DEFAULT 1, DROP PRIMARY KEY, ADD PRIMARY KEY (id, line)", {"line": 2}),
 ]
 
 
@@ -78,21 +78,25 @@ class Migrations(VerifyTest):
                 "topics": f"{name}.{schema}.{table}", "truncate.enabled": "true", "connection.url": f"jdbc:postgresql://127.0.0.1:{self.postgres.port}/copy"})
         wait_for_copies(0)
         for number, (*statements, values) in enumerate(STEPS, 1):
-            if "line" in values:
-                # The primary key of a copy is its owner's decision.
-                for name in names:
-                    self.assertEqual(self.result(f"{name}-copy")[0], "equal")
-                    self.lab.remove(f"{name}-copy")
             run(f"ALTER TABLE {table} " + statements[not is_postgres].format(table))
             row = {column: value for column, value in (row | values).items() if value is not None}
             write(number)
-            if "line" not in values:
-                wait_for_copies(number)
+            if "line" in values:
+                self.follow_new_key(names)
+            wait_for_copies(number)
         for name in names:
-            subject = f"{name}.{schema}.{table}"
-            self.lab.wait(f"the new key of {name}", lambda subject=subject: all(
-                "line" in self.registry.get(f"/subjects/{subject}-{part}/versions/latest").json()["schema"] for part in ("key", "value")))
-            self.assertEqual(self.registry.get(f"/config/{subject}-value").status, 404)
+            self.assertEqual(self.result(f"{name}-copy"), ("equal",))
+            self.assertIn("line", self.registry.get(f"/subjects/{name}.{schema}.{table}-key/versions/latest").json()["schema"])
+            self.assertEqual(self.registry.get(f"/config/{name}.{schema}.{table}-value").status, 404)
+
+    def follow_new_key(self, names):
+        """The primary key of a copy is its owner's decision."""
+        for name in names:
+            self.assertIn("make the same change in this table", self.lab.wait_for_failure(f"{name}-copy"))
+            self.postgres.run(f"ALTER TABLE {name} ADD COLUMN IF NOT EXISTS line int NOT NULL DEFAULT 1, DROP CONSTRAINT {name}_pkey, ADD PRIMARY KEY (id, line)",
+                              database="copy")
+            self.lab.worker.post(f"/connectors/{name}-copy/restart?includeTasks=true")
+            wait_for_states(self.lab.worker, f"{name}-copy", "RUNNING", "RUNNING")
 
     def test_postgres(self):
         self.migrate(self.postgres, self.postgres.run, "public", "timestamp")

@@ -114,6 +114,13 @@ class Rereads(CaptureTest):
         self.database.run("ALTER TABLE wider DROP twice, DROP words")
         self.lab.wait("the end of the gap", lambda: not self.gaps("wider"))
 
+    def test_a_table_is_read_again_once_a_setting_gives_its_column_a_type(self):
+        self.database.run("CREATE TABLE worded (id int PRIMARY KEY, words tsvector); INSERT INTO worded VALUES (1, 'a')")
+        self.stream("worded", config=COPY)
+        self.wait_for_gap("worded", "public.worded", "highwater.text.types")
+        self.capture("worded", config=COPY | {"highwater.text.types": "tsvector"})
+        self.assertEqual(self.rows("worded", 2)[:2], [("r", {"id": 1}), ("r", {"id": 1, "words": "'a'"})])
+
     def test_rows_that_an_open_transaction_wrote_before_their_table_was_published_arrive(self):
         self.database.run("CREATE TABLE early (id int PRIMARY KEY); CREATE PUBLICATION early")
         self.stream("early", "public.earl.", COPY | EXISTING)

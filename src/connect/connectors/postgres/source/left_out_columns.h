@@ -8,8 +8,13 @@
 
 namespace highwater::connect::postgres_source {
 
-// A sentence for each, with its remedy. `events` are those of the table's published columns.
-std::vector<std::string> describe_left_out_columns(const CapturedTable& table, const Attributes& attributes,
-                                                   const Table& events, const Options& options);
+struct LeftOutColumn {
+  std::string name;
+  std::string problem;  // a sentence with the remedy
+};
+
+// `events` are those of the table's published columns.
+std::vector<LeftOutColumn> describe_left_out_columns(const CapturedTable& table, const Attributes& attributes,
+                                                     const Table& events, const Options& options);
 
 }  // namespace highwater::connect::postgres_source

@@ -119,8 +119,8 @@ class Inspection {
       return {};
     }
     check_key(table, attributes, events->events().key_columns());
-    for (std::string& problem : describe_left_out_columns(table, attributes, *events, options_))
-      add(name, std::move(problem), false);
+    for (LeftOutColumn& column : describe_left_out_columns(table, attributes, *events, options_))
+      add(name, std::move(column.problem), false);
     return {};
   }
 

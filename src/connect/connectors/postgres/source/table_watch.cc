@@ -8,7 +8,6 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/connectors/postgres/catalog/locks.h"
 #include "connect/connectors/postgres/catalog/tables.h"
-#include "connect/connectors/postgres/source/left_out_columns.h"
 #include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/row_evidence.h"
 
@@ -90,6 +89,7 @@ void TableWatch::load(const Json& offset) {
                         is_same_publication ? id_in(item.at(12)) : 0, is_same_publication ? id_in(item.at(13)) : 0};
       known.files = FileState(item.at(14));
       for (const Json& partition : item.at(7).items()) known.partitions.push_back(id_in(partition));
+      for (const Json& column : item.at(15).items()) left_out_[known.id].columns.push_back({column.text(), ""});
     }
   }
   newest_id_ = id_in(offset["newest_table_id"]);
@@ -108,11 +108,16 @@ void TableWatch::remember() {
   for (const auto& [name, known] : known_) {
     auto partitions = json_array(known.partitions);
     const ColumnState& columns = known.columns;
-    const std::string item =
+    Json facts =
         Json::array({name, known.id, columns.xmin_hash, known.is_published, columns.files, columns.names,
                      columns.labels, std::move(partitions), columns.keys, known.has_events, known.versions.name,
-                     known.versions.owner, known.versions.membership, known.versions.route, known.files.to_json()})
-            .dump();
+                     known.versions.owner, known.versions.membership, known.versions.route, known.files.to_json()});
+    if (const auto left_out = left_out_.find(known.id);
+        left_out != left_out_.end() && !left_out->second.columns.empty()) {
+      Json& names = facts.push(Json::array());
+      for (const LeftOutColumn& column : left_out->second.columns) names.push(column.name);
+    }
+    const std::string item = facts.dump();
     if (parts.empty() || parts.back().size() + item.size() > max_part_bytes) parts.emplace_back();
     parts.back() += (parts.back().empty() ? "[" : ",") + item;
   }
@@ -358,13 +363,20 @@ TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table
     const auto events = describe_table(check.connection, table.published(attributes), attributes, options_,
                                        Logger(silent_log_sink(), ""));
     if (!events && may_pass(events.error())) return std::unexpected(events.error());
-    auto problems = events ? describe_left_out_columns(table, attributes, *events, options_) : known.problems;
-    if (known.xmin_hash == xmin_hash && problems.size() < known.problems.size())
+    auto columns = events ? describe_left_out_columns(table, attributes, *events, options_) : known.columns;
+    const auto is_sent_now = [&](const Attribute& attribute) {
+      const std::string& column = attribute.column.name;
+      return std::ranges::count(known.columns, column, &LeftOutColumn::name) > 0 &&
+             std::ranges::count(columns, column, &LeftOutColumn::name) == 0 &&
+             options_.columns.admits(full_name(table.relation) + "." + column);
+    };
+    if (std::ranges::any_of(attributes, is_sent_now))
       HW_TRY(on_event(check.connection, table, TableEvent::altered_values,
                       "The earlier events of " + full_name(table.relation) + " lack a column that is published now"));
-    known = {xmin_hash, table.published_columns, std::move(problems)};
+    known = {xmin_hash, table.published_columns, std::move(columns)};
   }
-  for (const std::string& problem : known.problems) check.lasting_gaps.push_back({full_name(table.relation), problem});
+  for (const LeftOutColumn& column : known.columns)
+    if (!column.problem.empty()) check.lasting_gaps.push_back({full_name(table.relation), column.problem});
   return {};
 }
 

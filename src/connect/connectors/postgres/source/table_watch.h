@@ -16,6 +16,7 @@
 #include "connect/connectors/capture/stored_filters.h"
 #include "connect/connectors/postgres/source/column_state.h"
 #include "connect/connectors/postgres/source/incremental_reader.h"
+#include "connect/connectors/postgres/source/left_out_columns.h"
 #include "connect/connectors/postgres/source/streamed_tables.h"
 
 namespace highwater::connect::postgres_source {
@@ -61,7 +62,7 @@ class TableWatch {
   struct LeftOut {
     std::int64_t xmin_hash = 0;  // the columns and their published ones, when they were described
     Json published_columns;
-    std::vector<std::string> problems;
+    std::vector<LeftOutColumn> columns;  // those of an offset have no text until they are described
   };
   // One comparison with the catalog.
   struct Check {
