@@ -213,7 +213,7 @@ class Rereads(CaptureTest):
     def validation(self, name, config):
         return self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | {"name": name}).text
 
-    def test_a_second_connector_on_one_slot_is_warned(self):
+    def test_a_second_connector_on_one_slot_is_warned_and_refused(self):
         self.database.run("CREATE TABLE sharing (id int PRIMARY KEY)")
         self.stream("sharing")
         config, warning = self.database.source("sharing", "public.sharing"), "Another connector has the same slot.name"
@@ -221,7 +221,7 @@ class Rereads(CaptureTest):
         self.assertNotIn(warning, self.validation("sharing", config))
         self.assertNotIn(warning, self.validation("second", config | {"slot.name": "second"}))
         self.lab.create("second", config)
-        self.lab.wait_for_trouble("second", "give this one its own slot.name")
+        self.assertIn("give this one its own slot.name", self.lab.wait_for_failure("second"))
 
     def test_a_filter_that_cannot_change_the_publication_is_warned(self):
         self.database.run("CREATE TABLE whole (id int PRIMARY KEY); CREATE PUBLICATION whole FOR ALL TABLES")
