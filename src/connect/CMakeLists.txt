@@ -29,7 +29,7 @@ highwater_module(connect/runtime/tasks
     connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms serde/cdc serde/plain)
 highwater_module(connect/runtime/cluster COLD
   DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage
-    connect/runtime/tasks
+    connect/runtime/tasks serde/cdc
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}")
 highwater_module(connect/connectors/capture
   DEPS client/library common/foundation/crypto common/foundation/json common/foundation/regex common/http connect/api serde/cdc

@@ -1,11 +1,15 @@
-// What the worker tells a source of change events about their delivery.
+// What the worker and a source of change events tell each other about the delivery of those.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "connect/api/connector.h"
+#include "serde/cdc/capture_status.h"
 
 namespace highwater::connect {
 
@@ -16,11 +20,23 @@ inline constexpr std::string_view running_member = "running";
 // In place of a table's name, for a gap that can concern any.
 inline constexpr char any_table[] = "*";
 
+// How far the polled events are from the database's rows.
+struct CaptureProgress {
+  bool is_in_snapshot = false;
+  std::optional<std::int64_t> current_ms;  // the last monotonic_ms() at which the database had no further change
+  std::vector<std::string> unread_tables;  // whose rows must be sent again
+};
+
 class CaptureTask : public SourceTask {
  public:
   // An event of the table does not reach its topic as it was polled. The task lists a gap, also in `offsets`, which are
   // those of the last batch if they are not committed yet. `problem` is a sentence without a full stop.
   virtual void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) = 0;
+
+  // These must not ask the database. While that is quiet, the task gets an answer from it every few seconds.
+  virtual CaptureProgress progress() const = 0;
+  virtual std::string topic_of(const std::string& table) const = 0;
+  virtual cdc::Collations collations() const { return {}; }
 };
 
 }  // namespace highwater::connect

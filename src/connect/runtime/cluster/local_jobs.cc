@@ -21,6 +21,7 @@ struct LocalJobs::Job {
   std::string failure;  // of the start
   std::optional<JobStatus> published;
   std::int64_t published_ms = 0;
+  std::optional<CaptureJob> capture;  // without the state
   std::unique_ptr<TaskRunner> runner;
 
   Job() = default;
@@ -106,6 +107,8 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   job->source_offset = id.is_task() ? state.tasks_offset : state.config_offset;
   job->failure = config->error_text();
   job->target = state.target;
+  if (config->type != nullptr && !config->type->is_sink() && config->type->name.starts_with("io.debezium."))
+    job->capture = {id.connector, value_or_default(config->own.values(), "topic.prefix"), !config->transforms.empty()};
   if (!id.is_task()) {
     for (const auto& entry : config->warnings) log_.warn("Connector {}: {}", id.connector, entry.second);
     if (!job->failure.empty()) log_.error("Connector {} cannot run: {}", id.connector, job->failure);
@@ -286,6 +289,20 @@ void LocalJobs::hasten_commits(const std::string& connector) const {
   const std::lock_guard lock(mutex_);
   for (auto job = jobs_.lower_bound({connector}); job != jobs_.end() && job->first.connector == connector; ++job)
     if (job->second->runner) job->second->runner->hasten_commit();
+}
+
+std::vector<CaptureJob> LocalJobs::captures() const {
+  std::vector<CaptureJob> captures;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [id, job] : jobs_) {
+    if (!job->capture || id.task > 0) continue;
+    const ConnectorPtr state = environment_.configs.find(id.connector);
+    if (!state || id.is_task() == (state->tasks.empty() || state->target == TargetState::stopped)) continue;
+    captures.push_back(*job->capture);
+    captures.back().status = status_of(*job);
+    if (job->runner) captures.back().facts = job->runner->capture_facts();
+  }
+  return captures;
 }
 
 void LocalJobs::for_each(const std::function<void(const JobId&, const JobStatus&, const TaskCounters*)>& visit) const {

@@ -22,6 +22,15 @@ namespace highwater::connect {
 // Of every built-in connector, converter and transform.
 std::string_view plugin_version();
 
+// A source of change events: its only task, or the connector while it has none.
+struct CaptureJob {
+  std::string connector;
+  std::string prefix;
+  bool has_transforms = false;
+  JobStatus status;
+  CaptureFacts::Snapshot facts = {};
+};
+
 class LocalJobs {
  public:
   LocalJobs(const TaskEnvironment& environment, Logger log);
@@ -51,6 +60,7 @@ class LocalJobs {
   std::optional<JobStatus> status(const JobId& id) const;
   void hasten_commits(const std::string& connector) const;
   std::map<JobId, std::shared_ptr<const TaskReport>> reports() const;
+  std::vector<CaptureJob> captures() const;
   void for_each(const std::function<void(const JobId&, const JobStatus&, const TaskCounters*)>& visit) const;
 
  private:

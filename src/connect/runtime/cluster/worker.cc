@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "common/foundation/base/try.h"
+#include "connect/runtime/cluster/capture_reporter.h"
 
 namespace highwater::connect {
 namespace {
@@ -37,7 +38,8 @@ class WorkerThread final : public Worker {
                      statuses_,
                      sink,
                      [this](const JobId& id) { on_status_change(id); },
-                     [this] { membership_->wake(); }} {}
+                     [this] { membership_->wake(); },
+                     [this] { captures_.wake(); }} {}
 
   ~WorkerThread() override { stop_logs(); }
 
@@ -59,6 +61,7 @@ class WorkerThread final : public Worker {
     membership_->wake();
     configs_.log().stop();  // ends the leader's writes
     thread_.join();
+    captures_.stop();
     stop_logs();
     jobs_.join_abandoned();
   }
@@ -201,7 +204,10 @@ class WorkerThread final : public Worker {
         next_step_ms_ = std::min(next_step_ms_, next_snapshot_ms_);
       }
     }
-    if (has_changed || !restarts.empty()) jobs_.reconcile(snapshot_, *next, restarts);
+    if (has_changed || !restarts.empty()) {
+      jobs_.reconcile(snapshot_, *next, restarts);
+      captures_.wake();
+    }
     change(
         [this] { std::erase_if(restarting_, [this](const JobId& id) { return !jobs_.is_stopping(id.connector); }); });
     if (!polled) {
@@ -240,6 +246,7 @@ class WorkerThread final : public Worker {
   const TaskEnvironment environment_;
   ConfigWriter writer_{environment_};
   LocalJobs jobs_{environment_, log_};
+  CaptureReporter captures_{environment_, jobs_, log_};
 
   // Only for the worker's thread.
   ConfigStore::Snapshot snapshot_;

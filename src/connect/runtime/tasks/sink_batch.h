@@ -3,6 +3,7 @@
 
 #include "connect/api/change_headers.h"
 #include "connect/runtime/tasks/pipeline.h"
+#include "serde/cdc/capture_status.h"
 
 namespace highwater::connect {
 
@@ -27,6 +28,7 @@ struct SinkBatch {
     if (pipeline.may_block()) scope.emplace();
     for (; failure && decoded < received->size(); decoded += failure ? 1 : 0) {
       const kafka::Received& origin = received->begin()[decoded];
+      if (cdc::is_status_topic(origin.topic)) continue;  // a pattern for a prefix matches it
       Record& record = records.emplace_back();
       record.origin = {received, &origin};
       const auto converted = pipeline.decode(origin, record);

@@ -39,6 +39,7 @@ class SourceRunner final : public WorkerSourceContext {
     HW_ASSIGN(task_, config().type->start_source(inherited ? *inherited : config().own, *this));
     for (const auto& [id, aborting] : aborting_records_)
       writer_->copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
+    if (const CaptureTask* capture = writer_->capture_task()) capture_facts_.on_started(*capture);
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();
     started_ms_ = progress_ms_ = monotonic_ms();
     return {};
@@ -50,6 +51,7 @@ class SourceRunner final : public WorkerSourceContext {
   }
 
   TaskResult<> release() override {
+    capture_facts_.on_released();
     if (commits_.has_lost_records() && writer_->copying_task() != nullptr && !is_transactional_ && !has_transforms())
       writer_->keep_acknowledged_positions();
     // A batch was sent completely before its offsets became pending, so they are valid even after an error.
@@ -157,6 +159,8 @@ class SourceRunner final : public WorkerSourceContext {
   Done work() {
     if (commits_.may_poll()) {
       HW_TRY(writer_->poll());
+      if (const CaptureTask* capture = writer_->capture_task(); capture && capture_facts_.on_polled(*capture, gaps()))
+        environment_.on_table_read();
       if (const auto lag_bytes = writer_->batch().lag_bytes) set_lag({}, lag_bytes);
       if (writer_->producer().waiting() == 0) progress_ms_ = monotonic_ms();
     }

@@ -19,6 +19,7 @@
 #include "connect/runtime/storage/config_store.h"
 #include "connect/runtime/storage/offset_store.h"
 #include "connect/runtime/storage/status_store.h"
+#include "connect/runtime/tasks/capture_facts.h"
 #include "connect/runtime/tasks/member_remover.h"
 #include "connect/runtime/tasks/pipeline.h"
 #include "connect/runtime/tasks/socket_watcher.h"
@@ -35,6 +36,7 @@ struct TaskEnvironment {
   LogSink& log;
   std::function<void(const JobId&)> on_status_change;  // see TaskRunner::watch_status()
   std::function<void()> on_stopped;                    // a task with TargetState::stopped has ended
+  std::function<void()> on_table_read = [] {};         // a source of change events has begun to read a table
   mutable SocketWatcher sockets = {};
   mutable MemberRemover old_members = MemberRemover(runtime);
 };
@@ -75,6 +77,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   TaskCounters& counters() { return counters_; }
   // Null unless the connector's task has published one.
   std::shared_ptr<const TaskReport> report() const;
+  CaptureFacts::Snapshot capture_facts() const { return capture_facts_.get(); }
 
   const std::string& connector_name() const override { return spec_.id.connector; }
   int task_index() const override { return spec_.id.task; }
@@ -115,6 +118,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   std::function<void()> waker() const { return steps_.waker(); }
   bool is_stopping() const { return target_ == TargetState::stopped; }
   bool is_paused() const { return target_ == TargetState::paused; }
+  const GapList& gaps() const { return details_.gaps; }
   bool is_broken() const { return is_broken_; }
   bool is_recovering() const { return supervisor_.is_recovering(); }
   // Both end the back-off sequence.
@@ -131,6 +135,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   const TaskSpec spec_;
   Pipeline pipeline_;
   TaskCounters counters_;
+  CaptureFacts capture_facts_;
   std::int64_t commit_at_ms_ = never;
   bool is_in_put_ = false;  // so back_off() may wait
 

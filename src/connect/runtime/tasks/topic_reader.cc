@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/regex/regex.h"
 #include "connect/runtime/tasks/task_runner.h"
+#include "serde/cdc/capture_status.h"
 
 namespace highwater::connect {
 namespace {
@@ -31,7 +32,9 @@ class KafkaTopicReader final : public TopicReader {
     if (!names.empty()) return names;
     HW_ASSIGN(const auto pattern, or_fatal(Regex::compile(config_.common.text("topics.regex"))));
     HW_ASSIGN(names, all_topics());
-    std::erase_if(names, [&](const std::string& name) { return !pattern.matches(name).value_or(false); });
+    std::erase_if(names, [&](const std::string& name) {
+      return cdc::is_status_topic(name) || !pattern.matches(name).value_or(false);
+    });
     return names;
   }
 

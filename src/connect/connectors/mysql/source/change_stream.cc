@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "connect/connectors/capture/progress.h"
 #include "connect/connectors/mysql/source/schema_changes.h"
 #include "connect/connectors/mysql/source/snapshot.h"
 #include "connect/connectors/mysql/source/unlogged_rows.h"
@@ -67,6 +68,7 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
     if (steps % steps_between_clocks == 0 && std::chrono::steady_clock::now() > deadline) break;
     HW_ASSIGN(const Step step, reader_.read(Milliseconds(batch.records.empty() ? 0 : 1)));
     if (step == Step::ended) HW_TRY(on_transaction(reader_.transaction()));
+    if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle) current_ms_ = monotonic_ms();
     if (step != Step::idle) continue;
     if (batch.records.empty()) batch.idle_socket = reader_.log().socket();
     break;
@@ -85,6 +87,8 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
   using enum Transaction::Kind;
   Position& position = offset_.position;
   if (transaction.kind != none) ++transactions_;
+  if (capture::is_recent_commit(std::int64_t{transaction.time} * 1'000'000, origin_.now_us))
+    current_ms_ = monotonic_ms();
   if (const std::uint32_t server_id = reader_.take_restarted_server(); server_id != 0) {
     temporary_tables_.on_restart(server_id);
     offset_.temporary_tables = temporary_tables_.all();

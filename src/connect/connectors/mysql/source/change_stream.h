@@ -32,6 +32,8 @@ class ChangeStream {
   // All that were read, of any table.
   std::int64_t transactions() const { return transactions_; }
   const Offset& offset() const { return offset_; }
+  // See CaptureProgress.
+  std::optional<std::int64_t> current_ms() const { return current_ms_; }
   // Whether the offset has changed since the last call.
   bool take_moved() { return std::exchange(has_moved_, false); }
   bool has_gap() const { return reader_.log().has_gap(); }
@@ -84,6 +86,8 @@ class ChangeStream {
   LoggedStatements logged_statements_;
   Coordinates repeats_end_;  // while capture::Repeats is open
   bool has_moved_ = false;
+  bool has_heard_ = false;  // an event or a heartbeat, since the log was last idle
+  std::optional<std::int64_t> current_ms_;
   std::int64_t transactions_ = 0;
   std::string resumed_transaction_;  // an earlier task has delivered this many of its changes:
   std::int64_t resumed_changes_ = 0;

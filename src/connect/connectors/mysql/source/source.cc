@@ -11,6 +11,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/capture/progress.h"
 #include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/tls_files.h"
@@ -87,6 +88,13 @@ class BinlogSource final : public CaptureTask {
   void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) override {
     gaps_.on_unsent(table, problem, offsets);
   }
+
+  CaptureProgress progress() const override {
+    if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
+    return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
+            capture::tables_without_rows(incremental_->queue())};
+  }
+  std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
 
  private:
   capture::InSnapshot is_in_snapshot(const std::string& table) const {

@@ -3,12 +3,14 @@
 #include <fmt/core.h>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/progress.h"
 #include "connect/connectors/postgres/source/log_end.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
 
 constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
+constexpr Milliseconds ping_interval{2000};
 constexpr std::int64_t loss_report_interval_us = 10'000'000;
 
 // The columns are id, type and data.
@@ -33,7 +35,8 @@ ChangeStream::ChangeStream(postgres::Connection connection, const Position& posi
       tables_(options, gaps, context),
       position_(position),
       replay_(replay),
-      silence_due_(Clock::now() + options.connection_options.silence_limit / 2) {
+      silence_due_(Clock::now() + options.connection_options.silence_limit / 2),
+      ping_due_(Clock::now() + ping_interval) {
   if (!options.transaction_topic.empty()) transactions_.emplace(options.transaction_topic);
 }
 
@@ -100,11 +103,17 @@ TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
   // A large message may take longer than the limit on silence.
   if (!connection_.take_activity() && bytes == 0) return check_silence();
   awaits_reply_ = false;
+  ping_due_ = Clock::now() + ping_interval;
   silence_due_ = Clock::now() + options_->connection_options.silence_limit / 2;
   return {};
 }
 
 TaskResult<> ChangeStream::check_silence() {
+  if (Clock::now() >= ping_due_) {
+    ping_due_ = Clock::now() + ping_interval;
+    has_pinged_ = true;
+    HW_TRY(send_status(Reply::wanted));
+  }
   if (Clock::now() < silence_due_) return {};
   // A server that decodes a large transaction of other tables may answer late.
   if (std::exchange(awaits_reply_, true)) HW_TRY(connection_.check_silent_server());
@@ -151,6 +160,7 @@ TaskResult<> ChangeStream::handle_keepalive() {
     if (!replay_.is_done() && !replay_.on_progress(message_.lsn)) return diverged(position_.last->commit);
     if (replay_.is_done()) position_.lsn = std::max(position_.lsn, message_.lsn);
     if (position_.lsn >= repeats_end_) position_.sent.reset();  // the slot was beyond that transaction
+    if (has_pinged_ || position_.lsn >= repeats_end_) current_ms_ = monotonic_ms();
   }
   if (!message_.wants_reply) return {};
   // A server that shuts down asks until all that it sent is confirmed.
@@ -177,6 +187,7 @@ TaskResult<> ChangeStream::handle_begin(std::vector<Record>& records) {
 
 TaskResult<> ChangeStream::handle_commit(std::vector<Record>& records) {
   origin_.last_commit = message_.commit_lsn;
+  if (capture::is_recent_commit(origin_.time_us, origin_.now_us)) current_ms_ = monotonic_ms();
   if (std::exchange(commit_lsn_, 0) < position_.lsn) {
     replay_.on_progress(message_.commit_lsn);
     return {};

@@ -26,7 +26,9 @@ class ChangeStream {
   TaskResult<bool> read(SourceBatch& batch);
   bool is_between_transactions() const { return commit_lsn_ == 0 && replay_.is_done(); }
   // When read() has work even if the server sends nothing.
-  Clock::time_point due() const { return std::min(status_due_, silence_due_); }
+  Clock::time_point due() const { return std::min({status_due_, silence_due_, ping_due_}); }
+  // See CaptureProgress.
+  std::optional<std::int64_t> current_ms() const { return current_ms_; }
   const Position& position() const { return position_; }
   // The captured tables that were truncated or described since the last call.
   StreamedTables::Entries take_streamed() { return std::exchange(streamed_, {}); }
@@ -80,6 +82,9 @@ class ChangeStream {
   Clock::time_point status_due_;
   Clock::time_point silence_due_;  // half the limit on silence after the last message, or after asking for one
   bool awaits_reply_ = false;
+  Clock::time_point ping_due_;  // a quiet server must answer, or it cannot be told from one that hangs
+  bool has_pinged_ = false;
+  std::optional<std::int64_t> current_ms_;
 };
 
 }  // namespace highwater::connect::postgres_source

@@ -8,9 +8,11 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/progress.h"
 #include "connect/connectors/capture/remedies.h"
 #include "connect/connectors/capture/signal_topic.h"
 #include "connect/connectors/postgres/source/change_stream.h"
+#include "connect/connectors/postgres/source/collations.h"
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/slot_owner.h"
 #include "connect/connectors/postgres/source/snapshot.h"
@@ -55,6 +57,7 @@ class ChangeSource final : public CaptureTask {
     // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
     if (stored) stored->is_own = stored->is_own || may_repeat_snapshot();
     HW_ASSIGN(Replication replication, open_own_slot(connection, stored, options_, context_));
+    collations_ = read_collations(connection, options_).value_or(cdc::Collations());
     // An edited offset may be of a server with other ids.
     if (stored && stored->last) {
       watch_.load(offset);
@@ -135,6 +138,14 @@ class ChangeSource final : public CaptureTask {
   void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) override {
     gaps_.on_unsent(table, problem, offsets);
   }
+
+  CaptureProgress progress() const override {
+    if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
+    return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
+            capture::tables_without_rows(incremental_.queue())};
+  }
+  std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
+  cdc::Collations collations() const override { return collations_; }
 
   TaskResult<> committed(std::span<const SourceOffset> offsets) override {
     const auto own = std::ranges::find_if(offsets, [](const auto& one) { return one.partition.contains("server"); });
@@ -305,6 +316,7 @@ class ChangeSource final : public CaptureTask {
   std::optional<Snapshot> snapshot_;  // at most one of these two exists
   std::optional<ChangeStream> stream_;
   Clock::time_point polled_at_;
+  cdc::Collations collations_;
   capture::Heartbeats<postgres::Connection> heartbeats_;
 };
 

@@ -1,0 +1,167 @@
+#include "connect/runtime/cluster/capture_reporter.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace highwater::connect {
+namespace {
+
+using cdc::CaptureState;
+
+constexpr Milliseconds report_check{500};
+constexpr std::int64_t behind_limit_ms = 8000;  // a quiet database answers every two seconds
+constexpr std::int64_t outputs_interval_ms = 30'000;
+constexpr std::int64_t missing_topic_check_ms = 1500;
+constexpr std::int64_t known_topic_check_ms = 10'000;
+constexpr std::int64_t refused_topic_check_ms = 300'000;  // the brokers log each refusal
+
+CaptureState capture_state_of(const CaptureJob& job) {
+  if (job.status.state == JobState::failed) return CaptureState::failed;
+  if (job.status.state == JobState::stopped) return CaptureState::stopped;
+  if (job.status.state == JobState::paused) return CaptureState::paused;
+  const bool is_current = job.facts.current_ms && monotonic_ms() - *job.facts.current_ms < behind_limit_ms;
+  if (job.status.is_retrying && !is_current) return CaptureState::retrying;
+  if (job.facts.is_in_snapshot) return CaptureState::snapshot;
+  return is_current ? CaptureState::current : CaptureState::behind;
+}
+
+// A transform may send a table's events to any topic.
+cdc::CaptureStatus::Topics with_times(const std::set<std::string>& topics, const cdc::CaptureStatus::Topics& before,
+                                      const CaptureJob& job, const std::set<std::string>& written) {
+  cdc::CaptureStatus::Topics result;
+  for (const std::string& topic : topics) {
+    const bool is_unknown = topics.size() > cdc::max_status_items || (job.has_transforms && !written.contains(topic));
+    const std::string name = is_unknown ? cdc::every_topic : topic;
+    result.emplace(name, before.contains(name) ? before.at(name) : wall_clock_ms());
+  }
+  return result;
+}
+
+cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job,
+                               const std::set<std::string>& written) {
+  const std::int64_t now = wall_clock_ms();
+  cdc::CaptureStatus status{job.connector,
+                            capture_state_of(job),
+                            before.since_ms,
+                            before.started_ms == 0 ? now : before.started_ms,
+                            with_times(job.facts.rereads, before.rereads, job, written),
+                            with_times(job.facts.gaps, before.gaps, job, written)};
+  const auto is_late = [](CaptureState state) {
+    return state == CaptureState::behind || state == CaptureState::retrying;
+  };
+  if (before.started_ms != 0 && (status.state == before.state || (is_late(status.state) && is_late(before.state))))
+    return status;
+  status.since_ms = now;
+  if (is_late(status.state) && job.facts.current_ms) status.since_ms -= monotonic_ms() - *job.facts.current_ms;
+  if (status.state == CaptureState::failed && job.status.last_error_ms != 0) status.since_ms = job.status.last_error_ms;
+  return status;
+}
+
+}  // namespace
+
+CaptureReporter::CaptureReporter(const TaskEnvironment& environment, const LocalJobs& jobs, Logger log)
+    : environment_(environment),
+      jobs_(jobs),
+      log_(std::move(log)),
+      task_(environment.runtime.create_task([this] { return step(); })) {}
+
+void CaptureReporter::stop() {
+  task_.stop();
+  if (producer_) producer_->close(report_check);
+}
+
+Milliseconds CaptureReporter::step() {
+  const std::vector<CaptureJob> jobs = jobs_.captures();
+  for (const CaptureJob& job : jobs) report(job);
+  report_deletions();
+  return reported_.empty() ? kafka::Task::until_woken : report_check;
+}
+
+// Also of a connector that has moved, since its new worker may be lost.
+void CaptureReporter::report_deletions() {
+  for (auto entry = reported_.begin(); entry != reported_.end();) {
+    if (environment_.configs.find(entry->first)) {
+      ++entry;
+      continue;
+    }
+    const cdc::CaptureStatus deleted{entry->first, CaptureState::deleted, wall_clock_ms()};
+    send(entry->second, cdc::state_key_prefix, deleted.to_text());
+    entry = reported_.erase(entry);
+  }
+}
+
+void CaptureReporter::report(const CaptureJob& job) {
+  if (!environment_.configs.find(job.connector)) return;
+  Reported& reported = reported_[job.connector];
+  cdc::CaptureOutputs outputs{job.prefix, environment_.statuses.topics(job.connector),
+                              job.facts.collations.value_or(reported.outputs.collations)};
+  // A deletion resets the topics first.
+  outputs.topics.insert(reported.outputs.topics.begin(), reported.outputs.topics.end());
+  cdc::CaptureStatus status = next_status(reported.status, job, outputs.topics);
+  std::set<std::string> destinations = find_destinations(outputs);
+  if (destinations != reported.destinations) reported.status_due_ms = reported.outputs_due_ms = 0;
+  if (status != reported.status) reported.status_due_ms = 0;
+  if (outputs != reported.outputs) reported.outputs_due_ms = 0;
+  reported.destinations = std::move(destinations);
+  reported.status = std::move(status);
+  reported.outputs = std::move(outputs);
+  const std::int64_t now = monotonic_ms();
+  if (now >= reported.outputs_due_ms) {
+    send(reported, cdc::outputs_key_prefix, reported.outputs.to_text());
+    reported.outputs_due_ms = now + outputs_interval_ms;
+  }
+  if (now >= reported.status_due_ms) {
+    send(reported, cdc::state_key_prefix, reported.status.to_text());
+    reported.status_due_ms = now + cdc::status_interval_ms;
+  }
+}
+
+std::set<std::string> CaptureReporter::find_destinations(const cdc::CaptureOutputs& outputs) {
+  std::set<std::string> topics{std::string(cdc::capture_status_topic), cdc::scoped_status_topic(outputs.prefix)};
+  for (const std::string& topic : outputs.topics)
+    if (topic.contains('.') && !topic.starts_with("__")) topics.insert(cdc::scoped_status_topic(topic));
+  std::erase_if(topics, [this](const std::string& topic) { return !exists(topic); });
+  return topics;
+}
+
+bool CaptureReporter::exists(const std::string& topic) {
+  Destination& destination = destinations_[topic];
+  if (monotonic_ms() < destination.check_due_ms) return destination.exists;
+  destination.check_due_ms = monotonic_ms() + known_topic_check_ms;
+  if (!admin_) {
+    auto opened = open_task_admin(environment_.worker.producer, environment_.runtime, probe_timeout);
+    if (!opened) return false;
+    admin_.emplace(std::move(*opened));
+  }
+  const auto facts = admin_->describe_topic(topic);
+  if (!facts && !is_unknown_topic(facts.error()) && facts.error().is_transient()) return destination.exists;
+  destination.exists = facts.has_value();
+  if (!facts)
+    destination.check_due_ms =
+        monotonic_ms() + (is_unknown_topic(facts.error()) ? missing_topic_check_ms : refused_topic_check_ms);
+  return destination.exists;
+}
+
+// A record that is lost is soon repeated, and one that comes late would be wrong.
+void CaptureReporter::send(const Reported& reported, std::string_view key_prefix, const std::string& value) {
+  if (!producer_ && !reported.destinations.empty()) {
+    kafka::Config settings = environment_.worker.producer;
+    settings.erase("transactional.id");
+    settings["client.id"] = "connect-capture-status";
+    settings["allow.auto.create.topics"] = "false";
+    settings["linger.ms"] = "0";
+    settings["max.block.ms"] = "1000";
+    settings["request.timeout.ms"] = "3000";
+    settings["delivery.timeout.ms"] = "10000";
+    auto opened = kafka::Producer::open(settings, environment_.runtime);
+    if (!opened) return log_.debug("Cannot report the state of change capture: {}", opened.error().text);
+    producer_.emplace(std::move(*opened));
+  }
+  const std::string key = fmt::format("{}{}/{}", key_prefix, environment_.worker.group, reported.status.connector);
+  for (const std::string& topic : reported.destinations)
+    if (const auto sent = producer_->send({.topic = topic, .key = key, .value = value, .partition = 0}); !sent)
+      log_.debug("Cannot report the state of change capture to topic {}: {}", topic, sent.error().text);
+}
+
+}  // namespace highwater::connect

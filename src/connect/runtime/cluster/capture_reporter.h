@@ -1,0 +1,56 @@
+// Writes the state of this worker's sources of change events to the topics that SQL has created for it
+// (serde/cdc/capture_status.h). It repeats each state, so that readers notice a lost worker. Thread-safe.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "connect/runtime/cluster/local_jobs.h"
+#include "serde/cdc/capture_status.h"
+
+namespace highwater::connect {
+
+class CaptureReporter {
+ public:
+  // Both outlive it.
+  CaptureReporter(const TaskEnvironment& environment, const LocalJobs& jobs, Logger log);
+
+  // After a change of a job or of its state.
+  void wake() const { task_.wake(); }
+  void stop();
+
+ private:
+  // Times are monotonic_ms().
+  struct Reported {
+    cdc::CaptureStatus status;
+    cdc::CaptureOutputs outputs;
+    std::set<std::string> destinations;  // that have both
+    std::int64_t status_due_ms = 0;
+    std::int64_t outputs_due_ms = 0;
+  };
+  struct Destination {
+    bool exists = false;
+    std::int64_t check_due_ms = 0;
+  };
+
+  Milliseconds step();
+  void report_deletions();
+  void report(const CaptureJob& job);
+  std::set<std::string> find_destinations(const cdc::CaptureOutputs& outputs);
+  bool exists(const std::string& topic);
+  void send(const Reported& reported, std::string_view key_prefix, const std::string& value);
+
+  const TaskEnvironment& environment_;
+  const LocalJobs& jobs_;
+  Logger log_;
+  // Only for the task.
+  std::optional<kafka::Admin> admin_;
+  std::optional<kafka::Producer> producer_;
+  std::map<std::string, Reported> reported_;  // by connector, until it is deleted
+  std::map<std::string, Destination> destinations_;
+  kafka::Task task_;
+};
+
+}  // namespace highwater::connect

@@ -1,0 +1,77 @@
+// What a Connect worker tells SQL servers about a source of change events; see docs/formats/connect.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace highwater::cdc {
+
+// SQL creates these topics, and workers write to those that exist.
+inline constexpr std::string_view capture_status_topic = "__highwater_captures";
+// For users whose rights are limited to a prefix: the name up to the first dot, a dot, and the name above.
+std::string scoped_status_topic(std::string_view topic);
+inline bool is_status_topic(std::string_view topic) { return topic.ends_with(capture_status_topic); }
+
+// Each is followed by the connector's id.
+inline constexpr std::string_view state_key_prefix = "state:";
+inline constexpr std::string_view outputs_key_prefix = "outputs:";
+
+inline constexpr std::int64_t status_interval_ms = 2000;
+inline constexpr std::size_t max_status_items = 1000;  // of each list, so that a record stays below 1 MiB
+inline constexpr char every_topic[] = "*";
+
+enum class CaptureState : std::uint8_t {
+  current,   // it has read all changes until a few seconds ago
+  snapshot,  // of all tables
+  behind,    // it is starting, has a backlog, or gets no answer
+  retrying,
+  paused,
+  stopped,
+  failed,
+  deleted,
+};
+
+// Written at each change, and otherwise at the interval. Times are the worker's wall clock.
+struct CaptureStatus {
+  using Topics = std::map<std::string, std::int64_t>;  // with the time since when
+
+  std::string connector;
+  CaptureState state = CaptureState::current;
+  std::int64_t since_ms = 0;
+  std::int64_t started_ms = 0;  // when this worker began to report on it
+  Topics rereads = {};          // whose tables' rows are being sent, or wait for that
+  Topics gaps = {};
+
+  std::string to_text() const;
+  // A state of a later release counts as `behind`.
+  static std::optional<CaptureStatus> parse(std::string_view text);
+  bool operator==(const CaptureStatus&) const = default;
+};
+
+// Which text a database does not order by code points.
+struct Collations {
+  bool by_default = false;
+  std::map<std::string, bool> columns = {};  // that have their own, by column_key()
+
+  static std::string column_key(std::string_view topic, std::string_view column);
+  bool is_linguistic(std::string_view topic, std::string_view column) const;
+  bool operator==(const Collations&) const = default;
+};
+
+// What rarely changes.
+struct CaptureOutputs {
+  std::string prefix;  // topic.prefix
+  std::set<std::string> topics = {};
+  Collations collations = {};
+
+  std::string to_text() const;
+  static std::optional<CaptureOutputs> parse(std::string_view text);
+  bool operator==(const CaptureOutputs&) const = default;
+};
+
+}  // namespace highwater::cdc
