@@ -28,14 +28,14 @@ highwater_module(sql/pgwire/catalog COLD PARSER
   DEPS common/foundation/json sql/catalog sql/functions sql/pgwire sql/pull sql/syntax sql/types)
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
-    common/protocol/api service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
+    common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
     streams/driver streams/operators streams/runtime
-  COLD_FILES answer_watch capture_sample catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
+  COLD_FILES answer_watch capture_.* catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
     settings source_routes spill_file staged_rows)
 highwater_module(sql/server COLD
   DEPS toolkit/usage/admin toolkit/usage/map
     common/foundation/crypto common/foundation/json common/foundation/metrics common/http common/http/server common/io/linux
-    serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
+    serde/cdc serde/datetime service/host service/registry_access sql/engine sql/formats sql/functions sql/plan sql/pull sql/runtime sql/syntax sql/types
     common/io sql/execution sql/pgwire sql/pgwire/catalog sql/shell streams/operators
   DEFINITIONS HIGHWATER_VERSION="${PROJECT_VERSION}"
   HOT_FILES inserts object_splitter print result_writer streamed_results

@@ -7,5 +7,7 @@ namespace highwater::serde {
 
 // A decimal target with this parameter rounds halves away from zero.
 inline constexpr std::string_view rounding_parameter = "__highwater.rounds";
+// An integer target with this parameter refuses a fraction, also with CodecOptions::lenient.
+inline constexpr std::string_view whole_parameter = "__highwater.whole";
 
 }  // namespace highwater::serde

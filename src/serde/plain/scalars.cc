@@ -39,7 +39,8 @@ Result<Value> checked_integer(Type target, std::optional<std::int64_t> number) {
   return Value::integer(target, *number);
 }
 
-Result<Value> to_integer(const Value& value, Type target, const CodecOptions& options) {
+Result<Value> to_integer(const Value& value, const Schema& schema, const CodecOptions& options) {
+  const Type target = schema.type();
   const Type type = value.type();
   if (is_temporal(type) && is_temporal(target) && type != target) return mismatch(target, value);
   if (holds_integer(type)) return checked_integer(target, value.as_int());
@@ -55,7 +56,8 @@ Result<Value> to_integer(const Value& value, Type target, const CodecOptions& op
                          "a string in another format");
   if (!number) return mismatch(target, value);
   const auto whole = number->to_int();
-  if (whole && !options.lenient && Decimal(*whole) != *number) return type_mismatch(type_name(target), "a fraction");
+  if (whole && Decimal(*whole) != *number && (!options.lenient || schema.parameter(whole_parameter)))
+    return type_mismatch(type_name(target), "a fraction");
   return checked_integer(target, whole);
 }
 
@@ -152,7 +154,7 @@ Result<Value> convert_scalar(const Value& value, const Schema& target, const Cod
                              const Schema& source) {
   const Type type = target.type();
   if (type == Type::decimal) return to_decimal(value, target, options);
-  if (holds_integer(type)) return to_integer(value, type, options);
+  if (holds_integer(type)) return to_integer(value, target, options);
   if (type == Type::null || type == value.type()) return value;
   if (is_float(type)) return to_float(value, type, options);
   if (type == Type::boolean) return to_boolean(value, options);

@@ -19,7 +19,7 @@ using streams::TaskContext;
 
 // What the copy needs of a record (docs/formats/sql.md).
 struct CapturedChange {
-  static constexpr std::size_t width = 6;
+  static std::size_t width(const CapturedTable& table) { return table.follows_rows ? 8 : 6; }
 
   cdc::Operation operation = cdc::Operation::remove;
   Value data;  // the row, or a truncate's offset for each partition
@@ -27,17 +27,32 @@ struct CapturedChange {
   std::int64_t partition = 0;
   std::int64_t offset = 0;
   Value key_change;  // as in ChangeFacts
+  // Only with CapturedTable::follows_rows.
+  Value problem;  // why a column is NULL; in the store, only an empty string
+  Value reread;   // the id of the one that a truncate begins, or that another change ends
 
-  Row to_row() const {
-    return {Value::int32(std::to_underlying(operation)),
+  Row to_row(const CapturedTable& table) const {
+    Row row{Value::int32(std::to_underlying(operation)),
             data,
             topic_id,
             Value::int64(partition),
             Value::int64(offset),
-            key_change};
+            key_change,
+            problem,
+            reread};
+    row.resize(width(table));
+    return row;
   }
   static CapturedChange of(const Row& row) {
-    return {static_cast<cdc::Operation>(row[0].as_int()), row[1], row[2], row[3].as_int(), row[4].as_int(), row[5]};
+    const auto optional = [&](std::size_t index) { return index < row.size() ? row[index] : Value(); };
+    return {static_cast<cdc::Operation>(row[0].as_int()),
+            row[1],
+            row[2],
+            row[3].as_int(),
+            row[4].as_int(),
+            row[5],
+            optional(6),
+            optional(7)};
   }
   // Of a truncate: whether the other record is known to precede it.
   bool covers(const CapturedChange& other) const {
@@ -62,8 +77,10 @@ class ChangeReader {
                           .topic_id = Value::string(context_.task().host().topic_id(topic_)),
                           .partition = event.origin->partition,
                           .offset = event.origin->offset,
-                          .key_change = facts.key_change};
-    if (!facts.problem.is_null()) report(facts.problem.as_string(), *event.origin);
+                          .key_change = facts.key_change,
+                          .problem = facts.problem,
+                          .reread = reread_of(event, facts.operation)};
+    if (!facts.problem.is_null() && !table_.follows_rows) report(facts.problem.as_string(), *event.origin);
     if (change.operation == cdc::Operation::truncate) {
       change.data = boundary_of(event, change.topic_id.as_string());
     } else if (event.key == nullptr) {
@@ -71,11 +88,19 @@ class ChangeReader {
     } else if (change.operation == cdc::Operation::upsert) {
       change.data = Value::structure(row_at(table_.reader(event)));
     }
-    const Row row = change.to_row();
+    const Row row = change.to_row(table_);
     context_.forward({.key = event.key, .value = &row, .timestamp = event.timestamp, .origin = event.origin});
   }
 
  private:
+  // The truncate of an empty table begins and ends its re-read.
+  static Value reread_of(const Event& event, cdc::Operation operation) {
+    auto id = find_header(event.headers, cdc::reread_end_header);
+    if (operation == cdc::Operation::truncate)
+      id = id ? std::nullopt : find_header(event.headers, cdc::reread_begin_header);
+    return id ? Value::bytes(*id) : Value();
+  }
+
   void report(std::string_view problem, const kafka::Received& record) const {
     log_({.text = fmt::format("{} (input {}-{}, offset {})", problem, record.topic, record.partition, record.offset),
           .is_of_value = true});
@@ -130,13 +155,22 @@ class TableCopy {
         log_(log) {
     state_.open({});
     truncate_ = load("t");
+    std::string_view affected = state_.get("n");
+    affected_rows_ = take_number(affected);
     if (!state_.get("s").empty()) defer();
   }
 
   void process(const Event& event) {
     if (event.value == nullptr) return context_.drop(streams::DropCause::null_value);
     CapturedChange change = CapturedChange::of(row_at(event.value));
-    if (change.operation == cdc::Operation::truncate) return truncate(change, event.timestamp);
+    if (change.operation == cdc::Operation::truncate) return on_truncate(change, event.timestamp);
+    const Value reread = std::exchange(change.reread, {});
+    apply(event, std::move(change));
+    if (!reread.is_null()) end_reread(reread, event.timestamp);
+  }
+
+ private:
+  void apply(const Event& event, CapturedChange change) {
     if (truncate_ && truncate_->covers(change)) return;
     std::string name = "r";
     append_row(name, RowChange::of(event).key);
@@ -144,28 +178,54 @@ class TableCopy {
     if (!change.key_change.is_null()) take_moved_row(name, change);
     if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
       change.data = with_earlier_values(change.data, stored->data);
-    if (has_unavailable(change.data)) {
-      log_({.text = fmt::format("An update event omits a large value that did not change; the column is NULL until the "
-                                "query reads an event that contains the value (input {}-{}, offset {})",
-                                table_.source->topic, change.partition, change.offset),
-            .is_of_value = true});
-    }
+    if (!table_.follows_rows && has_unavailable(change.data)) report(change, ProcessingError::Span::lasting);
     write(name, &change, event.timestamp);
   }
 
- private:
+  void report(const CapturedChange& change, ProcessingError::Span span) const {
+    const std::string_view problem =
+        !change.problem.is_null() && !change.problem.as_string().empty()
+            ? change.problem.as_string()
+            : "An update event omits a large value that did not change; the column is NULL until the "
+              "query reads an event that contains the value";
+    log_({.text = fmt::format("{} (input {}-{}, offset {})", problem, table_.source->topic, change.partition,
+                              change.offset),
+          .is_of_value = true,
+          .span = span});
+  }
+
+  // Before a row is replaced or removed. The count saves reading it while no row has an error.
+  void count_errors(std::string_view name, CapturedChange* change) {
+    const auto is_affected = [](const CapturedChange& it) { return !it.problem.is_null() || has_unavailable(it.data); };
+    const std::int64_t before = affected_rows_;
+    if (change != nullptr && is_affected(*change)) {
+      report(*change, ProcessingError::Span::begins);
+      if (!change->problem.is_null()) change->problem = Value::string("");
+      ++affected_rows_;
+    }
+    if (const auto stored = before > 0 ? load(name) : std::nullopt; stored && is_affected(*stored)) {
+      report(*stored, ProcessingError::Span::ends);
+      --affected_rows_;
+    }
+    if (affected_rows_ == before) return;
+    bytes_.clear();
+    append_number(bytes_, affected_rows_);
+    state_.put("n", bytes_);
+  }
+
   std::optional<CapturedChange> decode(std::string_view bytes) {
     if (bytes.empty()) return std::nullopt;
-    return CapturedChange::of(state_.decode(bytes, CapturedChange::width, stored_));
+    return CapturedChange::of(state_.decode(bytes, CapturedChange::width(table_), stored_));
   }
   std::optional<CapturedChange> load(std::string_view name) { return decode(state_.get(name)); }
   void save(std::string_view name, const CapturedChange* change) {
     bytes_.clear();
-    if (change != nullptr) encode_internal(change->to_row(), bytes_);
+    if (change != nullptr) encode_internal(change->to_row(table_), bytes_);
     state_.put(name, bytes_);
   }
 
-  void write(std::string_view name, const CapturedChange* change, std::int64_t timestamp) {
+  void write(std::string_view name, CapturedChange* change, std::int64_t timestamp) {
+    if (table_.follows_rows) count_errors(name, change);
     save(name, change);
     name.remove_prefix(1);
     Event event{.key = take_row(name, key_width_, key_, context_), .timestamp = timestamp};
@@ -205,7 +265,21 @@ class TableCopy {
     write(new_name, &*created, timestamp);
   }
 
+  // The old rows stay until a re-read has ended. With several partitions, its end may come first.
+  void on_truncate(const CapturedChange& change, std::int64_t timestamp) {
+    if (change.reread.is_null() || change.data.is_null() || state_.get("e") == change.reread.as_string())
+      return truncate(change, timestamp);
+    save("p", &change);
+  }
+
+  void end_reread(const Value& id, std::int64_t timestamp) {
+    state_.put("e", id.as_string());
+    if (const std::optional<CapturedChange> begun = load("p"); begun && begun->reread == id)
+      truncate(*begun, timestamp);
+  }
+
   void truncate(const CapturedChange& change, std::int64_t timestamp) {
+    if (table_.follows_rows) save("p", nullptr);
     save("t", &truncate_.emplace(change));
     save_sweep(timestamp, "r");
     if (!sweep()) defer();
@@ -233,7 +307,7 @@ class TableCopy {
       if (!is_done) {
         save_sweep(timestamp, name);
       } else if (last.data.is_null() || row.topic_id != last.topic_id || last.covers(row)) {
-        write(name, nullptr, timestamp);
+        write(std::string(name), nullptr, timestamp);
       }
       return is_done;
     });
@@ -247,6 +321,7 @@ class TableCopy {
   std::size_t key_width_;
   ProcessingLog log_;
   std::optional<CapturedChange> truncate_;  // the last one
+  std::int64_t affected_rows_ = 0;
   Row key_, row_, stored_;
   std::string bytes_;
 };
@@ -260,7 +335,7 @@ streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId e
   // Also from a single partition, since the topic may get more.
   node = graph.repartition(
       node, table.name + "-events",
-      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width)}, 1);
+      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width(table))}, 1);
   graph.require_order(node);
   node = add_operator<TableCopy>(graph, node, table.name, table, context.log);
   return source.partitions == 1 ? node : graph.repartition(node, table.name + "-rows", table.format, source.partitions);

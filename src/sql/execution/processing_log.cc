@@ -24,6 +24,13 @@ Json ProcessingError::to_json(std::string_view query_id, std::int64_t time_ms) c
                        {"message", Json::object({{"type", type}, {members[type], details}})}});
 }
 
+ProcessingLog with_span(ProcessingLog log, ProcessingError::Span span) {
+  return [log = std::move(log), span](ProcessingError error) {
+    error.span = span;
+    log(error);
+  };
+}
+
 std::string processing_log_statement(std::string_view stream, std::string_view topic) {
   return fmt::format(
       "CREATE STREAM IF NOT EXISTS {0} (logger STRING, level STRING, time BIGINT, message STRUCT<type INT, "

@@ -97,12 +97,15 @@ class RelationalBuilder final : public StepBuilder {
     if (repeats_changes() && part_.index() > final_group(plan_).value_or(0))
       return {add_revised_filter(graph_, input, {filter.predicate, part_.log})};
     if (!step.changes) return {add_filter(part_, filter, step)};
-    return {add_change_mapper(graph_, input, as_mapper(row_predicate(filter.predicate, part_.log)))};
+    return {add_change_mapper(graph_, input, part_.log, [&](const ProcessingLog& log) {
+      return as_mapper(row_predicate(filter.predicate, log));
+    })};
   }
 
   StepOutput add(const ProjectStep& project, const Step& step) const {
-    const streams::Mapper map = row_projector(project.columns, part_.log);
-    return {step.changes ? add_change_mapper(graph_, rows(step).node, map) : add_projection(part_, map, step)};
+    const auto projector = [&](const ProcessingLog& log) { return row_projector(project.columns, log); };
+    if (!step.changes) return {add_projection(part_, projector(part_.log), step)};
+    return {add_change_mapper(graph_, rows(step).node, part_.log, projector)};
   }
 
   StepOutput add(const ExchangeStep& it, const Step& step) const {

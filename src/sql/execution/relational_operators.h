@@ -31,6 +31,9 @@ struct OperatorContext {
 
 // Applies the function to the old and the new row; null removes one. A change that changes nothing is dropped.
 streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, const streams::Mapper& function);
+// The same for a function that reports errors.
+streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, const ProcessingLog& log,
+                                  const std::function<streams::Mapper(const ProcessingLog&)>& make_function);
 // After CREATE OR REPLACE, any row may have passed the replaced condition, so each that fails is deleted.
 streams::NodeId add_revised_filter(streams::Graph& graph, streams::NodeId input, const RowCondition& condition);
 

@@ -13,6 +13,7 @@ namespace {
 
 using streams::NodeId;
 using streams::Output;
+using ErrorSpan = ProcessingError::Span;
 
 const Row* map_row(const streams::Mapper& function, const RowChange& change, const Row* row) {
   return row != nullptr ? static_cast<const Row*>(function(change.adding(row).event())) : nullptr;
@@ -20,6 +21,14 @@ const Row* map_row(const streams::Mapper& function, const RowChange& change, con
 
 bool same_rows(const Row* first, const Row* second) {
   return first == nullptr || second == nullptr ? first == second : *first == *second;
+}
+
+auto change_mapper(const streams::Mapper& of_old, const streams::Mapper& of_new) {
+  return [of_old, of_new](const RowChange& change, Output& out) {
+    const Row* old_row = map_row(of_old, change, change.old_row);
+    const Row* new_row = map_row(of_new, change, change.new_row);
+    if (!same_rows(old_row, new_row)) forward(out, change.replacing(old_row, new_row));
+  };
 }
 
 bool has_negative_zero(const Value& value) {
@@ -60,7 +69,8 @@ class RowRouter {
 };
 
 auto row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log) {
-  return [of_old = RowRouter(step, log), of_new = RowRouter(step, log), changes, log,
+  return [of_old = RowRouter(step, with_span(log, ErrorSpan::ends)),
+          of_new = RowRouter(step, changes ? with_span(log, ErrorSpan::begins) : log), changes, log,
           logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const RowChange& change, Output& out) mutable {
     RowChange added = of_new.route(change, change.new_row);
     // Before a join, such a row only has no partner, which is no loss.
@@ -211,11 +221,14 @@ void unsign_zeros(std::span<Value> values) {
 }
 
 NodeId add_change_mapper(streams::Graph& graph, NodeId input, const streams::Mapper& function) {
-  return transform_rows(graph, input, [of_old = function, of_new = function](const RowChange& change, Output& out) {
-    const Row* old_row = map_row(of_old, change, change.old_row);
-    const Row* new_row = map_row(of_new, change, change.new_row);
-    if (!same_rows(old_row, new_row)) forward(out, change.replacing(old_row, new_row));
-  });
+  return transform_rows(graph, input, change_mapper(function, function));
+}
+
+NodeId add_change_mapper(streams::Graph& graph, NodeId input, const ProcessingLog& log,
+                         const std::function<streams::Mapper(const ProcessingLog&)>& make_function) {
+  return transform_rows(
+      graph, input,
+      change_mapper(make_function(with_span(log, ErrorSpan::ends)), make_function(with_span(log, ErrorSpan::begins))));
 }
 
 NodeId add_revised_filter(streams::Graph& graph, NodeId input, const RowCondition& condition) {

@@ -57,7 +57,8 @@ class GroupOperator {
         state_(context, step.store, step.expiry),
         timers_(context, step.store, step.ttl, input.key_width),
         calls_(step.calls),
-        inputs_(inputs_of(step, log)),
+        inputs_(inputs_of(step, input.changes ? with_span(log, ProcessingError::Span::begins) : log)),
+        retracted_inputs_(inputs_of(step, with_span(log, ProcessingError::Span::ends))),
         changes_(input.changes),
         keeps_empty_(step.keeps_empty),
         expiry_(step.expiry) {}
@@ -114,14 +115,14 @@ class GroupOperator {
   }
 
   void update(std::size_t call, const Row* removed, const Row* added) {
-    const bool removes = inputs_[call].accepts(removed);
+    const bool removes = retracted_inputs_[call].accepts(removed);
     const bool adds = inputs_[call].accepts(added);
     if (changes_ && calls_[call].extreme != GroupCall::Extreme::none) {
       // In this order, a value that improves needs no search.
       if (adds) update_extreme(call, inputs_[call].arguments_of(added), 1);
-      if (removes) update_extreme(call, inputs_[call].arguments_of(removed), -1);
+      if (removes) update_extreme(call, retracted_inputs_[call].arguments_of(removed), -1);
     } else {
-      if (removes) update_state(call, inputs_[call].arguments_of(removed), -1);
+      if (removes) update_state(call, retracted_inputs_[call].arguments_of(removed), -1);
       if (adds) update_state(call, inputs_[call].arguments_of(added), 1);
     }
   }
@@ -174,7 +175,7 @@ class GroupOperator {
   KeyedState state_;
   KeyTimers timers_;
   std::vector<GroupCall> calls_;
-  std::vector<CallInputs> inputs_;
+  std::vector<CallInputs> inputs_, retracted_inputs_;
   bool changes_;
   bool keeps_empty_;
   std::optional<Expiry> expiry_;

@@ -75,16 +75,21 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   if (is_captured) timestamp = for_change_events(std::move(timestamp));
   if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
   const ExtraDigits digits = plan.rules.rounds_extra_digits ? ExtraDigits::rounded : ExtraDigits::refused;
-  const streams::Format format = is_captured
-                                     ? change_event_format(source, registry, decoded)
-                                     : with_pass_through(topic_format(source, registry, &decoded, digits), part.passed);
+  const streams::Format format =
+      is_captured
+          ? change_event_format(source, registry, decoded)
+          : with_pass_through(
+                topic_format(source, registry, &decoded, digits,
+                             [log = part.log](std::string_view text) { log({.text = text, .is_of_value = true}); }),
+                part.passed);
   NodeId node = part.graph.source(source.topic, format, std::move(timestamp));
   if (source.disorder > 0 && plan.rules.waits_for_delayed_rows && !read.ignores_time)
     part.graph.declare_disorder(node, Milliseconds(source.disorder));
   if (!part.shared.query.recomputed.empty()) part.graph.start_at(node, start_positions(plan, source.topic));
   if (is_captured) {
-    const CapturedTable table{read.source, captured_table_name(part, step), row_reader(source, decoded, read.columns),
-                              read.columns.size(), part.stored_format(step)};
+    const CapturedTable table{
+        read.source,         captured_table_name(part, step), row_reader(source, decoded, read.columns),
+        read.columns.size(), part.stored_format(step),        plan.rules.follows_captured_rows};
     return StepOutput{add_captured_table(table, node, part.operators())};
   }
   streams::Mapper reader;

@@ -1,6 +1,10 @@
 #include "sql/formats/topic_format.h"
 
+#include <fmt/core.h>
 #include <highwater/serde/serializer.h>
+
+#include <algorithm>
+#include <utility>
 
 #include "serde/plain/json_rows.h"
 #include "serde/plain/rounding.h"
@@ -10,22 +14,25 @@
 namespace highwater::sql {
 namespace {
 
-serde::Schema with_rounding(const serde::Schema& schema) {
+serde::Schema with_number_rules(const serde::Schema& schema, ExtraDigits digits, bool refuses_fractions) {
   using serde::Schema;
-  if (schema.type() == serde::Type::decimal)
+  const auto with_rules = [&](const Schema& part) { return with_number_rules(part, digits, refuses_fractions); };
+  if (schema.type() == serde::Type::decimal && digits == ExtraDigits::rounded)
     return schema.with_parameter(std::string(serde::rounding_parameter), "true");
-  if (schema.type() == serde::Type::array) return Schema::array(with_rounding(schema.element())).optional();
-  if (schema.type() == serde::Type::map) return Schema::map(schema.key(), with_rounding(schema.element())).optional();
+  if (serde::is_integer(schema.type()) && refuses_fractions)
+    return schema.with_parameter(std::string(serde::whole_parameter), "true");
+  if (schema.type() == serde::Type::array) return Schema::array(with_rules(schema.element())).optional();
+  if (schema.type() == serde::Type::map) return Schema::map(schema.key(), with_rules(schema.element())).optional();
   if (schema.type() != serde::Type::structure) return schema;
   std::vector<serde::Field> fields;
-  for (const serde::Field& field : schema.fields()) fields.push_back({field.name, with_rounding(field.schema)});
+  for (const serde::Field& field : schema.fields()) fields.push_back({field.name, with_rules(field.schema)});
   return Schema::structure(std::move(fields)).optional();
 }
 
 class TopicCodec final : public RowCodec, public streams::HeaderCodec {
  public:
   TopicCodec(const Source& source, RecordPart part, const Columns& wanted, const RegistryPtr& registry,
-             ExtraDigits digits = ExtraDigits::refused)
+             ExtraDigits digits = ExtraDigits::refused, const OnLostFraction& on_lost_fraction = {})
       : format_(source.format_of(part)),
         part_(part),
         topic_(source.topic),
@@ -36,7 +43,12 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     if (!has_columns_) return;
     schema_ = record_schema(format_, all);
     serde::Schema target = select_columns(all, wanted);
-    if (digits == ExtraDigits::rounded) target = with_rounding(target);
+    if (on_lost_fraction && format_.kind != FormatKind::kafka && std::ranges::any_of(wanted, has_integers)) {
+      on_lost_fraction_ = on_lost_fraction;
+      cutting_.emplace_back(source, part, wanted, registry, digits);
+    }
+    if (digits == ExtraDigits::rounded || !cutting_.empty())
+      target = with_number_rules(target, digits, !cutting_.empty());
     serde::CodecOptions options{.ignore_case = true, .lenient = true};
     if (is_protobuf(format_.kind)) options.message = format_.schema_name;
     if (uses_registry(format_.kind) && registry) {
@@ -69,6 +81,21 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
 
   streams::Result<bool> decode(std::string_view bytes, void* object) override {
     Row& row = *static_cast<Row*>(object);
+    if (cutting_.empty()) return read(bytes, row);
+    cutting_[0].headers_ = headers_;
+    if (!on_lost_fraction_) return cutting_[0].read(bytes, row);
+    streams::Result<bool> whole = read(bytes, row);
+    if (whole || whole.error().kind == streams::Error::Kind::unreachable) return whole;
+    streams::Result<bool> cut = cutting_[0].read(bytes, row);
+    if (cut)
+      std::exchange(on_lost_fraction_, {})(fmt::format(
+          "A number in topic '{}' has lost its fraction ({}). To keep it, declare the column as DECIMAL or DOUBLE.",
+          topic_, whole.error().text));
+    return cut;
+  }
+
+ private:
+  streams::Result<bool> read(std::string_view bytes, Row& row) {
     row.resize(positions_.size());
     if (!has_columns_) return part_ == RecordPart::value;
     if (!decoder_) return codec_error(decoder_.error());
@@ -82,7 +109,6 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     return is_present(row);
   }
 
- private:
   bool is_present(const Row& row) const { return holds_null_ || row.size() > 1 || !row[0].is_null(); }
 
   serde::Result<void> write(const Row& row, std::string& out) {
@@ -168,16 +194,18 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
   std::optional<serde::Deserializer> deserializer_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   Value scratch_;
+  std::vector<TopicCodec> cutting_;  // if this codec refuses fractions: the one that does not
+  OnLostFraction on_lost_fraction_;  // until it was called
 };
 
 }  // namespace
 
 streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded,
-                             ExtraDigits digits) {
+                             ExtraDigits digits, const OnLostFraction& on_lost_fraction) {
   const Columns values = decoded != nullptr ? *decoded : source.columns_of(RecordPart::value);
   return with_window(
       {streams::make_header_codec<TopicCodec>(source, RecordPart::key, source.columns_of(RecordPart::key), registry),
-       streams::make_header_codec<TopicCodec>(source, RecordPart::value, values, registry, digits)},
+       streams::make_header_codec<TopicCodec>(source, RecordPart::value, values, registry, digits, on_lost_fraction)},
       source.window);
 }
 

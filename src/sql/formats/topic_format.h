@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <string_view>
 
 #include "sql/formats/row.h"
 #include "sql/formats/schemas.h"
@@ -12,10 +14,16 @@ namespace highwater::sql {
 // What becomes of a value with more fractional digits than its DECIMAL column. Keys are never rounded.
 enum class ExtraDigits : std::uint8_t { refused, rounded };
 
+// An integer column cuts a fraction off, as in ksqlDB. Each copy of a codec reports the first such value.
+using OnLostFraction = std::function<void(std::string_view text)>;
+inline bool has_integers(const Column& column) {
+  return column.type.contains(TypeKind::integer) || column.type.contains(TypeKind::bigint);
+}
+
 // With `decoded`, some of the value columns in the source's order, the value codec only decodes, and skips the others.
 // A failure of the registry is an error of the kind `unreachable`.
 streams::Format topic_format(const Source& source, const RegistryPtr& registry, const Columns* decoded = nullptr,
-                             ExtraDigits digits = ExtraDigits::refused);
+                             ExtraDigits digits = ExtraDigits::refused, const OnLostFraction& on_lost_fraction = {});
 
 std::unexpected<streams::Error> codec_error(const serde::Error& error);
 

@@ -60,6 +60,7 @@ constexpr Rule<Rules> query_rules[] = {{&Rules::is_view, &Dialect::view, PlanVer
                                        {&Rules::rounds_extra_digits, &Dialect::extended, PlanVersion::postgres},
                                        {&Rules::keeps_windows, &Dialect::view, PlanVersion::postgres},
                                        {&Rules::applies_change_events, &Dialect::view, PlanVersion::postgres},
+                                       {&Rules::follows_captured_rows, &Dialect::view, PlanVersion::captured},
 
                                        {&Rules::has_postgres_clauses, &Dialect::postgres, PlanVersion::typed},
                                        {&Rules::finds_mixed_case, &Dialect::postgres, PlanVersion::typed},

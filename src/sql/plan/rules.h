@@ -71,6 +71,7 @@ struct Rules {
   bool keys_like_values = false;           // in the value's format, if that has a schema and holds them
   bool rounds_extra_digits = false;        // of a record's decimals
   bool applies_change_events = false;      // see change_events.h
+  bool follows_captured_rows = false;      // they stay during a re-read, and each keeps its own error
   bool fails_pull_on_error = false;        // otherwise an expression that fails is NULL
 
   // For EXPLAIN: "PostgreSQL's, because it is a materialized view (plan version 6)"

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <tuple>
 
 #include "client/internal/read_to_end.h"
 #include "common/foundation/base/utf8.h"
@@ -111,6 +112,21 @@ std::string absent_columns_warning(Clients& clients, const Source& source, const
       undeclared += (undeclared.empty() ? " Their other fields: " : ", ") + printable(name.substr(0, 80));
   return fmt::format("None of the last records of topic '{}' has {}{}, which will be NULL.{}{}", source.topic, absent,
                      count > max_named_columns ? " and more" : "", undeclared, undeclared.empty() ? "" : ".");
+}
+
+std::string lost_fraction_warning(Clients& clients, const Source& source, const TopicExtent& extent,
+                                  const RegistryPtr& registry) {
+  Columns integers = source.columns_of(RecordPart::value);
+  std::erase_if(integers, [](const Column& it) { return !has_integers(it); });
+  if (extent.starts == extent.ends || source.has_envelope || integers.empty()) return {};
+  std::string warning;
+  const auto codec = topic_format(source, registry, &integers, ExtraDigits::rounded, [&](std::string_view text) {
+                       warning = text;
+                     }).value->clone();
+  Row row;
+  const auto decode = [&](const kafka::Received& record) { std::ignore = codec->decode(*record.value, &row); };
+  std::ignore = visit_last_events(clients, source, extent, warning_limit, decode);
+  return warning;
 }
 
 }  // namespace highwater::sql

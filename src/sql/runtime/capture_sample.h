@@ -15,5 +15,8 @@ SqlResult<Columns> fit_sampled_keys(Clients& clients, const Source& source, cons
 // Blocks briefly.
 std::string absent_columns_warning(Clients& clients, const Source& source, const TopicExtent& extent,
                                    const RegistryPtr& registry);
+// The same if one of them has a fraction in an integer column.
+std::string lost_fraction_warning(Clients& clients, const Source& source, const TopicExtent& extent,
+                                  const RegistryPtr& registry);
 
 }  // namespace highwater::sql

@@ -32,6 +32,7 @@ Json to_json(const Submission& submission, const std::string& request) {
   if (!submission.result_topic_id.empty()) json.add("resultTopicId", submission.result_topic_id);
   if (!submission.note.is_null()) json.add("table", submission.note);
   if (!submission.record_errors.is_null()) json.add("recordErrors", submission.record_errors);
+  if (!submission.open_errors.is_null()) json.add("openErrors", submission.open_errors);
   return json;
 }
 
@@ -166,6 +167,7 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   if (record.key == seal_id) {
     apply_note(json["table"]);
     apply_record_errors(json["recordErrors"]);
+    apply_open_errors(json["openErrors"]);
     if (is_own) own_outcome_.emplace();
     return;
   }
@@ -232,6 +234,25 @@ SqlResult<void> CommandLog::note_record_errors(const std::string& group, const R
                                                              {"unwritable", errors.unwritable},
                                                              {"failedValues", errors.failed_values},
                                                              {"time", errors.last_time_ms}})};
+  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
+  return {};
+}
+
+void CommandLog::apply_open_errors(const Json& note) {
+  if (note.is_null()) return;
+  const OpenErrors errors{note["count"].as_int().value_or(0), note["changing"].as_bool().value_or(false)};
+  auto& runs = state_.open_errors[note["group"].text()];
+  runs[note["run"].text()] = errors;
+  if (errors == OpenErrors()) runs.erase(note["run"].text());
+  if (runs.empty()) state_.open_errors.erase(note["group"].text());
+  snapshot_.reset();
+}
+
+SqlResult<void> CommandLog::note_open_errors(const std::string& group, const std::string& run, OpenErrors errors) {
+  const Submission submission{
+      .id = std::string(seal_id),
+      .open_errors =
+          Json::object({{"group", group}, {"run", run}, {"count", errors.count}, {"changing", errors.is_changing}})};
   HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
   return {};
 }

@@ -31,6 +31,14 @@ struct TableWriter {
   std::vector<std::int64_t> ends;  // by partition, after the query had ended and stopped; empty until then
 };
 
+// One server's share of a query's RecordErrorCounter::open_errors(), from its start to its stop.
+struct OpenErrors {
+  std::int64_t count = 0;
+  bool is_changing = false;  // so the count may be outdated
+
+  bool operator==(const OpenErrors&) const = default;
+};
+
 struct LogState {
   Engine engine;
   std::set<std::string> result_topics;  // that a query writes or has written
@@ -39,6 +47,8 @@ struct LogState {
   std::map<std::string, TableWriter> table_writers;
   // By a query's group: the first record errors that a server has noted, without their text.
   std::map<std::string, RecordErrors> record_errors;
+  // By a query's group, and by the id of a server's run.
+  std::map<std::string, std::map<std::string, OpenErrors>> open_errors;
 
   std::size_t count_writers(const std::string& topic) const;
 };
@@ -50,6 +60,7 @@ struct Submission {
   std::string result_topic_id;  // for a new query of a table, unless that topic has rows of others
   Json note;                    // see CommandLog::note_table()
   Json record_errors;           // see CommandLog::note_record_errors()
+  Json open_errors;
 };
 
 struct CommandOutcome {
@@ -84,6 +95,7 @@ class CommandLog {
   SqlResult<void> note_table(const std::string& topic, const std::string& group, const std::vector<std::int64_t>& ends);
   // Records that the state of this group's query lacks records or values, for all servers and later starts.
   SqlResult<void> note_record_errors(const std::string& group, const RecordErrors& errors);
+  SqlResult<void> note_open_errors(const std::string& group, const std::string& run, OpenErrors errors);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
   std::uint64_t stray_records() const { return strays_.count(); }
@@ -107,6 +119,7 @@ class CommandLog {
   void note_new_writer(const PersistentQuery& query, const std::string& topic_id);
   void apply_note(const Json& note);
   void apply_record_errors(const Json& note);
+  void apply_open_errors(const Json& note);
   std::optional<CommandOutcome> own_outcome() const;
 
   const ServerSettings& settings_;

@@ -228,6 +228,11 @@ QueryHealth PersistentQueries::health(const PersistentQuery& query) const {
   return supervisor ? supervisor->health() : QueryHealth();
 }
 
+std::optional<RecordErrorCounter> PersistentQueries::record_errors(const PersistentQuery& query) const {
+  const auto supervisor = find(query);
+  return supervisor ? std::optional(supervisor->record_errors()) : std::nullopt;
+}
+
 void PersistentQueries::write_metrics(metrics::TextWriter& out) const {
   if (!commands_.replayed()) return;
   const LogStatePtr state = commands_.state();

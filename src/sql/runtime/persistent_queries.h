@@ -32,7 +32,7 @@ class PersistentQueries {
   // not end it. It may precede the query's start, and ends with the query. Does not block.
   void hold(const std::string& query_id, const std::string& reason);
 
-  // Before start(). `notify` runs after each command, when keys have moved and after a query's first record error.
+  // Before start(). `notify` runs after each command, when keys have moved and when record errors have news.
   // It must not block.
   void on_reconciled(std::function<void()> notify) { on_reconciled_.push_back(std::move(notify)); }
   // Adds a warning to the query's status on this server.
@@ -46,6 +46,8 @@ class PersistentQueries {
   RunningQueryPtr running(const PersistentQuery& query) const;
   QueryReport report(const PersistentQuery& query) const;
   QueryHealth health(const PersistentQuery& query) const;
+  // Nothing unless the query has a supervisor here. The counter outlives that.
+  std::optional<RecordErrorCounter> record_errors(const PersistentQuery& query) const;
   // The queries that a deleted topic has stopped. The pointer is the same until they change.
   ApplicationIds stopped() const;
   void write_metrics(metrics::TextWriter& out) const;

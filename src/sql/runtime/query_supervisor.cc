@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
 #include "client/internal/event_texts.h"
@@ -59,11 +58,11 @@ RecordCounts counts_of(const RunningQuery& query, const streams::Status& status)
   return {status.late, has_versions ? status.out_of_order : 0, status.missed_lookups, status.outliers, status.drops};
 }
 
-ProcessingLog notifying_once(ProcessingLog log, std::function<void()> notify) {
-  return [log = std::move(log), notify = std::move(notify),
-          has_notified = std::make_shared<std::atomic<bool>>(false)](const ProcessingError& error) {
-    log(error);
-    if (notify && !error.is_fatal && !has_notified->exchange(true)) notify();
+ProcessingLog counting_and_notifying(const RecordErrorCounter& errors, ProcessingLog log,
+                                     std::function<void()> notify) {
+  return [errors, count = errors.counting(std::move(log)), notify = std::move(notify)](const ProcessingError& error) {
+    count(error);
+    if (notify && !error.is_fatal && errors.take_news()) notify();
   };
 }
 
@@ -123,7 +122,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
     : settings_(settings),
       options_(std::move(options)),
       on_topic_change_(options_.on_change),
-      processing_log_(record_errors_.counting(notifying_once(std::move(processing_log), on_topic_change_))),
+      processing_log_(counting_and_notifying(record_errors_, std::move(processing_log), on_topic_change_)),
       log_(std::move(log)),
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
@@ -245,7 +244,7 @@ QueryHealth QuerySupervisor::health() const {
   const supervisor::State state = supervisor_.status().state;
   return {!hold_reason_.empty(),
           state == supervisor::State::retrying || state == supervisor::State::failed || !obstacle_.empty(),
-          record_errors_.has_any()};
+          record_errors_.has_any(), record_errors_.open_errors()};
 }
 
 void QuerySupervisor::warn(const std::string& text) {

@@ -90,11 +90,12 @@ struct QueryHealth {
   bool is_held = false;
   bool has_failed = false;  // or cannot progress
   bool has_record_errors = false;
+  std::int64_t open_errors = 0;  // see RecordErrorCounter
 };
 
 class QuerySupervisor {
  public:
-  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes, and after the first record error.
+  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes, and when the record errors have news.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                   streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
@@ -120,6 +121,7 @@ class QuerySupervisor {
   RunningQueryPtr running() const;
   QueryReport report() const;
   QueryHealth health() const;
+  const RecordErrorCounter& record_errors() const { return record_errors_; }
 
  private:
   using Lock = std::unique_lock<std::mutex>;

@@ -29,7 +29,7 @@ class RecordErrorCounter {
   ProcessingLog counting(ProcessingLog log) const {
     return [shared = shared_, next = std::move(log)](const ProcessingError& error) {
       if (!error.is_fatal) shared->add(error);
-      next(error);
+      if (error.span != ProcessingError::Span::ends) next(error);
     };
   }
   // For a record that was skipped for its NULL key. `place` may be empty. Returns whether it is the first error.
@@ -42,13 +42,23 @@ class RecordErrorCounter {
     return !shared_->has_any.exchange(true);
   }
   RecordErrors get() const { return shared_->get(); }
+  // Of those that last.
   bool has_any() const { return shared_->has_any; }
+  // The errors of changing rows that have begun here, less those that have ended here. Only the sum over all servers
+  // and their restarts has a meaning.
+  std::int64_t open_errors() const { return shared_->open_errors; }
+  // Each call that returns true is followed by another one only after acknowledge().
+  bool take_news() const { return !shared_->has_news.exchange(true); }
+  void acknowledge() const { shared_->has_news = false; }
 
  private:
   struct Shared {
     void add(const ProcessingError& error) {
       using Kind = ProcessingError::Kind;
       constexpr std::size_t max_text_bytes = 2'000;
+      using Span = ProcessingError::Span;
+      if (error.span != Span::lasting) open_errors += error.span == Span::begins ? 1 : -1;
+      if (error.span == Span::ends) return;
       const MutexLock lock(mutex);
       if (error.kind == Kind::deserialization) ++errors.unreadable;
       if (error.kind == Kind::production || error.kind == Kind::serialization) ++errors.unwritable;
@@ -56,7 +66,7 @@ class RecordErrorCounter {
       errors.last_text = error.text.substr(0, max_text_bytes);
       errors.last_time_ms = io::read_wall().ms;
       explains_drop = error.kind == Kind::processing && !error.is_of_value;
-      has_any = true;
+      if (error.span == Span::lasting) has_any = true;
     }
     bool add_keyless(std::string_view place) {
       const MutexLock lock(mutex);
@@ -71,6 +81,8 @@ class RecordErrorCounter {
     }
 
     std::atomic<bool> has_any = false;
+    std::atomic<bool> has_news = false;
+    std::atomic<std::int64_t> open_errors = 0;
     Mutex mutex;
     RecordErrors errors HW_GUARDED_BY(mutex);
     bool explains_drop HW_GUARDED_BY(mutex) = false;  // the last entry says why the key is NULL

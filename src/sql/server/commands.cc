@@ -11,6 +11,7 @@
 #include "sql/runtime/former_rows.h"
 #include "sql/runtime/processing_guarantee.h"
 #include "sql/runtime/query_properties.h"
+#include "sql/server/conditions.h"
 #include "sql/server/statements.h"
 #include "sql/server/topic_uses.h"
 
@@ -201,11 +202,14 @@ std::string skipped_start_warning(const PersistentQuery& query) {
 }
 
 // Inferred columns are those of the schema.
-std::string declaration_warning(const Session& session, const Statement& statement, Environment& environment) {
+std::vector<std::string> declaration_warnings(const Session& session, const Statement& statement,
+                                              Environment& environment) {
   const SourcePtr source = session.engine().catalog().find_source(statement.name);
-  if (statement.kind != Kind::create_source || statement.columns.empty() || !source) return "";
+  if (statement.kind != Kind::create_source || statement.columns.empty() || !source) return {};
   const auto extent = environment.describe_extent(source->topic, 0);
-  return extent && *extent ? absent_columns_warning(*session.clients, *source, **extent, session.registry) : "";
+  if (!extent || !*extent) return {};
+  return {absent_columns_warning(*session.clients, *source, **extent, session.registry),
+          lost_fraction_warning(*session.clients, *source, **extent, session.registry)};
 }
 
 // The readers of a source take its wider columns before the statement returns, so that they skip no later record.
@@ -298,7 +302,8 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     if (!text.empty()) applied.warnings.push_back(std::move(text));
   };
   warn(former.warning);
-  warn(declaration_warning(session, statement, environment));
+  for (std::string& text : declaration_warnings(session, statement, environment)) warn(std::move(text));
+  for (std::string& text : capture_warnings(session, statement)) warn(std::move(text));
   if (const auto started = session.engine().queries().find(outcome.query_id);
       statement.query && started != session.engine().queries().end()) {
     warn(repeats_warning(started->second.latest(), session.engine(), backend.settings));

@@ -17,8 +17,8 @@ constexpr std::size_t max_shown_conditions = 5;
 struct AnswerCondition {
   enum class Kind : std::uint8_t { stopped, filling, incomplete };
   Kind kind;
-  const PersistentQuery* query;  // null if it was terminated
-  std::string predicate;         // follows the query's name
+  const PersistentQuery* query;  // null for an input
+  std::string predicate;         // follows the query's name; for an input, a whole sentence
   std::string detail = {};       // only for users who may see the query
 };
 
@@ -36,24 +36,34 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
     found.push_back({filling, &query, "is still reading its input", std::move(progress)});
   }
   const auto& noted = session.state->record_errors;
-  if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query))))
-    found.push_back({incomplete, &query, "has skipped records or values", "SHOW QUERIES shows the most recent error."});
+  if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query)))) {
+    found.push_back({incomplete, &query, "has skipped records or values, or lost digits",
+                     "SHOW QUERIES shows the most recent error."});
+  } else if (backend.answers.has_failed_rows(query, health, *session.state)) {
+    found.push_back(
+        {incomplete, &query, "has rows in which a value has failed", "SHOW QUERIES shows the most recent error."});
+  }
   if (!query.expired.empty())
     found.push_back({incomplete, &query, "lacks input that had expired when it started",
                      fmt::format("Records of topic '{}' had been deleted before the query could read them.",
                                  *query.expired.begin())});
 }
 
+struct Upstream {
+  std::vector<const PersistentQuery*> queries;
+  std::vector<const Source*> inputs;  // that no query writes, one for each topic
+};
+
 // Follows topics, because INSERT INTO and a second declaration also connect queries.
-std::vector<AnswerCondition> conditions_of(const Session& session, std::span<const PersistentQuery* const> queries,
-                                           std::span<const SourcePtr> topics) {
-  std::vector<AnswerCondition> found;
+Upstream upstream_of(const Session& session, std::span<const PersistentQuery* const> queries,
+                     std::span<const SourcePtr> topics) {
+  Upstream found;
   std::vector<const Source*> pending;
   for (const SourcePtr& source : topics) pending.push_back(source.get());
   std::set<const PersistentQuery*> seen;
   const auto visit = [&](const PersistentQuery& query) {
     if (!seen.insert(&query).second) return;
-    add_own_conditions(session, query, found);
+    found.queries.push_back(&query);
     for (const AliasedSource& read : query.plan->analysis.sources) pending.push_back(read.source.get());
   };
   for (const PersistentQuery* query : queries)
@@ -68,8 +78,33 @@ std::vector<AnswerCondition> conditions_of(const Session& session, std::span<con
       has_writer = true;
       visit(writer);
     }
-    if (source.derived && !has_writer) found.push_back({AnswerCondition::Kind::stopped, nullptr, "was terminated"});
+    if (!has_writer) found.inputs.push_back(&source);
   }
+  return found;
+}
+
+// The tables of one connector mostly have the same condition, which is shown once.
+void add_input_condition(const Session& session, const Source& input, std::vector<AnswerCondition>& found) {
+  using enum AnswerCondition::Kind;
+  if (input.derived) return found.push_back({stopped, nullptr, "An upstream query was terminated."});
+  const CaptureWatch& captures = session.backend.captures;
+  std::string text;
+  if (is_captured(input) && !captures.is_loaded()) {
+    text = "The state of the connectors is not known yet.";
+  } else if (const std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic)) {
+    const bool is_named = require(*session.user, api::AclOperation::read, input.topic).has_value();
+    text = is_named ? "Connector " + notice_name(trouble->connector) : "An upstream connector";
+    text += fmt::format(" {}.", trouble->predicate(is_named ? notice_name(quote_identifier(input.name)) : "a table"));
+  }
+  if (!text.empty() && std::ranges::count(found, text, &AnswerCondition::predicate) == 0)
+    found.push_back({stopped, nullptr, std::move(text)});
+}
+
+// Connectors come first, because their trouble ends only after their readers have begun to fill again.
+std::vector<AnswerCondition> conditions_of(const Session& session, const Upstream& upstream) {
+  std::vector<AnswerCondition> found;
+  for (const Source* input : upstream.inputs) add_input_condition(session, *input, found);
+  for (const PersistentQuery* query : upstream.queries) add_own_conditions(session, *query, found);
   return found;
 }
 
@@ -77,11 +112,13 @@ std::vector<AnswerCondition> conditions_of(const Session& session, std::span<con
 
 std::string condition_text(const Session& session, std::span<const PersistentQuery* const> queries,
                            std::span<const SourcePtr> topics) {
-  const std::vector<AnswerCondition> all = conditions_of(session, queries, topics);
+  const std::vector<AnswerCondition> all = conditions_of(session, upstream_of(session, queries, topics));
   if (all.empty()) return {};
   std::string text = "The answer may be wrong.";
   for (const AnswerCondition& it : std::span(all).first(std::min(all.size(), max_shown_conditions))) {
-    if (it.query != nullptr && session.rights().to_describe(*it.query)) {
+    if (it.query == nullptr) {
+      text += " " + it.predicate;
+    } else if (session.rights().to_describe(*it.query)) {
       text += fmt::format(" Query {} {}.{}{}", it.query->id, it.predicate, it.detail.empty() ? "" : " ", it.detail);
     } else {
       text += fmt::format(" An upstream query {}.", it.predicate);
@@ -93,11 +130,38 @@ std::string condition_text(const Session& session, std::span<const PersistentQue
 
 void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
                  std::span<const SourcePtr> topics) {
-  const std::vector<AnswerCondition> all = conditions_of(session, queries, topics);
-  if (std::ranges::count(all, AnswerCondition::Kind::stopped, &AnswerCondition::kind) > 0) return;
+  const Upstream upstream = upstream_of(session, queries, topics);
   const Instant deadline = io::deadline_after(fill_wait);
+  if (std::ranges::any_of(upstream.inputs, [](const Source* it) { return is_captured(*it); }))
+    session.backend.captures.await_loaded(deadline);
+  const std::vector<AnswerCondition> all = conditions_of(session, upstream);
+  if (std::ranges::count(all, AnswerCondition::Kind::stopped, &AnswerCondition::kind) > 0) return;
   for (const AnswerCondition& it : all)
     if (it.kind == AnswerCondition::Kind::filling) session.backend.answers.await_fill(*it.query, deadline);
+}
+
+std::vector<std::string> capture_warnings(const Session& session, const Statement& statement) {
+  std::vector<std::string> names;
+  if (statement.kind == StatementKind::create_source) names.push_back(statement.name);
+  if (statement.kind == StatementKind::create_as_select)
+    for (const Relation& from : named_sources(*statement.query)) names.push_back(from.name);
+  std::set<std::string> topics;
+  for (const std::string& name : names)
+    if (const SourcePtr source = session.engine().catalog().find_source(name); source && is_captured(*source))
+      topics.insert(source->topic);
+  std::vector<std::string> warnings;
+  warnings.reserve(topics.size());
+  for (const std::string& topic : topics)
+    warnings.push_back(session.backend.captures.ensure_reports(
+        topic, session.backend.context.requires_login() ? session.clients.get() : nullptr));
+  return warnings;
+}
+
+std::string notice_name(std::string name) {
+  constexpr std::size_t max_bytes = 200;
+  name.resize(std::min(name.size(), max_bytes));
+  std::ranges::replace_if(name, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+  return name;
 }
 
 }  // namespace highwater::sql

@@ -1,8 +1,10 @@
-// Why an answer may be wrong or outdated: the conditions of the queries that it comes from, however indirectly.
+// Why an answer may be wrong or outdated: the conditions of the queries and connectors that it comes from, however
+// indirectly.
 #pragma once
 
 #include <span>
 #include <string>
+#include <vector>
 
 #include "sql/server/session.h"
 
@@ -14,5 +16,10 @@ std::string condition_text(const Session& session, std::span<const PersistentQue
 // Waits briefly for those of the same queries that are filling, unless another condition stops one.
 void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
                  std::span<const SourcePtr> topics = {});
+// After a CREATE: for each captured table that it defines or reads, why no answer will show its connector's condition.
+// Blocks.
+std::vector<std::string> capture_warnings(const Session& session, const Statement& statement);
+// A notice is an HTTP header, so other characters than printable ASCII become question marks.
+std::string notice_name(std::string name);
 
 }  // namespace highwater::sql

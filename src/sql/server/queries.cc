@@ -274,7 +274,7 @@ class QueryRequest {
 
   // The shell shows only one such header.
   http::Headers notice_of(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
-                          const std::vector<std::string>& warnings = {}) const {
+                          const std::vector<std::string>& warnings = {}) {
     if (is_forwarded()) return {};
     // ksqlDB answers at once, and its clients poll.
     const auto is_view = [](const PersistentQuery* store) { return store != nullptr && store->target->is_view; };
@@ -282,12 +282,21 @@ class QueryRequest {
         (format_.encoder || std::ranges::any_of(stores, is_view) || std::ranges::any_of(topics, &Source::is_view)))
       await_fills(session_, stores, topics);
     std::string text = condition_text(session_, stores, topics);
+    has_condition_ = !text.empty();
     const auto add = [&](std::string_view sentence) { text.append(text.empty() ? "" : " ") += sentence; };
     if (std::ranges::any_of(stores, forgets_windows))
       add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
           "them longer.");
+    if (const std::string order = backend_.text_warnings.of(session_, *statement_.query); !order.empty()) add(order);
     std::ranges::for_each(warnings, add);
     return text.empty() ? http::Headers() : http::Headers{{"Highwater-Notice", text}};
+  }
+
+  // A connector may have begun to replace a table while it was read.
+  void add_late_notice(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
+                       ResultWriter& writer) const {
+    if (is_forwarded() || has_condition_ || !backend_.captures.is_loaded()) return;
+    if (const std::string text = condition_text(session_, stores, topics); !text.empty()) writer.add_late_notice(text);
   }
 
   SqlResult<void> pull() {
@@ -301,6 +310,7 @@ class QueryRequest {
                      HW_TRY(writer.start(result_columns(plan.columns), ResultWriter::Delivery::buffered,
                                          notice_of({&source, 1}, {})));
                      HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
+                     add_late_notice({&source, 1}, {}, writer);
                      return nullptr;
                    });
   }
@@ -346,6 +356,7 @@ class QueryRequest {
       HW_TRY(writer.start(tree.columns, ResultWriter::Delivery::buffered, notice_of(sources, topics)));
       HW_TRY(is_forwarded() ? read(asked, writer)
                             : run_pull_tree(tree, read, backend_.push_state, spill_opener(backend_.settings), writer));
+      add_late_notice(sources, topics, writer);
       return nullptr;
     });
   }
@@ -425,6 +436,7 @@ class QueryRequest {
   std::optional<SortPlan> sort_;
   bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
   bool orders_joins_ = false;
+  bool has_condition_ = false;  // in the notice
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };

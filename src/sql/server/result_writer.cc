@@ -171,6 +171,16 @@ bool ResultWriter::add_line(std::string_view line) {
   return (buffer_.size() < flush_bytes || flush()) && continues();
 }
 
+void ResultWriter::add_late_notice(const std::string& text) {
+  if (format_.encoder) return pg::append_report(buffer_, pg::Severity::warning, {pg::sqlstate::warning, text});
+  for (auto& [name, value] : headers_) {
+    if (name != "Highwater-Notice") continue;
+    value.insert(0, text + " ");
+    return;
+  }
+  headers_.push_back({"Highwater-Notice", text});
+}
+
 bool ResultWriter::tick() {
   if (buffer_.empty() && io::has_passed(keep_alive_)) {
     if (format_.items == Items::internal) append_forwarded_row(buffer_, {});

@@ -61,6 +61,8 @@ class ResultWriter final : public RowSink {
   // For text. A note does not count as a row.
   bool add_line(std::string_view line);
   void add_note(std::string_view line) { buffer_.append(line) += '\n'; }
+  // After the rows. Over HTTP it is lost if the response has begun.
+  void add_late_notice(const std::string& text);
   bool tick() override;
   // Of a streamed result without rows.
   kafka::Milliseconds until_next_tick() const;

@@ -83,9 +83,15 @@ class SqlService final : public services::Service {
   void stop() override {
     backend_.peers.cancel();
     backend_.connect.cancel();
+    if (backend_.answers.has_open_notes()) {
+      backend_.answers.stop();
+      backend_.queries.stop();
+      backend_.answers.finish_notes();
+    }
     backend_.commands.stop();
     if (headless_) headless_->stop();
     backend_.replacements.stop();
+    backend_.captures.stop();
     backend_.answers.stop();
     backend_.owners.stop();
     backend_.stalls.stop();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sql/runtime/answer_watch.h"
+#include "sql/runtime/capture_watch.h"
 #include "sql/runtime/command_log.h"
 #include "sql/runtime/persistent_queries.h"
 #include "sql/runtime/push_query.h"
@@ -14,6 +15,7 @@
 #include "sql/server/rights.h"
 #include "sql/server/stalls.h"
 #include "sql/server/streamed_results.h"
+#include "sql/server/text_warnings.h"
 #include "sql/syntax/parser.h"
 
 namespace highwater::sql {
@@ -40,6 +42,9 @@ struct Backend {
   PersistentQueries queries;
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
+  CaptureWatch captures{settings, commands, queries, own_clients,
+                        [this](const std::string& topic) { answers.refill(topic); }};
+  TextWarnings text_warnings;
   Stalls stalls;
   OpenQueries open_queries;
   StateBudget push_state;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "common/foundation/base/text.h"
+#include "serde/cdc/capture_status.h"
 #include "service/host/own_rights.h"
 #include "sql/runtime/query_supervisor.h"
 #include "sql/server/conditions.h"
@@ -36,13 +37,18 @@ std::optional<usage::Trouble> condition_of(const Session& session, const Persist
   return usage::Trouble{"incomplete", text, fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
-usage::Dependent use_of_server(const ServerSettings& settings) {
+usage::Dependent use_of_server(const ServerSettings& settings, const Engine& engine,
+                               const std::set<std::string>& existing) {
   usage::Dependent server{.kind = usage::Kind::service,
                           .name = "SQL",
                           .topics = {{settings.command_topic(), usage::Role::needs, "statements"},
                                      {settings.command_key_topic(), usage::Role::needs, "signing key"}}};
   if (!settings.processing_log.topic.empty())
     server.topics.insert({settings.processing_log.topic, usage::Role::writes, "processing log"});
+  for (const auto& [name, source] : engine.catalog().sources)
+    for (const std::string& topic : {std::string(cdc::capture_status_topic), cdc::scoped_status_topic(source->topic)})
+      if (is_captured(*source) && existing.contains(topic))
+        server.topics.insert({topic, usage::Role::reads, "connectors' states"});
   return server;
 }
 
@@ -96,7 +102,7 @@ SqlResult<Json> report_uses(Backend& backend, const http::ExchangePtr& exchange)
   }
   const Engine& engine = session.engine();
   std::vector<usage::Dependent>& dependents = report.dependents;
-  dependents.push_back(use_of_server(settings));
+  dependents.push_back(use_of_server(settings, engine, existing));
   dependents.back().warning = usage::parse_trouble(backend.owners.service_warning());
   dependents.back().trouble = missing_right_of(backend, existing);
   for (const auto& [id, query] : engine.queries()) dependents.push_back(use_of_query(settings, query, existing));

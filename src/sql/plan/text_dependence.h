@@ -1,0 +1,55 @@
+// Finds the captured columns whose order or equality decides a query's result, where the database may compare them
+// differently. It follows names through the syntax tree, so it works for queries of every dialect and plan version.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sql/catalog/source.h"
+
+namespace highwater::sql {
+
+struct TextColumn {
+  // How the database compares it.
+  enum class Rule : std::uint8_t { collation, own_order, own_equality };
+
+  std::string table;
+  std::string topic;
+  std::string name;
+  Rule rule = Rule::collation;
+
+  auto operator<=>(const TextColumn&) const = default;
+};
+using TextColumns = std::set<TextColumn>;
+
+struct TextDependence {
+  struct OfValue {
+    TextColumns copied;    // the value is, or is made of, their text
+    TextColumns compared;  // their comparison has decided it
+
+    void operator+=(const OfValue& other);
+  };
+  struct Output {
+    std::string name;  // in upper case
+    OfValue value;
+  };
+
+  std::vector<Output> columns;
+  TextColumns of_rows;  // their comparison has decided which rows there are, or their order
+
+  TextColumns all_compared() const;
+};
+using TextDependencePtr = std::shared_ptr<const TextDependence>;
+
+// For a table with ENVELOPE.
+TextDependence text_dependence(const Source& table);
+// `of_source` returns null for a source without captured columns.
+TextDependence text_dependence(const Query& query,
+                               const std::function<TextDependencePtr(const std::string& source)>& of_source);
+
+}  // namespace highwater::sql

@@ -1,0 +1,62 @@
+// Decides from the records of one status topic why the events in a topic may lag behind their database. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/foundation/base/time.h"
+#include "serde/cdc/capture_status.h"
+
+namespace highwater::sql {
+
+struct CaptureTrouble {
+  enum class Cause : std::uint8_t { state, silent, reread, gap };
+
+  std::string connector;
+  Cause cause = Cause::state;
+  cdc::CaptureState state = cdc::CaptureState::current;
+  std::int64_t since_ms = 0;
+
+  // Whether no worker reports on the connector, so that another writer may have taken its topic.
+  bool is_unattended() const { return cause == Cause::silent || state == cdc::CaptureState::deleted; }
+  // Follows the connector's name.
+  std::string predicate(std::string_view table) const;
+};
+
+class CaptureReports {
+ public:
+  static constexpr Duration silence_limit = Duration::from_ms(5 * cdc::status_interval_ms);
+  static constexpr std::size_t max_connectors = 10'000;
+
+  // `heard` is when the record counts as written, so that later ones do not depend on the worker's clock. Returns
+  // whether it says something new.
+  bool add(std::string_view key, std::optional<std::string_view> value, std::int64_t timestamp_ms, Instant heard);
+
+  bool covers(const std::string& topic) const { return !writers_of(topic).empty(); }
+  std::optional<CaptureTrouble> trouble_of(const std::string& topic, Instant now) const;
+  // Whether a worker still reports on one of the topic's connectors.
+  bool is_attended(const std::string& topic, Instant now) const;
+  bool is_linguistic(const std::string& topic, std::string_view column) const;
+
+ private:
+  struct Connector {
+    std::optional<cdc::CaptureStatus> status;
+    cdc::CaptureOutputs outputs;
+    std::int64_t timestamp_ms = 0;  // of the status
+    Instant heard;
+
+    bool is_deleted() const { return status && status->state == cdc::CaptureState::deleted; }
+    bool is_attended(Instant now) const { return !is_deleted() && now - heard < silence_limit; }
+  };
+
+  // Those that have written the topic, or will by their prefix. Each has a status.
+  std::vector<const Connector*> writers_of(const std::string& topic) const;
+
+  std::map<std::string, Connector, std::less<>> connectors_;  // by id
+};
+
+}  // namespace highwater::sql

@@ -1,0 +1,64 @@
+#include "sql/runtime/capture_reports.h"
+
+#include <doctest/doctest.h>
+
+#include <ostream>
+
+namespace highwater::sql {
+namespace {
+
+struct ReportingWorkers {
+  static Instant at(std::int64_t seconds) { return Instant() + Duration::from_seconds(seconds); }
+
+  void report(const cdc::CaptureStatus& status, const cdc::CaptureOutputs& outputs, std::int64_t seconds) {
+    reports.add("outputs:g/" + status.connector, outputs.to_text(), seconds * 1000, at(seconds));
+    reports.add("state:g/" + status.connector, status.to_text(), seconds * 1000, at(seconds));
+  }
+  std::string trouble(const std::string& topic, std::int64_t seconds) const {
+    const auto found = reports.trouble_of(topic, at(seconds));
+    return found ? found->connector + " " + found->predicate("T") : "";
+  }
+
+  CaptureReports reports;
+};
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a connector speaks for its prefix and its topics until it is silent") {
+  report({"a"}, {"shop", {"routed"}}, 100);
+  CHECK(reports.covers("shop.public.t"));
+  CHECK(reports.covers("routed"));
+  CHECK_FALSE(reports.covers("shops.public.t"));
+  CHECK(trouble("routed", 109) == "");
+  CHECK(trouble("routed", 110) == "a has lost its worker, which has been silent since 1970-01-01T00:01:40Z");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a re-read and a gap concern only their tables") {
+  report({.connector = "a", .rereads = {{"p.one", 1000}}, .gaps = {{"p.two", 2000}}}, {"p"}, 5);
+  CHECK(trouble("p.one", 5) == "a has been reading T again since 1970-01-01T00:00:01Z");
+  CHECK(trouble("p.two", 5).contains("gap"));
+  CHECK(trouble("p.three", 5) == "");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a successor ends the trouble of a connector, but one with other tables does not") {
+  report({"old", cdc::CaptureState::deleted}, {"p", {"p.one"}}, 50);
+  report({.connector = "other", .started_ms = 1000}, {"p", {"p.two"}}, 60);
+  CHECK(trouble("p.one", 60).starts_with("old was deleted"));
+  CHECK(trouble("p.two", 60) == "");
+  report({.connector = "new", .started_ms = 60'000}, {"p"}, 60);
+  CHECK(trouble("p.one", 60) == "");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "each connector of a merged topic counts") {
+  report({"east"}, {"east", {"all"}}, 1);
+  report({"west", cdc::CaptureState::stopped}, {"west", {"all"}}, 1);
+  CHECK(trouble("all", 2).starts_with("west has been stopped"));
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "foreign records are ignored, and an unknown state is no reason for trust") {
+  for (const char* key : {"", "state:", "outputs:x", "other:x"}) CHECK_FALSE(reports.add(key, "[", -1, at(0)));
+  report({"a"}, {"p"}, 1);
+  reports.add("state:g/a", R"({"connector":"a","state":"later","since":9223372036854775807})", 0, at(1));
+  CHECK(trouble("p.t", 1).ends_with("behind since 9999-12-31T23:59:59Z"));
+}
+
+}  // namespace
+}  // namespace highwater::sql

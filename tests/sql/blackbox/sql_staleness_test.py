@@ -1,0 +1,271 @@
+"""An answer warns while its connector is behind, or while one of its rows or columns is affected, and only then."""
+
+import os
+import signal
+import unittest
+
+from tests.harness.connect.connect_api import cluster_settings, create, path_of, wait_for_states
+from tests.harness.databases.mysql import MARIADB, MySql
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.sql.support.converters import avro_converters
+from tests.sql.support.postgres_client import Client
+from tests.sql.support.postgres_port import PostgresTest
+from tests.sql.support.results import table
+from tests.sql.support.server import eventually
+from tests.sql.support.topics import TopicsTest
+
+SINCE = r" since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\."
+JSON = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")} | {"highwater.copy": "true"}
+DECLARE = "CREATE {} TABLE {} (id INT PRIMARY KEY, {}) WITH (kafka_topic='{}', format='JSON', envelope='DEBEZIUM');"
+needs_postgres = unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+
+
+class StalenessTest(PostgresTest, TopicsTest):
+    def read(self, text):
+        client = Client(self, self.port)
+        with client.socket, client.input:
+            return client.query(text), " ".join(client.notices)
+
+    def await_answer(self, text, *rows):
+        eventually(f"{text} = {rows}", lambda: self.read(text) == (list(rows), ""))
+
+    def await_warning_of(self, text, part):
+        return eventually(f"'{part}' for {text}", lambda: part in (warning := self.read(text)[1]) and warning)
+
+    def restart(self):
+        self.assertEqual(self.sql.stop(), 0)
+        self.sql = self.start()
+
+    def capture(self, database, name, tables, settings=JSON):
+        self.worker = self.platform.start("connect", cluster_settings(name))
+        self.addCleanup(self.worker.kill)
+        self.config = database.source(name, tables) | settings
+        create(self.worker, name, self.config)
+        wait_for_states(self.worker, name, "RUNNING", "RUNNING")
+
+    def declare(self, name, columns, topic, kind=""):
+        eventually(topic, lambda: topic in self.topics())
+        return str(self.ksql(DECLARE.format(kind, name, columns, topic))[0]["warnings"])
+
+
+@needs_postgres
+class Connectors(StalenessTest):
+    def test_each_state_of_a_connector_reaches_the_reader(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int, note text); INSERT INTO t VALUES (1, 1)")
+        self.start()
+        self.capture(database, "shop", "public.t")
+        self.assertNotIn("will not warn", self.declare("t", "v INT", "shop.public.t", "SOURCE"))
+        self.ksql("CREATE MATERIALIZED VIEW total AS SELECT SUM(v) AS n FROM t; CREATE MATERIALIZED VIEW twice AS SELECT 2 * n AS n FROM total;")
+        view, rows = "SELECT n FROM twice", 1
+        self.await_answer(view, ["2"])
+
+        def check(cause, repair):
+            nonlocal rows
+            self.assertRegex(self.await_warning_of(view, cause), f"The answer may be wrong. Connector shop .*{SINCE}")
+            self.assertIn(cause, self.read("SELECT v FROM t")[1])
+            self.assertIn(cause, self.sql.post("/query", {"ksql": view + ";"}).headers["Highwater-Notice"])
+            repair()
+            rows += 1
+            database.run(f"INSERT INTO t VALUES ({rows}, 1)")
+            self.await_answer(view, [str(2 * rows)])
+
+        for action, cause in ("pause", "has been paused"), ("stop", "has been stopped"):
+            self.worker.put(path_of("shop", action))
+            check(cause, lambda: self.worker.put(path_of("shop", "resume")))
+        database.stop()
+        check("cannot reach its database", database.start)
+        database.run("INSERT INTO t VALUES (0, 0, repeat('x', 1100000))")
+        self.config |= {"column.exclude.list": "public.t.note"}
+        check("has failed", lambda: create(self.worker, "shop", self.config))
+        self.worker.delete(path_of("shop"))
+        self.await_warning_of(view, "was deleted")
+        self.restart()
+        self.assertIn("may be wrong", self.read(view)[1])
+        check("was deleted", lambda: create(self.worker, "shop", self.config))
+
+    def test_a_database_that_hangs_and_a_lost_worker_are_told_from_a_quiet_database(self):
+        database = self.enterContext(Postgres())
+        self.start()
+        workers = {}
+        for name in "hung", "lost", "quiet":
+            database.run(f"CREATE TABLE {name} (id int PRIMARY KEY, v int); INSERT INTO {name} VALUES (1, 1)")
+            self.capture(database, name, f"public.{name}")
+            workers[name] = self.worker
+            self.declare(name, "v INT", f"{name}.public.{name}", "SOURCE")
+        for name in workers:
+            self.await_answer(f"SELECT v FROM {name}", ["1"])
+        sender = int(database.run("SELECT active_pid FROM pg_replication_slots WHERE slot_name = 'hung'"))
+        os.kill(sender, signal.SIGSTOP)
+        try:
+            workers["lost"].kill()
+            for name, cause in ("hung", "gets no answer from its database"), ("lost", "has lost its worker"):
+                eventually(cause, lambda name=name, cause=cause: (
+                    self.assertEqual(self.read("SELECT v FROM quiet")[1], "") or cause in self.read(f"SELECT v FROM {name}")[1]))
+        finally:
+            os.kill(sender, signal.SIGCONT)
+        self.await_answer("SELECT v FROM hung", ["1"])
+
+    def test_a_table_that_is_read_again_keeps_its_rows(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 3000), 1")
+        self.start()
+        self.capture(database, "again", "public.t", JSON | {"status.update.interval.ms": 200})
+        self.declare("t", "v BIGINT", "again.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n, SUM(v) AS total FROM t;")
+        self.await_answer("SELECT n, total FROM size", ["3000", "3000"])
+        # No event tells that a row has another key now.
+        database.run("ALTER TABLE t ALTER v TYPE bigint USING 2, ALTER id TYPE int USING id + 1")
+
+        def is_done():
+            [[count, total]], warning = self.read("SELECT n, total FROM size")
+            self.assertIn(count, ("3000", "3001") if warning else ("3000",))
+            return (count, total, warning) == ("3000", "6000", "")
+
+        eventually("the new rows", is_done)
+
+    def test_the_errors_of_replaced_events_do_not_count(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, old int, day date); INSERT INTO t VALUES (1, 1, 'infinity'), (2, 2, 'infinity')")
+        self.start()
+        self.capture(database, "renamed", "public.t", JSON | {"status.update.interval.ms": 200})
+        self.declare("before", "old INT, day DATE", "renamed.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW olds AS SELECT SUM(old) AS n FROM before; CREATE MATERIALIZED VIEW days AS SELECT COUNT(day) AS n FROM before;")
+        self.await_warning_of("SELECT n FROM days", "a value has failed")
+        database.run("UPDATE t SET day = '2020-01-01' WHERE id = 1")
+        eventually("the first date", lambda: self.read("SELECT n FROM days")[0] == [["1"]])
+        self.assertIn("a value has failed", self.read("SELECT n FROM days")[1])
+        database.run("DELETE FROM t WHERE id = 2")
+        self.await_answer("SELECT n FROM days", ["1"])
+        database.run("ALTER TABLE t RENAME old TO new")
+        self.await_warning_of("SELECT n FROM olds", "a value has failed")
+        self.declare("later", "new INT, day DATE", "renamed.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW news AS SELECT SUM(new) AS n FROM later;")
+        self.await_answer("SELECT n FROM news", ["1"])
+
+    def test_another_order_of_text_reaches_the_readers_who_depend_on_it(self):
+        database = self.enterContext(Postgres())
+        database.run("""CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, name text COLLATE "en-x-icu", code text, mail citext);
+            INSERT INTO t VALUES (1, 'apple', 'a', 'a'), (2, 'Banana', 'B', 'A')""")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+        self.capture(database, "fruit", "public.t", avro_converters(registry))
+        eventually("the topic", lambda: "fruit.public.t" in self.topics())
+        self.ksql("""CREATE SOURCE TABLE t WITH (kafka_topic='fruit.public.t', format='AVRO', envelope='DEBEZIUM');
+            CREATE MATERIALIZED VIEW ends AS SELECT MAX(name) AS last, COUNT(*) AS n FROM t;
+            CREATE MATERIALIZED VIEW labels AS SELECT id, UPPER(name) AS label, code FROM t;""")
+        self.await_answer("SELECT n FROM ends", ["2"])
+        self.await_answer("SELECT COUNT(*) FROM labels", ["2"])
+        self.await_answer("SELECT COUNT(*) FROM t", ["2"])
+        for query in ("SELECT name FROM t ORDER BY name LIMIT 1", "SELECT name FROM t ORDER BY 1", "SELECT * FROM ends", "SELECT id FROM t WHERE name < 'b'",
+                      "SELECT id FROM labels ORDER BY label", "WITH c AS (SELECT name AS x FROM t) SELECT RANK() OVER (ORDER BY x) FROM c",
+                      "SELECT STRING_AGG(code, ',' ORDER BY name) FROM t", "SELECT id FROM t WHERE name = (SELECT last FROM ends)"):
+            self.assertIn("depends on the order of T.NAME. ", self.read(query)[1], query)
+        self.assertIn("comparisons of T.MAIL", self.read("SELECT COUNT(DISTINCT mail) FROM t")[1])
+        for query in ("SELECT * FROM t ORDER BY id", "SELECT name FROM t WHERE name <> 'apple' GROUP BY name", "SELECT MAX(code) FROM labels",
+                      "SELECT name FROM t ORDER BY LENGTH(name)", "SELECT id AS name FROM t ORDER BY name", "SELECT id FROM t WHERE LOWER(mail) = 'a'"):
+            self.assertEqual(self.read(query)[1], "", query)
+
+
+class OtherSources(StalenessTest):
+    @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
+    def test_mysql_reports_too(self):
+        database = self.enterContext(MySql())
+        database.sql("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+        self.start()
+        self.capture(database, "my", ".*[.]t")
+        topic = eventually("the topic", lambda: next((it for it in self.topics() if it.startswith("my.") and it.endswith(".t")), None))
+        self.assertNotIn("will not warn", self.declare("t", "v INT", topic, "SOURCE"))
+        self.await_answer("SELECT v FROM t", ["1"])
+        database.stop()
+        self.await_warning_of("SELECT v FROM t", "cannot reach its database")
+
+    def test_create_says_that_no_connector_reports(self):
+        self.start()
+        self.topic("--create", "foreign.public.t", "--partitions", "1")
+        self.assertIn("No connector reports on topic", self.declare("t", "v INT", "foreign.public.t", "SOURCE"))
+        self.await_answer("SELECT v FROM t")
+
+
+class Rows(StalenessTest):
+    def test_a_failed_value_warns_while_its_row_exists(self):
+        self.start()
+        self.ksql(table("shares") + "INSERT INTO shares VALUES ('a', 1, 1);")
+        self.ksql("""CREATE MATERIALIZED VIEW percent AS SELECT 100 * COUNT(*) FILTER (WHERE v > 0) / COUNT(*) AS n FROM shares;
+            CREATE MATERIALIZED VIEW ratios AS SELECT SUM(10 / v) AS n FROM shares WHERE 10 / w IS DISTINCT FROM 0;""")
+        self.await_answer("SELECT n FROM percent", ["100"])
+        self.ksql("INSERT INTO shares VALUES ('b', 0, 1); INSERT INTO shares VALUES ('c', 0, 1); INSERT INTO shares VALUES ('d', 1, 0);")
+        self.ksql("INSERT INTO shares VALUES ('b', 5, 1);")
+        view = "SELECT n FROM ratios"
+        eventually("the sum", lambda: self.read(view)[0] == [["22"]])
+        self.assertIn("a value has failed", self.read(view)[1])
+        self.restart()
+        self.assertIn("a value has failed", self.read(view)[1])
+        self.start()
+        self.await_warning_of(view, "a value has failed")
+        self.ksql("DELETE FROM shares WHERE k = 'c'; INSERT INTO shares VALUES ('d', 2, 1);")
+        self.await_answer(view, ["17"])
+        self.await_answer("SELECT n FROM percent", ["100"])
+
+    def test_a_lost_fraction_warns(self):
+        self.start()
+        self.topic("--create", "prices", "--partitions", "1")
+        declare = "CREATE STREAM {} (price INT) WITH (kafka_topic='prices', value_format='JSON');"
+        self.platform.tool("console-producer", "--topic", "prices", input='{"price":5}\n{"price":1.0}\n')
+        self.assertEqual(self.ksql(declare.format("whole"))[0]["warnings"], [])
+        query = self.create("CREATE MATERIALIZED VIEW spent AS SELECT SUM(price) AS n FROM whole;")
+        self.await_answer("SELECT n FROM spent", ["6"])
+        self.platform.tool("console-producer", "--topic", "prices", input='{"price":19.99}\n{"price":1.5}\n')
+        eventually("the sum", lambda: self.read("SELECT n FROM spent")[0] == [["26"]])
+        self.assertIn("lost digits", self.read("SELECT n FROM spent")[1])
+        self.assertRegex(self.explain(query)["lastRecordError"]["message"], "lost its fraction .*PRICE")
+        self.assertIn("lost its fraction", str(self.ksql(declare.format("cut"))[0]["warnings"]))
+
+
+@needs_postgres
+class Teams(StalenessTest):
+    secure = True
+
+    def login(self, name):
+        self.platform.add_user(name)
+        return {"sasl.mechanism": "SCRAM-SHA-512",
+                "sasl.jaas.config": f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{name}" password="secret";'}
+
+    def allow(self, user, operations, *prefixes):
+        """Those of packaging/access."""
+        self.platform.tool("acls", "--add", "--allow-principal", f"User:{user}", "--resource-pattern-type", "prefixed",
+                           *(f"--operation={it}" for it in operations.split()), *prefixes)
+
+    def test_the_rights_on_a_prefix_are_enough(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+        self.allow("connect", "Create Read Write DescribeConfigs", "--topic=connect-")
+        self.allow("connect", "Read", "--group=connect-")
+        self.allow("connect", "Create Read Write", "--topic=sales.")
+        self.allow("sql", "All", "--topic=_confluent-ksql-", "--group=_confluent-ksql-", "--transactional-id=_confluent-ksql-")
+        self.allow("sql", "Read Write DescribeConfigs", "--topic=sales.")
+        self.allow("sales", "All", "--topic=sales.", "--topic=_confluent-ksql-")
+        self.allow("stock", "Read", "--topic=sales.total")
+        worker = self.platform.start("connect", cluster_settings("connect-teams") | self.login("connect"))
+        self.addCleanup(worker.kill)
+        create(worker, "sales.shop", database.source("shop", "public.t") | JSON | {"topic.prefix": "sales.shop"})
+        self.start(self.login("sql"))
+        sales, stock = (self.sql.as_user(self.platform.add_user(name)) for name in ("sales", "stock"))
+        eventually("the topic", lambda: "sales.shop.public.t" in self.topics())
+        created = self.ksql(DECLARE.format("", "t", "v INT", "sales.shop.public.t")
+                            + "CREATE MATERIALIZED VIEW total WITH (kafka_topic='sales.total') AS SELECT SUM(v) AS n FROM t;", sales)
+        self.assertNotIn("will not warn", str(created))
+
+        def notice(user):
+            response = user.post("/query", {"ksql": "SELECT n FROM total;"})
+            self.assertEqual(response.status, 200, response)
+            return response.headers.get("Highwater-Notice", "")
+
+        eventually("an answer without a warning", lambda: not notice(sales))
+        worker.put(path_of("sales.shop", "stop"))
+        eventually("the warning", lambda: "Connector sales.shop has been stopped" in notice(sales))
+        self.assertIn("An upstream connector has been stopped", notice(stock))
+
+
+if __name__ == "__main__":
+    unittest.main()
