@@ -317,6 +317,13 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
   if (starts_query(statement) || statement.body) command.format = Command::Format::postgres_sql;
   if (statement.is_view && statement.query && !command.renews)
     command.format = view_format(latest_source(statement.name));
+  if (statement.has_new_syntax) {
+    if (statement.is_view && !command.renews && command.format < Command::Format::captured_types)
+      return unsupported(
+          "This statement has syntax that a view of an earlier release cannot use. Drop the view, and create it again.",
+          statement.position);
+    command.format = Command::Format::captured_types;
+  }
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);

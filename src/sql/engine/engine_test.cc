@@ -79,6 +79,23 @@ TEST_CASE("a view of an earlier release keeps its types, also when it is replace
   CHECK(mean_of("B").is(TypeKind::decimal));
 }
 
+TEST_CASE("a statement that 1.3.0 would skip for its syntax is stored in a format at which it stops") {
+  EngineFixture fixture;
+  REQUIRE(fixture.run(stream_named("s")) == "ok");
+  const auto is_new = [&](const std::string& text) {
+    return fixture.prepare(text).value().format == Command::Format::captured_types;
+  };
+  for (const char* type :
+       {"NUMERIC(9, 2)", "DECIMAL(9)", "VARCHAR(20)", "DOUBLE PRECISION", "INT[]", "ARRAY<NUMERIC(9, 2)>"})
+    CHECK_MESSAGE(is_new(fmt::format("CREATE TYPE t AS {};", type)), type);
+  for (const char* type : {"DECIMAL(9, 2)", "VARCHAR", "VARCHAR(STRING)", "MAP<STRING, DECIMAL(9, 2)>"})
+    CHECK_MESSAGE(!is_new(fmt::format("CREATE TYPE t AS {};", type)), type);
+  for (const char* value : {"v ^ 2", "v = 1 IS NULL", "(v > 1) IS UNKNOWN"})
+    CHECK_MESSAGE(is_new(fmt::format("CREATE STREAM o AS SELECT k, {} AS x FROM s;", value)), value);
+  for (const char* value : {"(v = 1) IS NULL", "v::NUMERIC(9, 2)", "v IN (1, 2) AND v > 0"})
+    CHECK_MESSAGE(!is_new(fmt::format("CREATE STREAM o AS SELECT k, {} AS x FROM s;", value)), value);
+}
+
 TEST_CASE("a view of 1.3.0 is replaced by a command that 1.3.0 can apply") {
   EngineFixture fixture;
   REQUIRE(fixture.run(stream_named("s")) == "ok");

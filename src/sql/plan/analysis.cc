@@ -15,11 +15,9 @@ std::unexpected<Error> reserved_name(const std::string& name, Position at) {
   return invalid(fmt::format("{} is a reserved column name. Give the column another name with AS.", name), at);
 }
 
-std::unexpected<Error> needs_new_view(std::string_view construct, Position at) {
-  return unsupported(fmt::format("{} needs a pull query or a materialized view. If an earlier release has created the "
-                                 "view, drop it and create it again.",
-                                 construct),
-                     at);
+std::unexpected<Error> needs_new_query(std::string_view construct, Position at) {
+  return unsupported(
+      fmt::format("{} cannot replace a query of an earlier release. Drop it, and create it again.", construct), at);
 }
 
 SqlResult<void> check_window(const WindowClause& window) {

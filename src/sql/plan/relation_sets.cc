@@ -209,7 +209,7 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
 SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& context) {
   if (context.use == QueryUse::pull) return share({.operation = RelationNode::OneRow{}});
   const std::vector<Relation> sources = named_sources(*context.outermost);
-  if (!context.rules.has_further_clauses || sources.empty()) return needs_new_view("A SELECT without FROM", at);
+  if (!context.rules.has_further_clauses || sources.empty()) return needs_new_query("A SELECT without FROM", at);
   HW_ASSIGN(const SourcePtr source, context.catalog.require_source(sources[0].name, sources[0].position));
   RelationContext of_table = context;
   of_table.needs_stream = false;
@@ -223,7 +223,7 @@ SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation&
                                        const RelationContext& context) {
   const Position at = unnest.unnest->position;
   const Exprs arrays = unnest.unnested_arrays();
-  if (arrays.size() > 1 && !context.rules.has_further_clauses) return needs_new_view("UNNEST of several arrays", at);
+  if (arrays.size() > 1 && !context.rules.has_further_clauses) return needs_new_query("UNNEST of several arrays", at);
   Exprs columns = input->row.expressions();
   Exprs names = columns;
   Exprs calls, lengths;

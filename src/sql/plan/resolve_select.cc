@@ -383,7 +383,7 @@ class SelectResolver {
   SqlResult<void> resolve_distinct_keys() {
     if (query_.distinct_on.empty()) return {};
     const Position at = query_.distinct_on[0]->position;
-    if (!context_.rules.has_further_clauses) return needs_new_view("DISTINCT ON", at);
+    if (!context_.rules.has_further_clauses) return needs_new_query("DISTINCT ON", at);
     HW_TRY(check_key_terms(query_.distinct_on, "DISTINCT ON"));
     for (const ExprPtr& written : query_.distinct_on) {
       HW_ASSIGN(const ExprPtr key, resolve_sort_key(written, "DISTINCT ON"));

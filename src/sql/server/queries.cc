@@ -115,6 +115,8 @@ class QueryRequest {
     if (named.empty()) return invalid("Only a pull query can omit FROM.", statement_.position);
     HW_ASSIGN(const SourcePtr source, catalog().require_source(named[0].name, named[0].position));
     HW_TRY(require(*session_.user, Operation::read, source->topic));
+    const bool sorts_stream = source->kind == SourceKind::stream && !query.order_by.empty() && !query.limit;
+    if (open_->is_pull && sorts_stream && !query.session_zone.empty()) return pull_combined(query);
     if (open_->is_pull) HW_TRY(check_pull(source->kind));
     if (open_->is_pull && !query.order_by.empty()) {
       HW_ASSIGN(sort_, plan_sort(query_, catalog()));

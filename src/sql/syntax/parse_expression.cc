@@ -76,21 +76,25 @@ class ExpressionParser {
   }
 
   ExprPtr predicate() {
+    const std::size_t outer_tests = std::exchange(tests_, 0);
     ExprPtr left = compared(matched());
     for (Position at = in_.position(); in_.accept("IS"); at = in_.position()) {
+      ++tests_;
       const bool negated = in_.accept("NOT");
       const ExprPtr test = null_test(left, at);
       if (!test) in_.unexpected();
-      if (!test) return left;
-      left = compared(negated ? node(ExprKind::logical_not, at, {}, {test}) : test);
+      if (test) left = compared(negated ? node(ExprKind::logical_not, at, {}, {test}) : test);
     }
+    if (std::exchange(tests_, outer_tests) > 1) in_.note_new_syntax();
     return left;
   }
 
   ExprPtr compared(const ExprPtr& left) {
     const Position at = in_.position();
     for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
-      if (in_.accept(op)) return comparison(left, op == "!=" ? "<>" : op, at);
+      if (!in_.accept(op)) continue;
+      tests_ += in_.peek().is("NOT") ? 2U : 1U;
+      return comparison(left, op == "!=" ? "<>" : op, at);
     }
     return left;
   }
@@ -98,11 +102,13 @@ class ExpressionParser {
   ExprPtr matched() {
     ExprPtr left = concatenation();
     const Position at = in_.position();
-    if (in_.peek().kind == TokenKind::symbol && in_.peek().text.contains('~')) return regex_match(left, at);
+    const bool is_regex = in_.peek().kind == TokenKind::symbol && in_.peek().text.contains('~');
     const bool negated = in_.accept("NOT");
-    if (ExprPtr test = range_test(left, at)) return negated ? node(ExprKind::logical_not, at, {}, {test}) : test;
-    if (negated) in_.unexpected();
-    return left;
+    const ExprPtr test = is_regex ? regex_match(left, at) : range_test(left, at);
+    if (negated && !test) in_.unexpected();
+    if (!test) return left;
+    ++tests_;
+    return negated ? node(ExprKind::logical_not, at, {}, {test}) : test;
   }
 
   // After the opening parenthesis.
@@ -154,6 +160,7 @@ class ExpressionParser {
   ExprPtr null_test(const ExprPtr& left, Position at) {
     if (in_.peek().is("TRUE") || in_.peek().is("FALSE"))
       return node(ExprKind::logical_not, at, {}, {node(ExprKind::is_distinct, at, {}, {left, primary()})});
+    if (in_.peek().is("UNKNOWN")) in_.note_new_syntax();
     if (in_.accept("NULL") || in_.accept("UNKNOWN")) return node(ExprKind::is_null, at, {}, {left});
     if (in_.accept("DISTINCT", "FROM")) return node(ExprKind::is_distinct, at, {}, {left, concatenation()});
     return nullptr;
@@ -225,6 +232,7 @@ class ExpressionParser {
       const auto* found = std::ranges::find_if(json_operators, [&](const auto& it) { return in_.peek().is(it.first); });
       if (found == std::end(json_operators)) return left;
       const Position at = in_.take().position;
+      in_.note_new_syntax();
       left = concatenated(operator_call(found->first, found->second, {left, bitwise_and()}, at));
     }
   }
@@ -268,6 +276,7 @@ class ExpressionParser {
     ExprPtr left = unary();
     while (in_.peek().is("^")) {
       const Position at = in_.take().position;
+      in_.note_new_syntax();
       left = operator_call("^", "POWER", {left, unary()}, at);
     }
     return left;
@@ -331,6 +340,7 @@ class ExpressionParser {
         base = node(ExprKind::call, at, function, {base, json_key()});
       } else if (in_.peek().is("#>") || in_.peek().is("#>>")) {
         const bool as_text = in_.take().is("#>>");
+        in_.note_new_syntax();
         base = operator_call(as_text ? "#>>" : "#>", as_text ? "JSON_GET_PATH_TEXT" : "JSON_GET_PATH",
                              {base, casts(primary())}, at);
       } else if (is_parenthesized && in_.accept(".")) {
@@ -539,6 +549,7 @@ class ExpressionParser {
   bool named_interval_field(std::vector<ExprPtr>& args) {
     constexpr std::string_view fields[] = {"YEARS", "MONTHS", "WEEKS", "DAYS", "HOURS", "MINS", "SECS"};
     if (!in_.peek(1).is("=>") && !in_.peek(1).is(":=")) return false;
+    in_.note_new_syntax();
     static const ExprPtr omitted = make_literal(ExprKind::integer_literal, "0");
     const Position at = in_.position();
     const auto index = static_cast<std::size_t>(std::ranges::find(fields, upper_case(in_.take().text)) - fields);
@@ -590,6 +601,7 @@ class ExpressionParser {
   }
 
   ExprPtr over(const ExprPtr& call) {
+    if (call->text == "NTILE" || call->text == "PERCENT_RANK" || call->text == "CUME_DIST") in_.note_new_syntax();
     in_.take();
     if (in_.at_identifier()) {
       Expr named = *call;
@@ -627,6 +639,7 @@ class ExpressionParser {
   TokenCursor& in_;
   EnclosingQuery& query_;
   std::vector<std::string> lambda_variables_;
+  std::size_t tests_ = 0;               // the comparisons and other tests that the current predicate chains
   std::uint32_t position_nesting_ = 0;  // of the first argument of POSITION, while that is read
 };
 
@@ -659,6 +672,7 @@ TypeName read_type(TokenCursor& in, std::uint32_t nesting) {
     }
     in.expect(">");
   } else if (type.name == "DECIMAL" || (type.name == "NUMERIC" && in.peek().is("("))) {
+    if (type.name == "NUMERIC" || in.peek(2).is(")")) in.note_new_syntax();
     type.name = "DECIMAL";
     in.expect("(");
     type.parameters = {in.integer(), in.accept(",") ? in.integer() : 0};

@@ -118,6 +118,7 @@ TypeName read_element_type(TokenCursor& in) {
   type = read_type(in);
   if (type.name == "DOUBLE") in.accept("PRECISION");
   if ((type.name == "CHARACTER" || type.name == "CHAR") && in.peek().is("VARYING") && in.accept("VARYING")) {
+    if (type.name == "CHAR") in.note_new_syntax();
     type.name = "VARCHAR";
     if (in.peek().is("(")) type.parameters = {read_text_length(in)};
   }
@@ -149,7 +150,13 @@ TypeName read_cast_type(TokenCursor& in) {
 }
 
 TypeName read_declared_type(TokenCursor& in) {
+  const Token* first = &in.peek();
   TypeName type = read_cast_type(in);
+  // The forms that 1.3.0 has only in casts. It reads DECIMAL(p, s), ARRAY<...> and the like.
+  const std::ptrdiff_t tokens = &in.peek() - first;
+  const bool is_known =
+      first->is("DECIMAL") ? tokens == 6 : tokens == 1 || first[1].is("<") || first[1].is("<>") || first->is("VARCHAR");
+  if (!is_known || type.name == "[]") in.note_new_syntax();
   if (type.name == "[]") type.name = "ARRAY";
   TypeName& scalar = type.name == "ARRAY" && !type.arguments.empty() ? type.arguments[0] : type;
   if (scalar.name == "TIMESTAMP WITH TIME ZONE") scalar.name = "TIMESTAMPTZ";
@@ -158,6 +165,7 @@ TypeName read_declared_type(TokenCursor& in) {
 
 std::int64_t read_text_length(TokenCursor& in) {
   constexpr std::int64_t max_length = 10 << 20;  // PostgreSQL's
+  in.note_new_syntax();
   in.expect("(");
   const Position at = in.position();
   const std::int64_t length = in.integer();
@@ -187,6 +195,7 @@ ExprPtr read_interval(TokenCursor& in) {
   const bool is_mixed = sum && sum->months != 0 && (sum->milliseconds != 0 || sum->months != std::floor(sum->months));
   // Only PostgreSQL's rules compute with such an interval.
   if ((!sum || is_mixed) && read_interval_text(text)) {
+    in.note_new_syntax();
     return make_expr({.kind = ExprKind::cast,
                       .args = {make_literal(ExprKind::string_literal, text)},
                       .type = std::make_shared<TypeName>(TypeName{.name = "INTERVAL"}),

@@ -190,6 +190,7 @@ class Constructs(PostgresTest):
         self.assertEqual(self.ours("SELECT count(*) FROM seen"), "0")
         self.ours("".join(f"INSERT INTO seen VALUES ({n});" for n in (1, 1, 4)))
         self.assertEqual(self.ours("SELECT count(*) FROM seen; SELECT name, count(*) FROM seen JOIN u ON id = n GROUP BY 1 ORDER BY 1"), "3\nann|2\ndi|1")
+        self.assertEqual(self.ours("SELECT n FROM seen ORDER BY n DESC"), "4\n1\n1")
 
     def test_what_is_missing_is_named(self):
         cases = [(words, text) for words, texts in REFUSED.items() for text in texts]
