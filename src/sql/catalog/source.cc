@@ -33,6 +33,11 @@ SqlResult<DataFormat> format_from_json(const Json& json) {
   return format;
 }
 
+std::string stored_type_name(const Type& type) {
+  const bool is_of_elements = type.is(TypeKind::array) && type.element().database_type().is_computable();
+  return database_type_name((is_of_elements ? type.element() : type).database_type());
+}
+
 }  // namespace
 
 std::string format_name(FormatKind kind) { return std::string(format_names[std::to_underlying(kind)]); }
@@ -127,14 +132,15 @@ Json source_to_json(const Source& source) {
     json.add("window", Json::object({{"type", to_sql(source.window->kind)}, {"size", source.window->size}}));
   if (source.is_view) json.add("view", true);
   if (source.has_envelope) json.add("envelope", "DEBEZIUM");
-  Json types = Json::object();
+  // Release 1.3.0 ignores the second member.
+  Json types = Json::object(), captured = Json::object();
   for (const Column& column : source.columns) {
-    const bool is_of_elements =
-        column.type.is(TypeKind::array) && column.type.element().database_type().is_computable();
-    const std::string name = database_type_name((is_of_elements ? column.type.element() : column.type).database_type());
-    if (!name.empty()) types.add(column.name, name);
+    if (const std::string name = stored_type_name(without_captured_type(column.type)); !name.empty())
+      types.add(column.name, name);
+    if (is_captured_type(column.type)) captured.add(column.name, stored_type_name(column.type));
   }
   if (types.size() > 0) json.add("databaseTypes", std::move(types));
+  if (captured.size() > 0) json.add("capturedTypes", std::move(captured));
   return json;
 }
 
@@ -152,8 +158,10 @@ SqlResult<Source> source_from_json(const Json& json) {
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored definition of a stream or table lacks its name, topic or partition count.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
-  for (Column& column : source.columns)
-    column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
+  for (Column& column : source.columns) {
+    const Json& types = json[json["capturedTypes"].contains(column.name) ? "capturedTypes" : "databaseTypes"];
+    column.type = column.type.with_database_type(parse_database_type(types[column.name].text()));
+  }
   HW_ASSIGN(source.key_format, format_from_json(json["key"]));
   HW_ASSIGN(source.value_format, format_from_json(json["value"]));
   if (const Json* window = json.find("window")) {

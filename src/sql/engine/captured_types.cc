@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <ranges>
 
 #include "sql/engine/compatibility.h"
 #include "sql/plan/change_events.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/precise_time.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -94,7 +96,32 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
     if (!sampled && column.type.contains(TypeKind::string) &&
         (existing == nullptr || existing->find(column.name) == nullptr))
       column.type = column.type.with_database_type({DatabaseType::Kind::unknown});
+  // Clients have read such a column of an earlier release as text or as an integer, so it stays one.
+  for (Column& column : table.columns) {
+    const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
+    const Type plain = without_captured_type(column.type);
+    if (before != nullptr && !is_captured_type(before->type) && !is_enum(column.type) && before->type == plain &&
+        before->type.database_type() == plain.database_type())
+      column.type = plain;
+  }
   return {};
+}
+
+std::optional<Source> with_new_labels(const Source& table, const Columns& sampled) {
+  std::optional<Source> changed;
+  for (std::size_t i = 0; i < table.columns.size(); ++i) {
+    const Column& column = table.columns[i];
+    const auto now = std::ranges::find(sampled, column.name, &Column::name);
+    if (now == sampled.end() || !is_enum(column.type) || !is_enum(now->type)) continue;
+    const auto is_known = [&](const auto& label) {
+      return sort_key_of(Value::string({label.begin(), label.end()}), column.type).has_value();
+    };
+    if (std::ranges::all_of(std::views::split(std::string_view(now->type.database_type().labels), ','), is_known))
+      continue;
+    if (!changed) changed = table;
+    changed->columns[i].type = now->type;
+  }
+  return changed;
 }
 
 std::string rounded_keys(const Source& table) {
@@ -113,7 +140,8 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
   };
   const auto count = [&](Kind kind) {
     return std::ranges::count(table.columns, kind, [](const Column& it) {
-      return it.type.database_type().is_computable() ? Kind::none : it.type.database_type().kind;
+      const Type type = without_captured_type(it.type);
+      return type.database_type().is_computable() ? Kind::none : type.database_type().kind;
     });
   };
   if (has_type(TypeKind::string)) {
@@ -146,6 +174,7 @@ std::vector<std::string> captured_input_warnings(const Plan& plan) {
     const Columns read = columns_read(plan, source->name);
     Columns columns = source->columns;
     std::erase_if(columns, [&](const Column& it) { return std::ranges::count(read, it.name, &Column::name) == 0; });
+    for (Column& column : columns) column.type = type_under_rules(column.type, plan.rules.expressions);
     std::ranges::move(column_warnings(*source, columns), std::back_inserter(warnings));
     if (!source->has_envelope && reads_change_events(plan, *source))
       warnings.push_back(

@@ -1,6 +1,7 @@
 // The database types of a captured table's columns, and the warnings for those that SQL compares differently.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,10 @@ namespace highwater::sql {
 
 // Without an event in the topic, the columns keep the types of `existing`, which may be null.
 SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment);
+
+// The table with the labels that its enums have in `sampled`. Nothing unless one of those is new, so that an older
+// event cannot take a label away.
+std::optional<Source> with_new_labels(const Source& table, const Columns& sampled);
 
 // The names of the key columns that may have fewer digits than the database's, or nothing.
 std::string rounded_keys(const Source& table);

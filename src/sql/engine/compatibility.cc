@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sql/plan/final_group.h"
+#include "sql/types/database_type.h"
 
 namespace highwater::sql {
 namespace {
@@ -34,6 +35,10 @@ bool is_readable_as(const Type& before, const Type& after, FormatKind format) {
 // No other database type changes stored rows.
 DatabaseType padding_of(const Type& type) {
   return type.database_type().kind == DatabaseType::Kind::padded ? type.database_type() : DatabaseType();
+}
+
+bool has_other_labels(const Type& before, const Type& after) {
+  return is_enum(after) && before.database_type() != after.database_type();
 }
 
 // A sum has 38 digits whatever its scale, and does not use the first ones. A rebuild replaces the stored rows.
@@ -129,6 +134,19 @@ bool has_wider_number(const Type& before, const Type& after) {
   return false;
 }
 
+bool follows_type(const Plan& plan, const Type& before, const Type& after) {
+  return has_wider_number(before, after) || (plan.rules.expressions.orders_enums && has_other_labels(before, after));
+}
+
+bool orders_by_earlier_labels(const Plan& plan, const Source& current) {
+  const auto& has_ordered = plan.rules.expressions.has_ordered_enum;
+  return has_ordered && std::ranges::any_of(columns_read(plan, current.name), [&](const Column& column) {
+           const Column* now = current.find(column.name);
+           // The plan may also have ordered it as text.
+           return now != nullptr && has_other_labels(column.type, now->type) && (*has_ordered || !is_enum(column.type));
+         });
+}
+
 Columns columns_read(const Plan& plan, const std::string& source) {
   Columns all;
   for (const Step& step : plan.steps) {
@@ -143,12 +161,13 @@ Columns columns_read(const Plan& plan, const std::string& source) {
 
 std::string widened_column(const Plan& plan, const Source& current) {
   for (const Column& column : columns_read(plan, current.name))
-    if (const Column* now = current.find(column.name); now != nullptr && has_wider_number(column.type, now->type))
+    if (const Column* now = current.find(column.name); now != nullptr && follows_type(plan, column.type, now->type))
       return column.name;
   return {};
 }
 
 bool reads_changed_type(const Plan& plan, const Source& current) {
+  if (orders_by_earlier_labels(plan, current)) return true;
   return std::ranges::any_of(columns_read(plan, current.name), [&](const Column& column) {
     const Column* now = current.find(column.name);
     return now != nullptr && (now->type != column.type || padding_of(now->type) != padding_of(column.type));

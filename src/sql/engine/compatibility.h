@@ -11,6 +11,10 @@ namespace highwater::sql {
 SqlResult<void> check_compatible_columns(const Source& existing, const Source& replacement);
 // For types that the former accepts: whether `after` has numbers that `before` cannot hold.
 bool has_wider_number(const Type& before, const Type& after);
+// Whether the plan is renewed for this change of a column that it reads: a wider number, or other labels of an enum.
+bool follows_type(const Plan& plan, const Type& before, const Type& after);
+// Whether the plan has ordered values by labels that the source no longer has.
+bool orders_by_earlier_labels(const Plan& plan, const Source& current);
 
 // The columns of a source that a plan reads, with its keys; none if it does not read the source.
 Columns columns_read(const Plan& plan, const std::string& source);

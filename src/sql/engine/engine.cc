@@ -413,6 +413,7 @@ SqlResult<Applied> Engine::apply(const Command& command) {
   if (command.format == Command::Format::changes_owner) return change_owner(command);
   if (command.stage) return advance(command);
   if (!command.routes.empty()) return add_routes(command);
+  if (command.statement.empty() && command.source) return take_labels(*command.source);
   HW_ASSIGN(Statement statement, parse_statement({command.statement}));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);

@@ -56,7 +56,7 @@ struct Command {
 
   std::string statement;
   Properties properties;
-  SourcePtr source;            // what a CREATE or ALTER defines, with inferred columns and schema ids
+  SourcePtr source;            // what a CREATE or ALTER defines; without a statement, a table with new labels
   std::string query_id;        // of the query that it starts or replaces
   std::string user;            // who sent it, as "User:alice"; empty without login
   Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
@@ -186,6 +186,7 @@ class Engine {
   Catalog catalog_for(const Command& command) const;
   SqlResult<Applied> advance(const Command& command);
   SqlResult<Applied> add_routes(const Command& command);
+  SqlResult<Applied> take_labels(const Source& sampled);
 
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;

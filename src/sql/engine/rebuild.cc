@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/syntax/parser.h"
 
@@ -164,7 +165,7 @@ Catalog Engine::catalog_for(const Command& command) const {
     source->columns.clear();
     for (const Column& column : read->columns)
       if (const Column* now = current->find(column.name))
-        source->columns.push_back(has_wider_number(column.type, now->type) ? *now : column);
+        source->columns.push_back(follows_type(*query.plan, column.type, now->type) ? *now : column);
     catalog.sources[source->name] = source;
   }
   return catalog;
@@ -203,6 +204,16 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
                   .rebuilds = cause == RenewalCause::added_partitions,
                   .renews = true};
   note_widened_columns(*query.plan, *this, command.properties);
+  const auto has_new_labels = [&](const AliasedSource& read) {
+    const SourcePtr current = latest_source(read.source->name);
+    return current && orders_by_earlier_labels(*query.plan, *current);
+  };
+  // Even without state, the query has lost the rows whose labels it could not order.
+  if (!command.rebuilds && query.target->kind == SourceKind::table &&
+      std::ranges::any_of(query.plan->analysis.sources, has_new_labels)) {
+    command.rebuilds = true;
+    return complete(std::move(command), statement, environment, effects);
+  }
   if (!command.rebuilds) return choose_replacement(std::move(command), statement, environment, effects);
   HW_TRY(check_added_partitions(query, environment));
   return complete(std::move(command), statement, environment, effects);
@@ -261,6 +272,16 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
   if (command.expired.empty() || !target->is_view || accepts_loss(command)) return {};
   return invalid(fmt::format("{} would lack the records that expired or were removed from topic '{}'.{}",
                              quote_identifier(target->name), *command.expired.begin(), loss_remedy()));
+}
+
+SqlResult<Applied> Engine::take_labels(const Source& sampled) {
+  for (auto* sources : {&catalog_.sources, &next_sources_}) {
+    const auto found = sources->find(sampled.name);
+    if (found == sources->end()) continue;
+    if (std::optional<Source> table = with_new_labels(*found->second, sampled.columns))
+      found->second = std::make_shared<Source>(std::move(*table));
+  }
+  return Applied{};
 }
 
 SqlResult<Applied> Engine::add_routes(const Command& command) {

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
+#include "sql/expression/captured_operands.h"
 #include "sql/expression/database_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
@@ -21,6 +22,7 @@
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -29,6 +31,9 @@ namespace {
 constexpr std::size_t max_folded_bytes = 4096;
 
 constexpr const char* misplaced_months = "An INTERVAL of months can only be added to a DATE or a TIMESTAMP.";
+
+// Only the planner calls it.
+constexpr std::string_view sort_key_function = "SORT KEY";
 
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
 
@@ -59,6 +64,11 @@ SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, c
                                                                     : resolve(call, describe_arguments(call, nodes)));
   function.match.zone = rules.zone;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
+    const std::string_view parameter = function.match.parameters[i];
+    if (parameter == "PATH" && nodes[i]->type().is(TypeKind::string)) nodes[i] = split_array(nodes[i]);
+    if (parameter.starts_with("JSON")) {
+      HW_ASSIGN(nodes[i], captured_conversion(nodes[i], function.match.types[i]));
+    }
     // A function sees each decimal with its own scale.
     if (nodes[i]->type().is(TypeKind::decimal) && function.match.types[i].is(TypeKind::decimal)) continue;
     HW_ASSIGN(nodes[i], coerce(nodes[i], function.match.types[i]));
@@ -173,14 +183,14 @@ class Binder {
     if (expr.kind == ExprKind::outer_value)
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
-      const NodePtr column = make_column_node(slot->type, slot->index);
+      const NodePtr column = make_column_node(type_under_rules(slot->type, rules_), slot->index);
       return read_interval_column(column, rules_);
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
     if (!node || (rules_.postgres_types && (*node)->type().database_type().is_computable())) return node;
-    return without_database_type(*node);
+    return is_enum((*node)->type()) ? *node : without_database_type(*node);
   }
 
   SqlResult<Nodes> bind_all(std::span<const ExprPtr> expressions) {
@@ -196,6 +206,14 @@ class Binder {
       return bind_function(*make_call(
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
+    if (const std::string_view name = json_function_for(call, operands); !name.empty())
+      return call_json_function(name, call, operands);
+    HW_ASSIGN(const std::size_t jsonb_parts, count_jsonb_parts(call, operands));
+    if (jsonb_parts > 0) return concatenate_jsonb(call, operands, jsonb_parts);
+    return apply_function(call, std::move(operands));
+  }
+
+  SqlResult<NodePtr> apply_function(const Expr& call, Nodes operands) {
     const auto is_array = [](const NodePtr& it) { return it->type().is(TypeKind::array); };
     if (rules_.postgres_types && call.text == "CONCAT" && !call.names.empty() &&
         std::ranges::any_of(operands, is_array))
@@ -205,6 +223,8 @@ class Binder {
     if (std::ranges::count(writing_text, call.text) > 0)
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
     adapt_database_operands(call, operands);
+    if (call.text.starts_with("JSONB_CONTAIN")) read_quoted_array(call, operands);
+    HW_ASSIGN(const Type adapted, adapt_captured_operands(call, operands, rules_));
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
     if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
@@ -225,8 +245,9 @@ class Binder {
     NodePtr node = call_node(function, operands, is_operator ? NullArgument::gives_null : NullArgument::as_defined);
     is_deterministic_ = is_deterministic_ && function.is_deterministic();
     if (function.is_deterministic()) node = fold(node, operands);
-    if (rules_.postgres_types && call.text == "NULLIF") return with_nullif_type(node, first, rules_.zone);
-    return inheriting(node, inherited);
+    const bool is_nullif = rules_.postgres_types && call.text == "NULLIF";
+    return with_captured_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
+                                adapted);
   }
 
   SqlResult<void> define(DefinedFunction& function, const Expr& body) {
@@ -243,6 +264,32 @@ class Binder {
   }
 
  private:
+  SqlResult<NodePtr> call_json_function(std::string_view name, const Expr& written, const Nodes& operands) {
+    return apply_function(*make_call(std::string(name), written.args, written.position), operands);
+  }
+
+  // Whatever follows these parts is concatenated as text.
+  SqlResult<NodePtr> concatenate_jsonb(const Expr& call, Nodes operands, std::size_t parts) {
+    Expr rest = call;
+    for (; parts > 1; --parts) {
+      rest.args[1] = make_call("JSONB_CONCAT", {rest.args[0], rest.args[1]}, call.position);
+      HW_ASSIGN(operands[1], apply_function(*rest.args[1], {operands[0], operands[1]}));
+      rest.args.erase(rest.args.begin());
+      operands.erase(operands.begin());
+    }
+    return operands.size() == 1 ? operands[0] : apply_function(rest, operands);
+  }
+
+  // For @> and <@ beside an array.
+  void read_quoted_array(const Expr& call, Nodes& operands) const {
+    for (std::size_t i = 0; operands.size() == 2 && i < 2; ++i) {
+      const Type& other = operands[1 - i]->type();
+      if (call.args[i]->kind == ExprKind::string_literal && other.is(TypeKind::array) && !is_captured_type(other) &&
+          !other.element().is_nested())
+        operands[i] = postgres_conversion(operands[i], quoted_array_type(other.element()), rules_.zone);
+    }
+  }
+
   // A NULL counts as an empty array.
   SqlResult<NodePtr> concatenate_arrays(const Expr& call, const Nodes& operands) {
     const ExprPtr pair = make_call("ARRAY_CONCAT", {call.args[0], call.args[1]}, call.position);
@@ -261,12 +308,16 @@ class Binder {
   SqlResult<NodePtr> bind_any(const Expr& call, std::string_view op) {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     const Type type = operands[0]->type();
-    if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null))
-      operands[1] = postgres_conversion(operands[1], quoted_array_type(type), rules_.zone);
+    if (call.args[1]->kind == ExprKind::string_literal && !type.is_nested() && !type.is(TypeKind::null)) {
+      HW_ASSIGN(operands[1], is_captured_type(type)
+                                 ? captured_conversion(operands[1], Type::array(type))
+                                 : postgres_conversion(operands[1], quoted_array_type(type), rules_.zone));
+    }
     if (!operands[1]->type().is(TypeKind::array)) return invalid("ANY and ALL need an array or a subquery.");
     const ExprPtr written = make_operator(ExprKind::comparison, {call.args[0], make_column("", "")}, std::string(op));
     Nodes pair{is_constant_node(operands[0]) ? operands[0] : make_column_node(type, 0),
                make_column_node(operands[1]->type().element(), 1)};
+    HW_TRY(adapt_captured_operands(*written, pair, rules_));
     HW_TRY(adapt_to_postgres(*written, pair));
     adapt_literals(*written, pair);
     HW_ASSIGN(const NodePtr test, bind_comparison(op, pair[0], pair[1], logic()));
@@ -320,14 +371,18 @@ class Binder {
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
+    if (const std::string_view name = json_function_for(expr, operands); !name.empty())
+      return call_json_function(name, expr, operands);
     adapt_database_operands(expr, operands);
+    HW_ASSIGN(const Type adapted, adapt_captured_operands(expr, operands, rules_));
     if (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between) HW_TRY(read_time_literals(expr, operands));
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(expr, operands));
     if (rules_.postgres_literals &&
         (expr.kind == ExprKind::comparison || expr.kind == ExprKind::between || expr.kind == ExprKind::arithmetic))
       adapt_literals(expr, operands);
     HW_ASSIGN(const NodePtr node, build(expr, operands));
-    return expr.kind == ExprKind::lambda_variable ? node : inheriting(fold(node, operands), inherited);
+    if (expr.kind == ExprKind::lambda_variable) return node;
+    return with_captured_result(inheriting(fold(node, operands), inherited), adapted);
   }
 
   SqlResult<NodePtr> bind_with_months(const Expr& expr, const Expr& months) {
@@ -470,14 +525,22 @@ class Binder {
     });
   }
 
+  bool is_postgres_call(std::string_view name) const {
+    return rules_.postgres_functions && has_postgres_override(name) &&
+           (rules_.captured_types || !name.contains("JSON"));
+  }
+
   SqlResult<NodePtr> bind_scalar_call(const Expr& call) {
     // These come first, so that a new built-in function changes no stored query.
     if (scope_.functions != nullptr && scope_.functions->contains(call.text) &&
         std::ranges::count(call.names, "&") == 0)
       return bind_defined_call(*without_time_unit(call), *scope_.functions->at(call.text));
+    if (call.text == sort_key_function && call.args.size() == 1) {
+      HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
+      return sort_key_node(value, rules_);
+    }
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
-    if (is_system_call(call, scope_.system) || (rules_.postgres_functions && has_postgres_override(call.text)))
-      return bind_function(call);
+    if (is_system_call(call, scope_.system) || is_postgres_call(call.text)) return bind_function(call);
     HW_ASSIGN(const FunctionEntry* entry, find_function(call.text, call.position));
     if (function_kind(call.text) != FunctionKind::scalar)
       return invalid(call.text + " is not a scalar function and cannot be used here.");
@@ -525,6 +588,17 @@ AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inp
   if (rules.postgres_functions) return postgres_aggregate(name, inputs);
   const bool is_decimal_mean = name == "AVG" && inputs.size() == 1 && inputs[0].is(TypeKind::decimal);
   return rules.exact_decimal_means && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
+}
+
+// Returns the type of the values among which the aggregate chooses by their order, if it does.
+Type use_sort_keys(std::string_view name, Nodes& operands, const ExpressionRules& rules) {
+  if (operands.empty()) return {};
+  if (operands.size() > 1 && sorts_its_values(name) && operands.back()->type().is(TypeKind::structure))
+    operands.back() = sort_key_node(operands.back(), rules);
+  if (name != "MIN" && name != "MAX" && name != "MODE" && name != "PERCENTILE_DISC") return {};
+  Type type = operands[0]->type();
+  operands[0] = keyed_value_node(operands[0], rules);
+  return type;
 }
 
 bool was_integer(const Expr& expr, const Scope& scope) {
@@ -582,6 +656,11 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
   return invalid(std::string(clause) + " needs a BOOLEAN, not " + bound->type().text() + ".", expr.position);
 }
 
+SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
+  HW_ASSIGN(const NodePtr node, Binder(scope).bind(*expr));
+  return has_sort_key(node->type()) ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
+}
+
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(expr));
   if (!can_assign(node->type(), type))
@@ -630,6 +709,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
   if (scope.rules.calendar_intervals) adapt_interval_arguments(full.text, operands);
+  const Type chosen = use_sort_keys(full.text, operands, scope.rules);
   BoundAggregate bound{.is_null_without_values = is_standard};
   std::vector<Type> inputs;
   for (const NodePtr& operand : operands) inputs.push_back(operand->type());
@@ -669,6 +749,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   bound.function = null_below(is_standard ? values_needed(full.text) : 0, resolved.overload.aggregate->create(setup));
   if (scope.rules.postgres_functions && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
     bound.function = with_duration_result(bound.function);
+  if (has_sort_key(chosen)) bound.function = with_keyless_result(bound.function, chosen);
   return bound;
 }
 

@@ -4,6 +4,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/datetime/calendar.h"
+#include "sql/expression/captured_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/precise_times.h"
@@ -29,6 +30,7 @@ constexpr std::pair<std::string_view, TypeKind> type_synonyms[] = {{"BOOL", Type
                                                                    {"TEXT", TypeKind::string},
                                                                    {"JSON", TypeKind::string},
                                                                    {"JSONB", TypeKind::string},
+                                                                   {"UUID", TypeKind::string},
                                                                    {"TIMESTAMPTZ", TypeKind::timestamp},
                                                                    {"TIMESTAMP_LTZ", TypeKind::timestamp},
                                                                    {"TIMESTAMP WITH TIME ZONE", TypeKind::timestamp}};
@@ -259,6 +261,9 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (const std::optional<Type> system = scope.system != nullptr ? find_system_type(name) : std::nullopt;
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
+  if (scope.rules.captured_types) {
+    if (SqlResult<NodePtr> node = bind_captured_cast(cast, operand, scope); !node || *node) return node;
+  }
   if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;
   if (scope.rules.calendar_intervals && !(name == "INTERVAL" && resolve_type(*cast.type, scope.types)))
     if (NodePtr node = bind_interval_cast(name, operand)) return node;

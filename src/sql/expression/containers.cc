@@ -4,6 +4,7 @@
 
 #include "common/foundation/base/nearest_word.h"
 #include "sql/expression/operators.h"
+#include "sql/types/database_type.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -51,6 +52,8 @@ bool for_each_entry(EvalFrame& frame, const Value& collection, std::size_t first
 
 SqlResult<NodePtr> bind_field(const NodePtr& base, const std::string& name) {
   const auto found = base->type().field_index(name);
+  if (is_json_text(base->type()))
+    return invalid("Write a key in quotes, as in -> 'key', and a column that holds one in parentheses.");
   if (!found) {
     NearestWord nearest(name);
     for (const Type::Field& field : base->type().fields()) nearest.offer(field.name);

@@ -1,6 +1,9 @@
 // How expressions are bound. The defaults are ksqlDB's, and sql/plan/rules.cc sets the flags for each query.
 #pragma once
 
+#include <atomic>
+#include <memory>
+
 #include "sql/types/postgres_time.h"
 
 namespace highwater::sql {
@@ -29,6 +32,8 @@ struct ExpressionRules {
   // The types of captured columns. See is_captured_type().
   bool captured_types = false;  // json, jsonb, uuid and smallint
   bool orders_enums = false;
+  // Set by the binder, for all copies of one query's rules, once a result depends on the order of an enum. May be null.
+  std::shared_ptr<std::atomic<bool>> has_ordered_enum;
 
   TimeZone zone;  // in which instants have dates and hours
 

@@ -174,13 +174,31 @@ DatabaseType written_type(const cdc::Member& member, const Type& column) {
   return {is_unscaled ? Kind::varying_scale : Kind::none};
 }
 
+// `stated` is what the header and written_type() say. Without a header, a jsonb cannot be told from a json.
+DatabaseType captured_type(const DatabaseType& stated, const serde::Schema& written, const Type& column) {
+  using Kind = DatabaseType::Kind;
+  const bool is_array = column.is(TypeKind::array);
+  const serde::Schema& schema = is_array ? cdc::item_schema(written, 0) : written;
+  const Type& type = is_array ? column.element() : column;
+  if (type.is(TypeKind::integer) && schema.type() == serde::Type::int16) return {Kind::smallint};
+  if (!type.is(TypeKind::string)) return stated.kind == Kind::jsonb ? DatabaseType{Kind::opaque} : stated;
+  if (stated.kind == Kind::uuid || schema.name().ends_with(".data.Uuid")) return {Kind::typed_uuid};
+  if (stated.kind == Kind::none && schema.name().ends_with(".data.Json")) return {Kind::json};
+  const auto labels = schema.name().ends_with(".data.Enum") ? schema.parameter("allowed") : std::nullopt;
+  return labels ? DatabaseType{.kind = Kind::ordered_enum, .labels = std::string(*labels)} : stated;
+}
+
 Columns with_database_types(Columns columns, const serde::TypedValue& row, std::span<const cdc::ColumnType> stated,
                             bool is_mysql) {
   const bool has_row = !row.value.is_null() && cdc::has_members(row.value, row.schema);
   for (Column& column : columns) {
     DatabaseType type = stated_type(stated, column.name);
-    if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt; index && type == DatabaseType())
-      type = written_type(cdc::member_of(row.value, row.schema, *index), column.type);
+    if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt) {
+      const cdc::Member member = cdc::member_of(row.value, row.schema, *index);
+      if (type == DatabaseType()) type = written_type(member, column.type);
+      column.type = without_captured_type(column.type);
+      if (!is_mysql) type = captured_type(type, member.schema, column.type);
+    }
     if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
     if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};
     column.type = column.type.with_database_type(type);

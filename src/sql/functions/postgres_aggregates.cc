@@ -11,6 +11,7 @@
 #include "sql/functions/standard_aggregates.h"
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -143,6 +144,10 @@ AggregatePtr postgres_aggregate(std::string_view name, std::span<const Type> inp
 Type postgres_sum_type(const Type& input, const Type& usual) {
   if (input.is(TypeKind::bigint)) return is_duration(input) ? input : Type::decimal(38, 0);
   return has_varying_scale(input) ? usual.with_database_type(input.database_type()) : usual;
+}
+
+AggregatePtr with_keyless_result(AggregatePtr function, const Type& type) {
+  return std::make_shared<ConvertedAggregate>(std::move(function), type, without_sort_key);
 }
 
 AggregatePtr with_duration_result(AggregatePtr function) {

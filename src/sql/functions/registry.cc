@@ -63,7 +63,8 @@ const std::map<std::string_view, FunctionEntry>& postgres_overrides() {
     std::map<std::string_view, FunctionEntry> all;
     for (const ScalarFunctions functions :
          {numeric_overrides(), text_overrides(), regex_overrides(), match_overrides(), time_overrides(),
-          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(), interval_overrides()})
+          to_char_overrides(), conditional_overrides(), array_overrides(), from_char_overrides(), interval_overrides(),
+          json_overrides(), jsonb_overrides()})
       for (const ScalarFunction& function : functions)
         all[function_name(function.signature)].overloads.push_back({function.signature, &function});
     return all;
@@ -116,6 +117,11 @@ SqlResult<const FunctionEntry*> find_function(std::string_view name, Position po
   for (const auto& [missing, advice] : alternatives)
     if (name == missing)
       return invalid(ErrorCause::unknown_function, "Unknown function " + std::string(name) + "." + advice, position);
+  if (name.contains("JSON") && has_postgres_override(name))
+    return invalid(ErrorCause::unknown_function,
+                   "The operators and functions of jsonb need a newly created materialized view or PostgreSQL's "
+                   "protocol. Elsewhere, use EXTRACTJSONFIELD.",
+                   position);
   NearestWord nearest(name);
   for (const auto& [known, entry] : all_functions()) nearest.offer(known);
   return invalid(ErrorCause::unknown_function,

@@ -107,6 +107,8 @@ ScalarFunctions to_char_overrides();
 ScalarFunctions conditional_overrides();
 ScalarFunctions array_overrides();
 ScalarFunctions from_char_overrides();
+ScalarFunctions json_overrides();
+ScalarFunctions jsonb_overrides();
 
 // A `refine` for a body that needs the database types of its arguments.
 SqlResult<void> keep_argument_types(SignatureMatch& match, std::span<const Argument> arguments);

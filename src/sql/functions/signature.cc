@@ -20,6 +20,9 @@ std::string_view key_pattern(std::string_view pattern) { return pattern.substr(4
 std::optional<Type> concrete_type(std::string_view pattern) {
   if (pattern.ends_with("REGEX") || pattern == "PATTERN" || pattern == "ZONE") return TypeKind::string;
   if (pattern == "INTERVAL") return duration_type();
+  if (pattern == "JSON") return json_text_type();
+  if (pattern == "JSONB") return jsonb_type();
+  if (pattern == "PATH") return Type::array(TypeKind::string);
   if (pattern == "FRACTION") return TypeKind::float64;
   if (pattern == "UNIT") return TypeKind::bigint;
   for (int kind = 0; kind < static_cast<int>(TypeKind::array); ++kind) {
@@ -32,7 +35,7 @@ class TypeVariables {
  public:
   bool unify(std::string_view pattern, const Type& type) {
     if (pattern == "INTERVAL") return is_interval_type(type);
-    if (type.is(TypeKind::null) || pattern == "ANY") return true;
+    if (type.is(TypeKind::null) || pattern == "ANY" || (pattern == "PATH" && type.is(TypeKind::string))) return true;
     if (pattern.starts_with("ARRAY<"))
       return type.is(TypeKind::array) && unify(element_pattern(pattern), type.element());
     if (pattern.starts_with("MAP<")) {

@@ -8,6 +8,8 @@
 //   ORDERING                        the ORDER BY of an aggregate, as the parser has written it
 //   FRACTION                        a constant DOUBLE from 0 to 1
 //   POSIX_REGEX                     a REGEX in PostgreSQL's syntax
+//   JSON, JSONB                     a STRING of that type, to which other text is converted
+//   PATH                            an ARRAY<STRING>, or its text
 //   INTERVAL                        a duration or a calendar interval, which is not converted
 #pragma once
 

@@ -10,6 +10,7 @@
 #include "sql/pgwire/message.h"
 #include "sql/pgwire/values.h"
 #include "sql/types/array_text.h"
+#include "sql/types/database_type.h"
 #include "sql/types/precise_time.h"
 
 namespace highwater::sql::pg {
@@ -69,23 +70,13 @@ Decoded decode_text_boolean(const std::string& word) {
   return std::nullopt;
 }
 
-// The engine compares a UUID as a string, so every spelling becomes the standard one.
-Decoded decode_text_uuid(std::string_view text) {
-  if (text.starts_with('{') && text.ends_with('}')) text = text.substr(1, text.size() - 2);
-  std::string digits = lower_case(text);
-  std::erase(digits, '-');
-  if (digits.size() != 32 || digits.find_first_not_of("0123456789abcdef") != std::string::npos) return std::nullopt;
-  for (const std::size_t at : {20U, 16U, 12U, 8U}) digits.insert(at, "-");
-  return Value::string(digits);
-}
-
 Decoded with_microseconds(Decoded time, int microseconds, const PgType& type) {
   if (!time || type.kind != TypeKind::timestamp || microseconds == 0) return time;
   return precise_value({time->as_int(), microseconds}, precise_type_of(scalar_type_of(type.oid))).value_or(*time);
 }
 
 Decoded decode_text_scalar(std::string_view text, const PgType& type, const TimeZone& zone) {
-  if (type.oid == oids::uuid) return decode_text_uuid(text);
+  if (type.oid == oids::uuid) return parse_uuid(text).transform(Value::string);
   if (type.kind == TypeKind::string) return string_value(text);
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
@@ -123,7 +114,7 @@ Decoded decode_binary_string(std::string_view bytes, Oid type) {
   if (bytes.size() != 16) return std::nullopt;
   std::string text;
   for (const char byte : bytes) text += fmt::format("{:02x}", byte & 0xFF);
-  return decode_text_uuid(text);
+  return parse_uuid(text).transform(Value::string);
 }
 
 Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {

@@ -110,6 +110,23 @@ void encode_binary_scalar(std::string& out, const Value& value, const PgType& ty
   out += value.as_string();
 }
 
+// The database may have changed a column's type since its table was declared.
+std::unexpected<PgError> outdated_type(Oid type) {
+  return pg_error(sqlstate::data_exception,
+                  fmt::format("A value does not fit the type {}. Declare its table again with CREATE OR REPLACE.",
+                              type_text(type)));
+}
+
+PgResult<void> encode_binary_uuid(std::string& out, std::string_view text) {
+  std::optional<std::string> digits = parse_uuid(text);
+  if (!digits) return outdated_type(oids::uuid);
+  std::erase(*digits, '-');
+  const auto value_of = [](char digit) { return digit <= '9' ? digit - '0' : digit - 'a' + 10; };
+  for (std::size_t i = 0; i < digits->size(); i += 2)
+    out += static_cast<char>((value_of((*digits)[i]) * 16) + value_of((*digits)[i + 1]));
+  return {};
+}
+
 PgResult<void> encode_sized(std::string& out, const Value& value, Oid type, Format format, const TimeZone& zone) {
   const std::size_t start = out.size();
   append_integer(out, -1, 4);
@@ -180,6 +197,9 @@ PgResult<void> encode_value(std::string& out, const Value& value, Oid type, Form
     return encode_precise_time(out, value, scalar_type_of(type), format, zone);
   if (scalar->category == 'D') return encode_temporal(out, value, scalar_type_of(type), format, zone);
   if (type == oids::interval) return encode_interval(out, value, format);
+  if (type == oids::int2 && !std::in_range<std::int16_t>(value.as_int())) return outdated_type(type);
+  if (type == oids::uuid && format == Format::binary) return encode_binary_uuid(out, value.as_string());
+  if (type == oids::jsonb && format == Format::binary) out += '\1';  // the version of the format
   if (type == oids::character && format == Format::binary) {
     out += value.as_string().empty() ? '\0' : value.as_string()[0];
   } else if (value.type() == serde::Type::string) {

@@ -130,6 +130,19 @@ class TypeFinder {
                  : resolved->match.types[i]);
   }
 
+  // These operators have other meanings for other types.
+  void visit_json_operator(const Expr& expr, const Visible& visible) {
+    const bool is_call = expr.kind == ExprKind::call;
+    if (expr.args.size() != 2 || (!is_call && expr.kind != ExprKind::arithmetic)) return;
+    for (const std::size_t side : {0U, 1U}) {
+      const Type other = type_of(*expr.args[1 - side], visible);
+      if (!is_call && is_jsonb(other)) expect(*expr.args[side], TypeKind::string);
+      if (is_call && (expr.text.starts_with("JSONB_CONTAIN") || (expr.text == "CONCAT" && !expr.names.empty())) &&
+          (is_jsonb(other) || other.is(TypeKind::array)))
+        expect(*expr.args[side], other);
+    }
+  }
+
   void visit_case(const Expr& expr, const Visible& visible) {
     const std::size_t first = expr.kind == ExprKind::simple_case ? 1 : 0;
     std::vector<ExprPtr> tests, results;
@@ -157,6 +170,7 @@ class TypeFinder {
         (right->text == "ANY" || right->text == "SOME" || right->text == "ALL") && has_placeholder(right->args))
       if (const Type element = type_of(*expr.args[0], visible); !element.is(TypeKind::null) && !element.is_nested())
         expect(*right->args[0], Type::array(element));
+    if (has_placeholder(expr.args)) visit_json_operator(expr, visible);
     constexpr std::string_view of_one_type[] = {"COALESCE", "IFNULL", "NULLIF", "GREATEST", "LEAST"};
     if (kind == arithmetic || kind == comparison || kind == is_distinct || kind == between || kind == in_list ||
         kind == make_array || (kind == call && std::ranges::count(of_one_type, expr.text) > 0))

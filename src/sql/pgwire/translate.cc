@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/text.h"
 #include "sql/syntax/lexer.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/conversion.h"
@@ -67,7 +68,8 @@ std::string list_text(const Value& array, Oid element) {
 std::string constant_text(const Value& value, Oid oid) {
   const Type type = engine_type(oid, value);
   const std::string name = oid == oids::timestamptz ? "TIMESTAMPTZ" : oid == oids::float4 ? "REAL" : type.text();
-  if (value.is_null()) return fmt::format("CAST(NULL AS {})", name);
+  if (value.is_null())
+    return fmt::format("CAST(NULL AS {})", oid == oids::json || oid == oids::jsonb ? type_text(oid) : name);
   if (const PgType* element = find_element(oid)) {
     if (value.size() > 0) return fmt::format("ARRAY[{}]", list_text(value, element->oid));
     return fmt::format("FILTER(ARRAY[{}], X => FALSE)", constant_text({}, element->oid));  // ARRAY[] has no type
@@ -75,6 +77,7 @@ std::string constant_text(const Value& value, Oid oid) {
   const bool is_text = value.type() == serde::Type::string;  // also a timestamp with microseconds
   const std::string text = quote_string(is_text ? std::string(value.as_string())
                                                 : value_text(value, type) + (oid == oids::timestamptz ? "Z" : ""));
+  if (oid == oids::json || oid == oids::jsonb) return fmt::format("CAST({} AS {})", text, type_text(oid));
   if (type.is(TypeKind::string)) return fmt::format("({})", text);
   if (type.is(TypeKind::bytes)) return fmt::format("TO_BYTES({}, 'base64')", text);
   return fmt::format("CAST({} AS {})", text, name);
@@ -203,6 +206,7 @@ class Translator {
       return is_list ? "" : "]";
     }
     const PgToken& token = in_.take();
+    if (token.is_any({"(", ")", "select"})) is_in_list_ = token.is("(") && previous_.is("in");
     if (token.is("[")) brackets_.push_back(false);
     if (token.is("@>")) return " @>";  // the engine's names may end with @
     if (token.text.starts_with('"') && !keeps_case_) return swap_case(token.text);
@@ -262,11 +266,13 @@ class Translator {
     const bool has_unit = token.value.find_first_not_of(" +-.0123456789") != std::string::npos;
     if (has_unit && !in_.peek(2).is("[") && in_.accept_all({"::", "interval"}))
       return " INTERVAL " + quote_string(token.value) + ' ';
+    // The engine would cast the result of the arrow.
+    if (trimmed(out_.text).ends_with("->") || trimmed(out_.text).ends_with("->>")) in_.accept_all({"::", "text"});
     const std::size_t after = in_.position();
     if (const std::optional<Oid> type = take_cast();
         type && type != oids::text && !has_objects(*type) && !has_intervals(*type)) {
       const PgResult<Value> value = decode_value(token.value, *type, Format::text, zone_);
-      if (value) return ' ' + constant_text(*value, *type);
+      if (value) return ' ' + operand_text({*type, *value}, true);
       if (!Type(kind_of(*type)).is_temporal()) return std::unexpected(value.error());
     }
     in_.seek(after);
@@ -343,9 +349,19 @@ class Translator {
         return fmt::format(" CAST('{}infinity' AS {})", sign < 0 ? "-" : "", type_text(type));
       }
     }
+    const std::size_t start = in_.position();
     HW_ASSIGN(const Constant constant, take_parameter());
     if (constant.type == oids::unspecified) return fmt::format(" `${}` ", number);
-    return ' ' + constant_text(constant.value, constant.type);
+    return ' ' + operand_text(constant, in_.position() > start + 1);
+  }
+
+  // Drivers send any small number as a smallint, which must not make arithmetic overflow. A compared value takes the
+  // type of the other one, so a server of an earlier release can be asked for a key.
+  std::string operand_text(const Constant& constant, bool has_cast) const {
+    const std::string text = constant_text(constant.value, constant.type);
+    const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});
+    const bool keeps_type = constant.type == oids::uuid || (constant.type == oids::int2 && has_cast);
+    return keeps_type && !is_compared ? fmt::format("CAST({} AS {})", text, type_text(constant.type)) : text;
   }
 
   // Where the engine's grammar has only a literal, as after ESCAPE and SIMILAR TO.
@@ -425,7 +441,8 @@ class Translator {
   std::span<Oid> inferred_;
   TimeZone zone_;
   bool keeps_case_ = false;
-  bool is_query_ = false;  // or a view
+  bool is_query_ = false;    // or a view
+  bool is_in_list_ = false;  // directly within IN (...)
   PgToken previous_;
   int row_count_depth_ = -1;    // the open parentheses of such a count; -1 outside one
   std::vector<bool> brackets_;  // for each open one: whether it has become the list of IN

@@ -83,6 +83,9 @@ TypeKind kind_of(Oid type) {
 Type scalar_type_of(Oid type) {
   if (type == oids::timestamptz) return instant_type();
   if (type == oids::timestamp) return local_time_type();
+  if (type == oids::json) return json_text_type();
+  if (type == oids::jsonb) return jsonb_type();
+  if (type == oids::uuid) return uuid_type();
   if (type == oids::interval) return duration_type();
   return type == oids::float4 ? real_type() : kind_of(type);
 }
@@ -99,6 +102,9 @@ Oid oid_of(const Type& type) {
   if (is_precise_time(type)) return oid_of(timestamp_type_of(type));
   if (is_interval_type(type) || is_captured_duration(type) || is_interval_text(type)) return oids::interval;
   if (is_real(type)) return oids::float4;
+  if (is_json_text(type)) return is_jsonb(type) ? oids::jsonb : oids::json;
+  if (is_uuid(type)) return oids::uuid;
+  if (is_smallint(type)) return oids::int2;
   const PgType* scalar = find_known(type.kind(), &PgType::kind);
   return scalar != nullptr ? scalar->oid : oids::text;
 }

@@ -2,6 +2,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "sql/plan/event_time.h"
 #include "sql/plan/standard_relations.h"
@@ -151,6 +152,12 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const Relat
   if (context.catalog.system != nullptr) {
     node.row = {};
     for (std::size_t i = 0; i < names.size(); ++i) node.row.add(names[i], types[i]);
+  }
+  // So does a captured one.
+  if (context.rules.expressions.orders_enums) {
+    const Layout first = std::exchange(node.row, {});
+    for (std::size_t i = 0; i < names.size(); ++i)
+      node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ? types[i] : first.type(i));
   }
   // A stream keeps the key that all branches have in the same columns.
   for (const RowKey& key : node.inputs[0]->keys) {

@@ -294,7 +294,8 @@ class StepBuilder {
   SqlResult<std::vector<SortColumn>> bind_order(const std::vector<SortItem>& order, const Layout& row) const {
     std::vector<SortColumn> columns;
     for (const SortItem& item : order) {
-      HW_ASSIGN(const BoundExpr bound, bind_expression(*item.expr, context_.scope(row)));
+      HW_ASSIGN(const ExprPtr value, sort_expression(item.expr, context_.scope(row)));
+      HW_ASSIGN(const BoundExpr bound, bind_expression(*value, context_.scope(row)));
       columns.push_back({bound, {item.descends, item.nulls_first}});
     }
     return columns;

@@ -90,6 +90,7 @@ Rules rules_of(const Dialect& dialect, PlanVersion version, std::string_view cau
   for (const auto& [flag, applies, since] : query_rules) rules.*flag = dialect.*applies && version >= since;
   for (const auto& [flag, applies, since] : expression_rules)
     rules.expressions.*flag = dialect.*applies && version >= since;
+  if (rules.expressions.orders_enums) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
   rules.name = rules.expressions.postgres_types ? "PostgreSQL's" : dialect.standard ? "extended" : "ksqlDB's";
   if (dialect.view && !rules.expressions.postgres_types) rules.cause = "it is a view that an earlier release created";
   return rules;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sql/functions/system_functions.h"
+#include "sql/plan/json_spellings.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/interval_value.h"
@@ -177,6 +178,9 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     if (const ExprPtr call =
             context.rules.expressions.calendar_intervals ? as_time_call(*node, context.catalog) : nullptr)
       return respelled(call, names, context);
+    if (const ExprPtr call =
+            context.rules.expressions.captured_types ? without_json_call(node, context.catalog) : nullptr)
+      return respelled(call, names, context);
     if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
       Expr marked = *node;
@@ -206,7 +210,9 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
 
 }  // namespace
 
-bool is_function_synonym(const Expr& expr, const Catalog& catalog) { return !own_function_name(expr, catalog).empty(); }
+bool is_function_synonym(const Expr& expr, const Catalog& catalog) {
+  return !own_function_name(expr, catalog).empty() || needs_json_spelling(expr, catalog);
+}
 
 ExprPtr respell(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return respelled(expr, names, context);

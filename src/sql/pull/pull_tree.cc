@@ -6,6 +6,8 @@
 #include <map>
 #include <utility>
 
+#include "sql/types/sort_keys.h"
+
 namespace highwater::sql {
 namespace {
 
@@ -83,7 +85,10 @@ class PullTreeBuilder {
                                                 const Exprs& wanted) const {
     std::vector<SortKey> keys;
     for (const SortItem& item : order) keys.push_back({keys.size(), item.descends, item.nulls_first});
-    const Exprs values = sorted_by(order);
+    Exprs values = sorted_by(order);
+    for (ExprPtr& value : values) {
+      HW_ASSIGN(value, sort_expression(value, context_.scope(flow.row)));
+    }
     Exprs columns = values;
     for (const std::size_t index : flow.row.used_by(wanted))
       if (!contains_expr(values, *flow.row.expr(index))) columns.push_back(flow.row.expr(index));
@@ -134,6 +139,7 @@ class PullTreeBuilder {
         if (op != "=" || column->kind != ExprKind::column) continue;
         const SqlResult<BoundExpr> value = bind_expression(*other, context_.scope(Layout()));
         const Type type = row.find(*column).value_or(Slot()).type;
+        if (has_sort_key(type) || is_uuid(type)) continue;  // the comparison converts its operands
         if (value && (is_whole(type) ? is_whole(value->type()) : type.is(TypeKind::string) && type == value->type()))
           return {column, *value};
       }

@@ -29,8 +29,19 @@ SqlResult<SortPlan> plan_sort(const Query& query, const Catalog& catalog) {
   SortPlan plan{.query = query, .width = columns.size()};
   plan.query.order_by.clear();
   std::size_t count = plan.width;
-  for (const SortItem& item : query.order_by)
-    plan.keys.push_back({find_or_add_column(item.expr, columns, plan.query, count), item.descends, item.nulls_first});
+  const Properties properties;
+  const Scope scope =
+      RelationContext{catalog, properties, QueryUse::pull, nullptr, bound.rules}.scope(bound.input->row);
+  const auto* sort = std::get_if<RelationNode::Sort>(&bound.input->operation);
+  for (const SortItem& item : query.order_by) {
+    ExprPtr value = item.expr;
+    if (sort != nullptr) {
+      const ExprPtr& resolved = sort->order[plan.keys.size()].expr;
+      HW_ASSIGN(const ExprPtr key, sort_expression(resolved, scope));
+      if (key != resolved) value = key;
+    }
+    plan.keys.push_back({find_or_add_column(value, columns, plan.query, count), item.descends, item.nulls_first});
+  }
   return plan;
 }
 

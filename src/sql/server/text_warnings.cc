@@ -22,6 +22,15 @@ constexpr std::array<std::string_view, 3> text_differences = {
     "The answer depends on comparisons of {}. The database may ignore case or accents there, but this server does "
     "not. Use LOWER() on both sides."};
 
+// A captured table as a query with these rules reads it. Null for any other source.
+TextDependencePtr of_captured_table(const LogState& state, const std::string& name, const ExpressionRules& rules) {
+  const SourcePtr source = state.engine.catalog().find_source(name);
+  if (!source || !source->has_envelope) return nullptr;
+  Source table = *source;
+  for (Column& column : table.columns) column.type = type_under_rules(column.type, rules);
+  return std::make_shared<TextDependence>(text_dependence(table));
+}
+
 }  // namespace
 
 TextDependencePtr TextWarnings::of_source(const LogState& state, const std::string& name, int depth) {
@@ -35,8 +44,11 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
   const SqlResult<Statement> statement = parse_statement({writer->statement});
   if (!statement || !statement->query) return nullptr;
   std::map<std::string, TextDependencePtr> inputs;
-  for (const Relation& from : named_sources(*statement->query))
-    if (auto input = of_source(state, from.name, depth + 1)) inputs[from.name] = std::move(input);
+  for (const Relation& from : named_sources(*statement->query)) {
+    TextDependencePtr input = of_captured_table(state, from.name, writer->plan->rules.expressions);
+    if (!input) input = of_source(state, from.name, depth + 1);
+    if (input) inputs[from.name] = std::move(input);
+  }
   if (inputs.empty()) return nullptr;
   // A view's rows have no order of their own.
   Query query = *statement->query;

@@ -336,6 +336,9 @@ class ExpressionParser {
       base = casts(base);
       const Position at = in_.position();
       if (at_json_member()) {
+        const Token& key = in_.peek(1);
+        if (key.is("-") || (in_.peek().is("->") && key.kind != TokenKind::string && key.kind != TokenKind::integer))
+          in_.note_new_syntax();
         const std::string_view function = in_.take().is("->") ? "JSON_GET" : "JSON_GET_TEXT";
         base = node(ExprKind::call, at, function, {base, json_key()});
       } else if (in_.peek().is("#>") || in_.peek().is("#>>")) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sql/syntax/grammar.h"
+#include "sql/syntax/json_rows.h"
 
 namespace highwater::sql {
 namespace {
@@ -508,6 +509,10 @@ class QueryParser {
       return {.name = name, .position = at};
     }
     ExprPtr call = expression();
+    if (const auto [arrays, columns] = json_rows_of(*call); !arrays.empty()) {
+      call = make_expr({.kind = ExprKind::make_struct, .args = arrays, .names = columns, .position = at});
+      return {.alias = name, .position = at, .unnest = arrays.size() > 1 ? call : arrays[0], .column_names = columns};
+    }
     if (name == "GENERATE_SERIES" && call->kind == ExprKind::call) {
       call = make_call("SERIES_ARRAY", call->args, at);
     } else if (name == "GENERATE_SUBSCRIPTS" && call->kind == ExprKind::call) {
@@ -570,7 +575,8 @@ class QueryParser {
 
   void name_elements(Relation& relation) {
     std::vector<std::string>& columns = relation.column_names;
-    if (columns.size() == 1) columns[0] = relation.alias.empty() || has_cross_as_alias_ ? "UNNEST" : relation.alias;
+    if (columns.size() == 1 && columns[0] != "VALUE")
+      columns[0] = relation.alias.empty() || has_cross_as_alias_ ? "UNNEST" : relation.alias;
     if (!in_.peek().is("(")) return;
     const Position at = in_.position();
     std::vector<std::string> names = read_column_names(in_);

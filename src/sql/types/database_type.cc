@@ -58,6 +58,7 @@ DatabaseType parse_database_type(std::string_view name) {
   }
   if (name.starts_with(ordered_enum_prefix))
     return {.kind = Kind::ordered_enum, .labels = std::string(name.substr(ordered_enum_prefix.size()))};
+  if (name == "jsonb") return {Kind::jsonb};
   if (name == "nondeterministic") return {Kind::caseless};
   const auto* found = std::ranges::find(database_type_names, name);
   return {found == database_type_names.end() ? Kind::opaque : static_cast<Kind>(found - database_type_names.begin())};

@@ -129,7 +129,9 @@ class DatabaseTypes(ResultsTest):
             created = self.ksql(f"CREATE TABLE {name} {columns} WITH (kafka_topic='{name}.public.t', format='{name if converter else 'json'}', "
                                 f"envelope='DEBEZIUM'); CREATE MATERIALIZED VIEW {name}_v AS {self.JOINED.format(name)};")
             self.assert_rows(f"SELECT n FROM {name}_v WHERE country = 'DE ';", [[2]])
-            self.assertRegex(str(created[0]["warnings"]), "MAIL, NICK of .* ignores case.*MOOD of .* enum.*collation")
+            self.assertRegex(str(created[0]["warnings"]), "MAIL, NICK of .* ignores case.*collation")
+            # The other formats have the labels in their schemas.
+            self.assertEqual("orders an enum" in str(created[0]["warnings"]), name in ("protobuf", "bare"), name)
             self.assertNotIn("database", str(created[1]["warnings"]))
         self.assertIn("ignores case", str(self.ksql("CREATE MATERIALIZED VIEW whole AS SELECT * FROM avro;")[0]["warnings"]))
         terms = ", ".join(f"{term} AS c{number}" for number, term in enumerate(self.TERMS))

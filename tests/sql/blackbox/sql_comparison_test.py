@@ -36,6 +36,11 @@ SAMPLES = {
     "interval": ["0 seconds", "90 minutes", "-1.5 seconds", "2 days 3 hours", "1 day", "24 hours", "1 mon -1 day", "-1 year 2 mons 36:00:00.25"],
     "bytea": ["", "ab", "\\x00ff"],
 }
+DOCUMENTS = ["null", "true", "1", "1.50", "-2.5e2", '"a"', "[]", "{}", '["a", 1.5, null, [1, {"b": 2}]]', '{"b": [1, "a", {"a": null}], "a": 1.0}',
+             '{"a": 1}', ' {"bb" : {"a":"é\\n\\u0001\\"]"}, "a":2,"c":false,  "a":-0.001} ', '[1.5, "a"]']
+# Only captured columns and casts have these types.
+CAPTURED = {"jsonb": DOCUMENTS, "json": DOCUMENTS, "smallint": ["0", "-1", "7", "200", "32767", "-32768"],
+            "uuid": ["a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", "{A0EEBC999C0B4EF8BB6D6BB9BD380A12}", "0000-0000-0000-0000-0000-0000-0000-000f"]}
 ARRAYS = {"int[]": ["ARRAY[1]", "ARRAY[3, NULL, -1, 3]"], "text[]": ["ARRAY['a', NULL, '', 'b c']"]}
 NUMBERS = ["int", "bigint", NUMERIC, DOUBLE, "real"]
 TIMES = ["date", "timestamp", INSTANT]
@@ -43,7 +48,7 @@ TIMES = ["date", "timestamp", INSTANT]
 ARGUMENTS = {"int4": ["int"], "int8": ["int", "bigint"], "numeric": NUMBERS[:3], "float8": NUMBERS, "float4": ["real"], "text": ["text"],
              "bool": ["boolean"], "date": ["date"], "time": ["time"], "timestamp": TIMES, "timestamptz": TIMES, "interval": ["interval"],
              "bytea": ["bytea"], "anyarray": list(ARRAYS), "anycompatiblearray": list(ARRAYS), "anycompatible": ["int", "text"],
-             "anyelement": list(SAMPLES), "any": list(SAMPLES)}
+             "anyelement": [*SAMPLES, *CAPTURED], "any": [*SAMPLES, *CAPTURED], "jsonb": ["jsonb"], "json": ["json"], "uuid": ["uuid"], "int2": ["smallint"]}
 UNITS = "millennium century decade year quarter month week day hour minute second milliseconds microseconds".split()
 FIELDS = [*UNITS, "epoch", "dow", "isodow", "doy", "isoyear", "timezone", "timezone_hour"]
 PATTERNS = ["", "b", "^a", "[a-c]+", r"(\w)(\w)", r"\s*", r"\d", "a|ab", ".", "[[:upper:]]", r"\mc", "(?i)D", "x*"]
@@ -104,10 +109,10 @@ def has_other_rounding_errors(case: Case) -> bool:
 DIFFERENCES: dict[str, Callable[[Case], bool]] = {
     "zeros at the end of a `numeric`": lambda case: case.ours.type == 1700 and case.is_near(200),
     "a `numeric` below 10^-38": is_below_38_places,
-    "`exp`, `ln`, `log` and `power` of a `numeric`": lambda case: case.has(r"^(exp|ln|log|log10|pow|power)\(") and case.ours.type == 1700 and case.is_near(14),
+    "`exp`, `ln`, `log` and `power` of a `numeric`": lambda case: case.has(r"^(exp|ln|log|log10|pow|power)\(| \^ ") and case.ours.type == 1700 and case.is_near(14),
     "averages, variances and correlations in `double precision`": has_other_rounding_errors,
     "`percentile_cont` of intervals": lambda case: case.has("percentile_cont") and is_same_length(case),
-    "`smallint`": lambda case: (case.ours.type, case.theirs.type) == (23, 21) and case.ours.text == case.theirs.text,
+    "a cast to `varchar(n)`": lambda case: (case.ours.type, case.theirs.type) == (25, 1043) and case.ours.text == case.theirs.text,
     "an array of arrays": lambda case: case.ours.type == 114 and case.has(r"^ARRAY\[(ARRAY|NULLIF\(ARRAY)"),
     "alternatives in a regular expression": lambda case: case.has(r"^regexp_.*'a\|ab'"),
 }
@@ -146,7 +151,7 @@ def values_of(type_name: str) -> list[str]:
     if type_name in ARRAYS:
         return [*ARRAYS[type_name], "NULLIF({0}, {0})".format(ARRAYS[type_name][0])]
     form = "({}::{})" if type_name == "bytea" else "CAST({} AS {})"
-    return [form.format(text, type_name) for text in (*map(literal, SAMPLES[type_name]), "NULL")]
+    return [form.format(text, type_name) for text in (*map(literal, (SAMPLES | CAPTURED)[type_name]), "NULL")]
 
 
 def cases_of(form: str, *types: str) -> list[str]:
@@ -223,6 +228,47 @@ def special_forms() -> Iterator[list[str]]:
         yield cases_of(f"encode({{}}, '{name}')", "bytea")
 
 
+def captured_forms() -> Iterator[list[str]]:
+    """Those of json, jsonb, uuid and smallint that are no plain calls."""
+    for name in CAPTURED:
+        for form in ("(-{})", "('x' || {})", "ARRAY[{}]", "json_build_array({}, NULL)", "CASE WHEN true THEN {} END"):
+            yield cases_of(form, name)
+        for operator in ("=", "<", ">=", "IS DISTINCT FROM", "||"):
+            yield cases_of(f"({{}} {operator} {{}})", name, name)
+        for form in ("COALESCE({}, {})", "GREATEST({}, {})", "NULLIF({}, {})", "({} NOT IN ({}, NULL))", "({} = ANY(ARRAY[{}]))"):
+            yield cases_of(form, name, name)
+        for form in ("({} BETWEEN {} AND {})", "CASE {} WHEN {} THEN {} END"):
+            yield cases_of(form, name, name, name)
+        for text in (*CAPTURED[name][-2:], "x"):
+            for form in ("({} = %s)", "({} < %s)", "COALESCE({}, %s)"):
+                yield cases_of(form % literal(text).replace("{", "{{").replace("}", "}}"), name)
+        for other in (*NUMBERS, "text", "boolean", *CAPTURED):
+            yield cases_of(f"CAST({{}} AS {other})", name)
+            yield cases_of(f"CAST({{}} AS {name})", other)
+    for other in ("smallint", *NUMBERS):
+        for form in (*(f"({{}} {it} {{}})" for it in "+-*/%<"), "COALESCE({}, {})", "NULLIF({}, {})"):
+            yield cases_of(form, "smallint", other)[::2] + cases_of(form, other, "smallint")[::4]
+    for pair in itertools.product(values_of("jsonb"), repeat=2):
+        yield [f"({pair[0]} {operator} {pair[1]})" for operator in ("<", "@>", "<@", "||")]
+    paths = ["'{{}}'", "'{{a}}'", "'{{b,-1}}'", "'{{b,2,a}}'", "'{{b,9}}'", "'{{3,1,b}}'", "'{{-9}}'", "'{{0}}'", "ARRAY['bb', 'a']", "ARRAY['a', NULL]"]
+    for name in ("json", "jsonb"):
+        for operator, key in itertools.product(("->", "->>", "-", "?"), ("'a'", "'b'", "'bb'", "0", "2", "-1", "-9", "('a' || '')")):
+            yield cases_of(f"({{}} {operator} {key})", name)
+        for operator, path in itertools.product(("#>", "#>>", "#-", "?|", "?&", "-"), paths):
+            yield cases_of(f"({{}} {operator} {path})", name)
+        for function in ("extract_path", "extract_path_text"):
+            yield cases_of(f"{name}_{function}({{}}, 'b', '2')", name)
+        for other in (*SAMPLES, *CAPTURED, *ARRAYS):
+            yield cases_of(f"{name}_build_object('k', {{}}, 'a', 1)", other)
+            yield cases_of(f"{name}_build_object({{}}, NULL)", other)
+    for path, creates in itertools.product(paths, ("true", "false")):
+        yield cases_of(f"jsonb_set({{}}, {path}, '[7]', {creates})", "jsonb")
+    for form in ("({})['b']", "({} @> '{{\"a\": 1}}')", "({} || '[1]')", "({} -> 'b' -> 2 ->> 'a')"):
+        yield cases_of(form, "jsonb")
+    for name in ARRAYS:
+        yield cases_of("({} @> {})", name, name) + cases_of("({} <@ '{{1,3}}')", name)
+
+
 @needs_psql
 class Comparison(PostgresTest):
     reference: Reference
@@ -288,6 +334,10 @@ class Comparison(PostgresTest):
             self.compare((form for form in forms if re.search("timestamptz|ZONE|to_timestamp|date_trunc", "".join(form[:1]))), zone)
         self.assert_no_silent_difference(29_000)
 
+    def test_json_uuid_and_smallint(self) -> None:
+        self.compare(captured_forms(), ZONES[1])
+        self.assert_no_silent_difference(6400)
+
     def create_table(self, name: str, columns: dict[str, str], rows: Sequence[Sequence[str]]) -> None:
         """On both sides. The first column is the key."""
         declared = ", ".join(f"{column} {kind}" + " PRIMARY KEY" * (n == 0) for n, (column, kind) in enumerate(columns.items()))
@@ -321,16 +371,18 @@ class Comparison(PostgresTest):
 
     def test_aggregates(self) -> None:
         stored = {name: f"c{n}" for n, name in enumerate(SAMPLES) if name not in ("real", "interval")}
-        columns = stored | {"real": f"CAST({stored[NUMERIC]} AS real)", "interval": f"({stored['timestamp']} - TIMESTAMP '2000-01-01')"}
+        columns = stored | {"real": f"CAST({stored[NUMERIC]} AS real)", "interval": f"({stored['timestamp']} - TIMESTAMP '2000-01-01')",
+                            "smallint": f"CAST({stored['int']} % 1000 AS smallint)", "jsonb": f"to_jsonb({stored['text']})"}
         # The groups have no value, one, ordinary ones with a repetition, and extreme ones.
         groups = [(0, None), (0, None), (1, 1), (2, 1), (2, 2), (2, 2), (2, 3), (2, None), (3, 4), (3, 0), (3, 5), (4, 4), (4, 4), (4, 6)]
         self.create_table("samples", {"id": "int", "g": "int"} | {column: name for name, column in stored.items()}, [
             [str(n), str(group), *("NULL" if at is None else f"{literal(SAMPLES[name][at % len(SAMPLES[name])])}::{name}" for name in stored)]
             for n, (group, at) in enumerate(groups)])
         calls = [f"{name}({distinct}{', '.join(columns[it] for it in types)})" for name, types in self.calls("a") for distinct in ("", "DISTINCT ")
-                 if set(types) <= set(columns) and name not in ("array_agg", "string_agg")]
+                 if set(types) <= set(columns) and name not in ("array_agg", "string_agg") and not name.startswith("json")]
         for column in columns.values():
             calls += [f"array_agg({column} ORDER BY id)", f"string_agg({column}, ',' ORDER BY id DESC)", f"array_agg({column}) FILTER (WHERE id = 2)",
+                      *(f"{name}_{call}" for name in ("json", "jsonb") for call in (f"agg({column} ORDER BY id)", f"object_agg(id, {column} ORDER BY id)")),
                       *(f"{name} WITHIN GROUP (ORDER BY {column})" for name in ("mode()", "percentile_cont(0.25)", "percentile_disc(0.5)"))]
         self.compare_queries([f"SELECT g, {call} AS x FROM samples WHERE g {rest} GROUP BY g" for call in calls for rest in ("< 3", ">= 3")])
         self.assert_no_silent_difference(1150)

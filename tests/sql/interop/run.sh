@@ -28,6 +28,7 @@ if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step $python -m tests.sql.interop.captured_view
   step $python -m tests.sql.interop.captured_answers
   step $python -m tests.sql.interop.stale_views
+  step $python -m tests.sql.interop.captured_types
 else
   echo "NOT RUN: the comparisons with PostgreSQL, which need Debian's postgresql"
 fi

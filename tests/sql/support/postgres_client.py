@@ -1,5 +1,6 @@
 """A client that reads answers from PostgreSQL and from the SQL server alike."""
 
+import hashlib
 import re
 import socket
 import struct
@@ -22,13 +23,14 @@ class Answer:
 class Client:
     """The simple protocol, with values as text."""
 
-    def __init__(self, test: unittest.TestCase, port: int, zone: str = "UTC") -> None:
+    def __init__(self, test: unittest.TestCase, port: int, zone: str = "UTC", user: str = "ann", password: str = "") -> None:
+        self.secret = hashlib.md5(f"{password}{user}".encode()).hexdigest().encode()
         self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
         self.input = test.enterContext(self.socket.makefile("rb"))
         self.types: list[int] = []
         self.error = ""
         self.notices: list[str] = []
-        self.exchange(b"", f"\0\3\0\0user\0ann\0TimeZone\0{zone}\0\0")
+        self.exchange(b"", f"\0\3\0\0user\0{user}\0database\0postgres\0TimeZone\0{zone}\0\0")
 
     def exchange(self, kind: bytes, text: str) -> list[list[str | None]]:
         self.socket.sendall(kind + struct.pack(">i", len(text.encode()) + 4) + text.encode())
@@ -40,6 +42,8 @@ class Client:
                 self.types = [int.from_bytes(it) for it in re.findall(b"(?s)[^\0]*\0.{6}(.{4}).{8}", body[2:])]
             elif head[:1] == b"D":
                 rows.append(list(self.cells(body)))
+            elif head[:1] == b"R" and body[3] == 5:
+                self.socket.sendall(b"p\0\0\0\x28md5" + hashlib.md5(self.secret + body[4:]).hexdigest().encode() + b"\0")
             elif head[:1] == b"E":
                 self.error = body.decode().replace("\0", " ")
             elif head[:1] == b"N":

@@ -3,10 +3,8 @@
 
 #include <array>
 
-#include "common/foundation/json/json.h"
 #include "sql/pgwire/catalog/functions.h"
 #include "sql/pgwire/catalog/snapshot.h"
-#include "sql/types/database_type.h"
 #include "sql/types/postgres_output.h"
 
 namespace highwater::sql::pg {
@@ -49,30 +47,6 @@ Value format_text(const sql::Call& call) {
   return Value::string(out);
 }
 
-Value build_json_object(const sql::Call& call) {
-  std::string out = "{";
-  for (std::size_t i = 0; i < call.args.size(); i += 2) {
-    if (!call.has(i + 1) || call[i].type() != serde::Type::string)
-      return call.fail("The arguments must be pairs of a text key and a value");
-    if (out.size() > max_result_bytes) return call.too_large();
-    append_json_string(out.append(i > 0 ? ", " : ""), call.text(i));
-    out += " : ";
-    const Type& type = call.match.types[i + 1];
-    if (!call[i + 1].is_null() && type.is(TypeKind::string)) {
-      if (oid_of(type) == oids::json || oid_of(type) == oids::jsonb) {
-        out += call.text(i + 1);
-      } else {
-        append_json_string(out, call.text(i + 1));
-      }
-    } else if (call[i + 1].is_null() || (type.kind() <= TypeKind::bigint && !is_duration(type))) {
-      out += value_text(call[i + 1], type);
-    } else {
-      return call.fail("A value must be a text, an integer or a boolean");
-    }
-  }
-  return Value::string(out + '}');
-}
-
 // A unit is used up to 10,239, and halves are rounded up.
 Value pretty_size(const sql::Call& call) {
   constexpr std::int64_t limit = 10'240;
@@ -86,7 +60,6 @@ Value pretty_size(const sql::Call& call) {
 
 constexpr auto quoting_table = std::to_array<ScalarFunction>({
     {"FORMAT(STRING, ANY...) STRING", format_text, Evaluation::takes_nulls},
-    {"JSON_BUILD_OBJECT(ANY...) STRING", build_json_object, Evaluation::takes_nulls, gives<oids::json>},
     {"PARSE_IDENT(STRING) ARRAY<STRING>", parts_of_name},
     {"PG_SIZE_PRETTY(BIGINT) STRING", pretty_size},
     {"QUOTE_IDENT(STRING) STRING", [](const sql::Call& call) { return Value::string(quote_name(call.text(0))); }},

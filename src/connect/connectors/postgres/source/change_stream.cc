@@ -224,6 +224,7 @@ TaskResult<> ChangeStream::handle_change(char operation, std::vector<Record>& re
       HW_TRY(incremental_->machine().on_signal(signal_of_row(message_.after)));
     if (std::exchange(table->was_altered, false)) release_rows(id, records);
     if (operation == 't' || !described_.empty()) note_table(*table, operation);
+    if (table->events && (operation == 'c' || operation == 'u')) HW_TRY(tables_.follow_labels(*table, message_.after));
     if (table->events) HW_TRY(handle_captured(*table, operation, records));
   }
   described_.clear();

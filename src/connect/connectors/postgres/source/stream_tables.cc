@@ -33,6 +33,22 @@ TaskResult<> StreamTables::connect() {
   return {};
 }
 
+TaskResult<> StreamTables::follow_labels(StreamTable& table, const Tuple& row) {
+  bool is_outdated = false;
+  for (const auto& [cell, known] : table.events->enum_labels()) {
+    if (cell >= row.size() || row[cell].kind != Cell::Kind::text || table.labels[cell].contains(row[cell].text))
+      continue;
+    // A label that has been renamed since stays unknown, so each is looked up only once.
+    table.labels[cell].emplace(row[cell].text);
+    is_outdated = is_outdated || !fmt::format(",{},", known).contains(fmt::format(",{},", row[cell].text));
+  }
+  if (!is_outdated) return {};
+  HW_TRY(connect());
+  HW_ASSIGN(const Attributes attributes, list_attributes(*connection_, table.relation));
+  HW_ASSIGN(table.events, describe_table(*connection_, table.relation, attributes, *options_, context_->log()));
+  return {};
+}
+
 TaskResult<> StreamTables::describe(const Relation& relation) {
   StreamTable& table = tables_[relation.id];
   const bool was_altered = table.was_altered || table.relation.columns != relation.columns ||

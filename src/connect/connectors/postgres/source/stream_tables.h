@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct StreamTable {
   bool has_deferrable_key = false;
   bool was_altered = false;  // since its last change
   std::int64_t next_loss_report_us = 0;
+  std::map<std::size_t, std::set<std::string, std::less<>>> labels = {};  // by cell of an enum: those that were seen
 };
 
 class StreamTables {
@@ -26,6 +28,9 @@ class StreamTables {
       : options_(&options), gaps_(&gaps), context_(&context) {}
 
   TaskResult<> describe(const Relation& relation);
+  // ALTER TYPE does not make the server describe a table again. This does, if the row has a label that the schema
+  // lacks.
+  TaskResult<> follow_labels(StreamTable& table, const Tuple& row);
   // Null if it was not described.
   StreamTable* find(std::uint32_t id);
   // A row that gets another key is new to consumers, so they cannot keep its unchanged TOAST values. This reads those

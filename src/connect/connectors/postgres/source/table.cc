@@ -106,6 +106,9 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
   for (std::size_t cell = 0; options.is_copy && cell < columns.size(); ++cell)
     if (const auto& type = table.cells_[cell].type; type && type->may_lose() && table.uses(cell))
       table.lossy_columns_.emplace_back(cell, columns[cell].name);
+  for (std::size_t cell = 0; cell < columns.size(); ++cell)
+    if (const TypeInfo& type = columns[cell].type; type.is_enum && !type.is_array && table.uses(cell))
+      table.enum_labels_.emplace_back(cell, type.labels);
   return table;
 }
 

@@ -55,6 +55,8 @@ class Table {
 
   const std::string& full_name() const { return events_.full_name(); }
   const capture::Table& events() const { return events_; }
+  // For each cell with an enum, the labels in its schema, separated by commas.
+  const std::vector<std::pair<std::size_t, std::string>>& enum_labels() const { return enum_labels_; }
   // Whether events need this cell of a tuple.
   bool uses(std::size_t cell) const { return events_.uses(cell); }
   // Appends the records of the change. Applies skipped.operations. An error appends none.
@@ -91,6 +93,7 @@ class Table {
   const Options* options_;
   capture::Table events_;
   std::vector<CellType> cells_;
+  std::vector<std::pair<std::size_t, std::string>> enum_labels_;
   Value source_;                                                    // with the fields that never change
   std::vector<std::pair<std::size_t, std::string>> lossy_columns_;  // of a declared copy: cell and name
   std::string loss_;

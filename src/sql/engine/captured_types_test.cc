@@ -1,0 +1,83 @@
+#include "sql/engine/captured_types.h"
+
+#include <doctest/doctest.h>
+
+#include <ostream>
+
+#include "sql/engine/engine.h"
+#include "sql/engine/rebuild.h"
+#include "sql/syntax/parser.h"
+#include "sql/types/database_type.h"
+
+namespace highwater::sql {
+namespace {
+
+Type enum_of(const char* labels) {
+  return Type(TypeKind::string).with_database_type({.kind = DatabaseType::Kind::ordered_enum, .labels = labels});
+}
+
+struct CapturedFixture final : Environment {
+  SqlResult<std::optional<TopicSettings>> describe_topic(const std::string&) override { return TopicSettings(); }
+  SqlResult<void> create_topic(const std::string&, const TopicSettings&) override { return {}; }
+  RegistryPtr registry() override { return nullptr; }
+  SqlResult<std::optional<Columns>> captured_columns(const Source& source) override {
+    Columns columns = source.columns;
+    for (std::size_t i = 0; i < columns.size(); ++i) columns[i].type = types.at(i);
+    return columns;
+  }
+
+  Command prepare(const std::string& text) {
+    return engine.prepare(parse_statement({text}).value(), {}, *this).value();
+  }
+  Command declare() {
+    return prepare(
+        "CREATE OR REPLACE TABLE t (id STRING PRIMARY KEY, attrs STRING, seats INT, mood STRING) WITH "
+        "(kafka_topic='t', format='JSON', envelope='DEBEZIUM');");
+  }
+  void apply(const Json& command) { REQUIRE(engine.apply(Command::from_json(command).value())); }
+  std::size_t count_captured(const char* name) const {
+    const Columns& columns = engine.catalog().find_source(name)->columns;
+    return static_cast<std::size_t>(std::ranges::count_if(columns, is_captured_type, &Column::type));
+  }
+
+  Engine engine;
+  std::vector<Type> types{uuid_type(), jsonb_type(), smallint_type(), enum_of("sad,glad")};
+};
+
+}  // namespace
+
+TEST_CASE("a captured table of 1.3.0 keeps its types when it is replaced, but learns the order of its enums") {
+  CapturedFixture fixture;
+  Json earlier = fixture.declare().to_json();
+  CHECK(earlier["format"] == Json(11));
+  CHECK(earlier["source"]["databaseTypes"].dump() == R"({"ID":"uuid","ATTRS":"opaque","MOOD":"enum"})");
+  REQUIRE(earlier.find("source")->erase("capturedTypes"));
+  fixture.apply(earlier);
+  CHECK(fixture.count_captured("T") == 0);
+  fixture.apply(fixture.declare().to_json());
+  CHECK(fixture.count_captured("T") == 1);
+  CHECK(is_enum(fixture.engine.catalog().find_source("T")->find("MOOD")->type));
+}
+
+TEST_CASE("a new label renews the readers of an enum, and rebuilds only those that order it") {
+  CapturedFixture fixture;
+  fixture.apply(fixture.declare().to_json());
+  for (const char* text : {"CREATE MATERIALIZED VIEW counts AS SELECT mood, COUNT(*) AS n FROM t GROUP BY mood;",
+                           "CREATE MATERIALIZED VIEW best AS SELECT seats, MAX(mood) AS mood FROM t GROUP BY seats;"})
+    fixture.apply(fixture.prepare(text).to_json());
+  CHECK(fixture.count_captured("BEST") == 2);
+  const Source table = *fixture.engine.catalog().find_source("T");
+  CHECK(!with_new_labels(table, {{"MOOD", enum_of("sad")}}));
+  const auto changed = std::make_shared<Source>(with_new_labels(table, {{"MOOD", enum_of("sad,calm,glad")}}).value());
+  fixture.apply(Command{.source = changed, .format = Command::Format::postgres_sql}.to_json());
+  for (const std::string name : {"COUNTS", "BEST"}) {
+    const PersistentQuery& query = *fixture.engine.query_of(name);
+    CHECK(find_widened_input(query, fixture.engine) == "MOOD of T");
+    const Command renewal =
+        fixture.engine.prepare_renewal(query.id, RenewalCause::wider_column, fixture, Effects::perform).value();
+    CHECK(renewal.rebuilds == (name == "BEST"));
+    CHECK(renewal.source->find("MOOD")->type.database_type().labels == "sad,calm,glad");
+  }
+}
+
+}  // namespace highwater::sql

@@ -1,0 +1,88 @@
+#include "sql/plan/json_spellings.h"
+
+#include <algorithm>
+
+#include "sql/syntax/json_rows.h"
+
+namespace highwater::sql {
+namespace {
+
+ExprPtr as_array_aggregate(const ExprPtr& written) {
+  AggregateCall parts = split_aggregate(written);
+  const Position at = written->position;
+  const bool is_object = written->text.contains("OBJECT");
+  Exprs args = parts.call->args;
+  const std::size_t values = is_object ? 2 : 1;
+  const bool is_ordered = args.size() == values + 1 && args.back()->kind == ExprKind::make_struct;
+  if (args.size() != values && !is_ordered) return nullptr;
+  // PostgreSQL finds the distinct values by sorting them.
+  if (parts.is_distinct && !is_ordered && !is_object)
+    args.push_back(make_expr({.kind = ExprKind::make_struct, .args = {args[0]}, .names = {"1 ASC LAST"}}));
+  if (is_object) {
+    args[1] =
+        make_expr({.kind = ExprKind::make_struct, .args = {args[0], args[1]}, .names = {"K", "V"}, .position = at});
+    args.erase(args.begin());
+  }
+  parts.call = make_call("ARRAY_AGG", args, at);
+  const ExprPtr json = make_call(is_object ? "JSON_OF_PAIRS" : "JSON_OF_ROWS", {make_aggregate(parts)}, at);
+  return written->text.starts_with("JSONB") ? make_jsonb_cast(json) : json;
+}
+
+// A row that an outer join has added is NULL as a whole.
+ExprPtr row_value(const FromClause::Input& input, bool may_be_missing) {
+  Expr row{.kind = ExprKind::make_struct, .names = input.star};
+  Exprs tests;
+  for (const std::string& name : input.star)
+    tests.push_back(make_operator(ExprKind::is_null, {row.args.emplace_back(make_column(input.alias, name))}));
+  if (!may_be_missing || tests.empty()) return make_expr(std::move(row));
+  return make_operator(ExprKind::searched_case, {conjunction(tests), make_expr({}), make_expr(std::move(row))});
+}
+
+bool is_json_aggregate(const Expr& expr) {
+  constexpr std::string_view names[] = {"JSON_AGG", "JSONB_AGG", "JSON_OBJECT_AGG", "JSONB_OBJECT_AGG"};
+  return (expr.kind == ExprKind::call || expr.kind == ExprKind::aggregate_call) &&
+         std::ranges::count(names, expr.text) > 0;
+}
+
+}  // namespace
+
+bool needs_json_spelling(const Expr& expr, const Catalog& catalog) {
+  return (is_json_aggregate(expr) || json_rows_of(expr).arrays.size() == 1) && !catalog.functions.contains(expr.text);
+}
+
+ExprPtr without_json_call(const ExprPtr& expr, const Catalog& catalog) {
+  if (!needs_json_spelling(*expr, catalog)) return nullptr;
+  if (is_json_aggregate(*expr)) return as_array_aggregate(expr);
+  return make_call("EXPLODE", json_rows_of(*expr).arrays, expr->position);
+}
+
+void add_row_names(Query& query, std::span<const FromClause::Input> inputs, NameScope& names) {
+  std::set<std::string> arguments;
+  find_all(own_expressions(query), [&](const Expr& call) {
+    if (call.kind != ExprKind::call && call.kind != ExprKind::aggregate_call) return false;
+    for (const ExprPtr& arg : call.args)
+      if (call.text.contains("JSON") && arg->kind == ExprKind::column && arg->qualifier.empty())
+        arguments.insert(arg->text);
+    return false;
+  });
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    const FromClause::Input& input = inputs[i];
+    const ExprPtr& array = (i == 0 ? query.from : query.joins[i - 1].right).unnest;
+    const auto may_lack_it = [&](const Join& join) {
+      const auto right = static_cast<std::size_t>(&join - query.joins.data()) + 1;
+      return join.kind != JoinKind::inner && right >= i && join.kind != (right == i ? JoinKind::right : JoinKind::left);
+    };
+    if (names.count(input.alias) > 0) continue;
+    if (array && lists_json_elements(*array) && input.star.size() == 1) {
+      names.add_outer(*make_column("", input.alias), make_column(input.alias, input.star[0]));
+      for (SelectItem& item : query.select)
+        if (item.kind == SelectItem::Kind::expression && item.alias.empty() &&
+            same_expr(*item.expr, *make_column("", input.alias)))
+          item.alias = input.alias;
+    } else if (arguments.contains(input.alias)) {
+      names.add_outer(*make_column("", input.alias), row_value(input, std::ranges::any_of(query.joins, may_lack_it)));
+    }
+  }
+}
+
+}  // namespace highwater::sql

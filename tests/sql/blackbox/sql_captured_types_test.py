@@ -1,0 +1,98 @@
+"""Captured columns of the types jsonb, json, uuid and smallint, and enums, give PostgreSQL's answers in pull queries and views."""
+
+import unittest
+
+from tests.harness.databases.postgres import PASSWORD, USER
+from tests.sql.support.captured_types import FIRST_ID, CapturedTypesTest
+from tests.sql.support.postgres_client import Client
+from tests.sql.support.postgres_port import Wire, needs_psql
+from tests.sql.support.server import eventually
+
+TEXT, FIRST_OWN_TYPE = 25, 16384
+PULLS = [
+    "SELECT * FROM tickets ORDER BY id",
+    f"SELECT n, seats + 1, -seats, COALESCE(seats, 70000) FROM tickets WHERE id = '{{{FIRST_ID.upper()}}}'",
+    f"SELECT n FROM tickets WHERE id IN ('{FIRST_ID}'::uuid) AND id = ANY(related)",
+    """SELECT n FROM tickets WHERE attrs@>'{"color": "red"}' AND attrs ? 'box' AND attrs ?| ARRAY['tags', 'x'] AND sizes @> '{1}'""",
+    "SELECT attrs->'box'->'w', attrs #>> '{tags,-1}', attrs - 'tags' || '{\"z\": 1}', raw->'a', (attrs->'size')::int FROM tickets ORDER BY n",
+    "SELECT n FROM tickets WHERE attrs->'size' > '9' OR attrs->'box' = '{\"w\": 1.5}' ORDER BY n",
+    "SELECT n FROM tickets ORDER BY attrs->'size', n",
+    "SELECT n, jsonb_array_elements_text(attrs->'tags') FROM tickets ORDER BY 1, 2",
+    "SELECT n, tag, tag.value FROM tickets, jsonb_array_elements(attrs->'tags') tag ORDER BY 1, 2",
+    "SELECT n, e.* FROM tickets CROSS JOIN LATERAL jsonb_each(attrs) e ORDER BY 1, 2",
+    "SELECT k, v, place FROM tickets, json_each_text(raw) WITH ORDINALITY e (k, v, place) ORDER BY n, place",
+    "SELECT k, COUNT(*) FROM tickets, jsonb_object_keys(attrs) k GROUP BY k ORDER BY k",
+    "SELECT json_agg(t ORDER BY n), jsonb_agg(DISTINCT rank) FROM (SELECT n, id, rank, attrs, sizes FROM tickets) t",
+    "SELECT json_agg(t) FROM (SELECT n, raw FROM tickets ORDER BY n DESC LIMIT 3) t",
+    "SELECT row_to_json(a), to_jsonb(b) FROM tickets a LEFT JOIN tickets b ON b.n = a.n + 3 ORDER BY a.n",
+    "SELECT seats FROM tickets UNION ALL SELECT n * 70000 FROM tickets ORDER BY 1",
+    "SELECT (SELECT attrs FROM tickets b WHERE b.n = a.n + 1), SUM(seats) OVER (ORDER BY n) FROM tickets a ORDER BY n",
+    "SELECT column_name::text, data_type::text FROM information_schema.columns WHERE table_name = 'tickets' AND column_name <> 'rank' ORDER BY ordinal_position"]
+ORDERED = [
+    "SELECT n, rank FROM tickets ORDER BY rank DESC, n",
+    "SELECT n FROM tickets WHERE rank > 'low' AND rank BETWEEN 'normal' AND 'high' ORDER BY COALESCE(rank, 'low'), n LIMIT 3",
+    "SELECT MIN(rank), MAX(rank), string_agg(n::text, '' ORDER BY rank, n), percentile_disc(0.5) WITHIN GROUP (ORDER BY rank) FROM tickets",
+    "SELECT rank, COUNT(*) FROM tickets GROUP BY rank ORDER BY 1",
+    "SELECT n, RANK() OVER (ORDER BY rank), GREATEST(rank, 'normal'), MAX(rank) OVER (ORDER BY n) FROM tickets ORDER BY n",
+    "SELECT n FROM tickets ORDER BY rank::text, n"]
+VIEWS = {
+    "whole": ("SELECT * FROM tickets", "SELECT * FROM whole ORDER BY rank, n"),
+    "extremes": ("SELECT n % 2 AS odd, MIN(rank) AS low, MAX(rank) AS high, MAX(seats) AS seats FROM tickets GROUP BY 1", "SELECT * FROM extremes ORDER BY high, odd"),
+    "first": ("SELECT n, rank FROM whole WHERE rank > 'low' ORDER BY rank, n LIMIT 2", "SELECT n, rank FROM first ORDER BY n"),
+    "colors": ("SELECT attrs->'color' AS color, jsonb_agg(id ORDER BY n) AS ids, json_object_agg(n, seats ORDER BY n) AS seats FROM tickets "
+               "WHERE attrs ? 'color' GROUP BY 1", "SELECT * FROM colors ORDER BY color"),
+    "tags": ("SELECT tag, COUNT(*) AS n FROM tickets, jsonb_array_elements_text(attrs->'tags') tag GROUP BY tag", "SELECT * FROM tags ORDER BY n, tag"),
+    "members": ("SELECT key, COUNT(value) AS n FROM tickets, jsonb_each(attrs) GROUP BY key", "SELECT * FROM members ORDER BY key")}
+
+
+@needs_psql
+class CapturedTypes(CapturedTypesTest):
+    def expected(self, query):
+        """The types and the rows. An enum is sent as text."""
+        rows = self.theirs.query(query)
+        return [TEXT if it >= FIRST_OWN_TYPE else it for it in self.theirs.types], rows
+
+    def answer(self, query):
+        rows = self.ours.exchange(b"Q", query + "\0")
+        return self.ours.error or (self.ours.types, rows)
+
+    def await_equal(self, queries):
+        for query in queries:
+            expected = self.expected(query)
+            try:
+                eventually("an equal answer", lambda query=query, expected=expected: self.answer(query) == expected)
+            except AssertionError:
+                self.assertEqual(self.answer(query), expected, query)
+
+    def test_answers_equal_those_of_the_database_also_after_a_new_label(self):
+        self.capture_tickets()
+        self.ours, self.theirs = Client(self, self.port), Client(self, self.database.port, user=USER, password=PASSWORD)
+        for query in (*PULLS, *ORDERED):
+            with self.subTest(query):
+                self.assertEqual(self.answer(query), self.expected(query))
+        wire = Wire(self, self.port)
+        self.assertEqual(wire.run("SELECT (attrs - $1) -> $2 FROM tickets WHERE attrs @> $3 AND id = $4", "tags", "color", '{"box":{}}', FIRST_ID), ['"red"'])
+        self.assertIn("need parentheses", self.answer("SELECT attrs || attrs ->> 'color' FROM tickets"))
+        self.assertIn("to UUID", self.answer("SELECT n FROM tickets WHERE id = 'a0'"))
+        self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY rank LIMIT 2;"), [[2], [3]])
+        self.ksql("CREATE TABLE as_text AS SELECT id, rank FROM tickets WHERE rank > 'low';")
+        eventually("a warning", lambda: self.answer("SELECT * FROM as_text") and "order of TICKETS.RANK" in str(self.ours.notices))
+        for name, (select, _) in VIEWS.items():
+            self.database.run(f"CREATE VIEW {name} AS {select}")
+            self.ours.query(f"CREATE MATERIALIZED VIEW {name} AS {select}")
+        reads = [read for _, read in VIEWS.values()]
+        self.await_equal(reads)
+        self.database.run("""UPDATE tickets SET rank = 'low', attrs = attrs || '{"color": "blue"}' WHERE n = 1""")
+        self.await_equal(reads)
+        self.database.run("ALTER TYPE priority ADD VALUE 'urgent' BEFORE 'normal'")
+        self.database.run("UPDATE tickets SET rank = 'urgent' WHERE n = 5")
+        self.await_equal([*ORDERED, *reads])
+        eventually("no warning", lambda: all(self.answer(it) and not self.ours.notices for it in (*ORDERED, *reads)))
+        self.server.stop()
+        self.start(self.settings)
+        self.ours = Client(self, self.port)
+        self.await_equal([*ORDERED, *reads])
+
+
+if __name__ == "__main__":
+    unittest.main()
