@@ -95,8 +95,8 @@ highwater_module(connect/migration/plan ADMIN DEPS common/foundation/json common
 highwater_module(connect/migration/command ADMIN
   DEPS toolkit/framework toolkit/service_client common/http common/io/linux common/program connect/api connect/migration/plan)
 highwater_module(connect/runtime/rest ADMIN
-  DEPS toolkit/usage/map common/foundation/json common/http common/http/server common/program common/protocol/api connect/api
-    connect/connectors/capture connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config
+  DEPS toolkit/usage/map common/foundation/json common/foundation/regex common/http common/http/server common/program
+    common/protocol/api connect/api connect/connectors/capture connect/connectors/postgres/source connect/migration/plan connect/runtime/cluster connect/runtime/config
     connect/runtime/storage connect/runtime/tasks connect/verify service/host)
 highwater_module(connect/connectors/files/local CONNECTORS file DEPS common/io/linux connect/api)
 highwater_module(connect/connectors/datagen CONNECTORS datagen
