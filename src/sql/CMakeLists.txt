@@ -11,7 +11,7 @@ highwater_module(sql/functions
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/expression DEPS serde/datetime sql/functions sql/syntax sql/types)
 highwater_module(sql/catalog COLD DEPS common/foundation/json sql/expression sql/syntax sql/types)
-highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/plain serde/registry sql/catalog sql/types streams/operators)
+highwater_module(sql/formats DEPS common/foundation/json serde/cdc serde/datetime serde/plain serde/registry sql/catalog sql/types streams/operators)
 highwater_module(sql/plan COLD DEPS sql/catalog sql/expression sql/functions sql/syntax sql/types)
 highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
@@ -28,7 +28,7 @@ highwater_module(sql/pgwire/catalog COLD PARSER
   DEPS common/foundation/json sql/catalog sql/functions sql/pgwire sql/pull sql/syntax sql/types)
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
-    common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax
+    common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax sql/types
     streams/driver streams/operators streams/runtime
   COLD_FILES answer_watch capture_.* catch_up cluster command_.* label_watch persistent_queries processing_guarantee query_properties query_supervisor replacements server_group
     settings source_routes spill_file staged_rows)

@@ -24,14 +24,14 @@ const PersistentQuery* first_reader_of(const Source& table, const Engine& engine
 
 }  // namespace
 
-kafka::Milliseconds LabelWatch::step(const Engine& engine, bool is_leader) {
+kafka::Milliseconds LabelWatch::step(const Engine& engine, const std::function<bool()>& is_leader) {
   std::vector<SourcePtr> tables;
   for (const auto& [name, source] : engine.catalog().sources)
     if (source->has_envelope && std::ranges::any_of(source->columns, is_enum, &Column::type))
       tables.push_back(engine.latest_source(name));
   std::erase_if(checked_, [&](const auto& entry) { return !engine.catalog().sources.contains(entry.first); });
   if (tables.empty()) return kafka::Task::until_woken;
-  if (!is_leader || !io::has_passed(next_check_)) return label_check_interval;
+  if (!io::has_passed(next_check_) || !is_leader()) return label_check_interval;
   for (const SourcePtr& table : tables) {
     Checked& checked = checked_[table->name];
     const SqlResult<void> done = check(table, engine, checked);

@@ -2,6 +2,7 @@
 // and appends a command that gives them to the table. Replacements then renews its readers. Not thread-safe.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -17,7 +18,7 @@ class LabelWatch {
       : settings_(settings), commands_(commands), clients_(std::move(clients)), log_(std::move(log)) {}
 
   // Blocks. Returns when it wants the next call. Only a leader reads the topics.
-  kafka::Milliseconds step(const Engine& engine, bool is_leader);
+  kafka::Milliseconds step(const Engine& engine, const std::function<bool()>& is_leader);
 
  private:
   struct Checked {
