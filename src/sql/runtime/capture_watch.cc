@@ -265,25 +265,29 @@ void CaptureWatch::note_troubles() {
 
 // After a rollback, or a move to Debezium, nothing reports. Then only new events show that the capture goes on.
 void CaptureWatch::find_other_writers() {
-  std::map<std::string, std::int64_t> ended;
+  std::map<std::string, CaptureTrouble> ended;
   {
     const MutexLock lock(mutex_);
     for (const auto& [topic, trouble] : troubles_) {
       const CaptureReports* reports = reports_on(topic);
       if (trouble.is_unattended() && reports != nullptr && !reports->is_attended(topic, io::read_monotonic()))
-        ended[topic] = trouble.since_ms;
+        ended[topic] = trouble;
     }
   }
   kafka::Admin admin = clients_->admin().with({.timeout = watch_request_limit});
-  for (const auto& [topic, since_ms] : ended) {
+  for (const auto& [topic, trouble] : ended) {
     const auto facts = admin.describe_topic(topic);
     if (!facts && !is_unknown_topic(facts.error()) && !is_refusal(facts.error())) break;
     if (!facts) continue;
     const auto later =
-        admin.list_offsets(all_partitions(topic, std::ssize(facts->partitions)), since_ms + last_events_ms);
+        admin.list_offsets(all_partitions(topic, std::ssize(facts->partitions)), trouble.since_ms + last_events_ms);
+    if (std::ranges::none_of(later, [](const auto& entry) { return entry.second.value_or(-1) >= 0; })) continue;
+    // A connector that runs without reporting has its quiet tables too. The successor of a deleted one need not.
     const MutexLock lock(mutex_);
-    if (std::ranges::any_of(later, [](const auto& entry) { return entry.second.value_or(-1) >= 0; }))
-      continued_[topic] = since_ms;
+    for (const auto& [other, of_other] : ended)
+      if (other == topic ||
+          (of_other.cause == CaptureTrouble::Cause::silent && of_other.connector == trouble.connector))
+        continued_[other] = of_other.since_ms;
   }
   writers_due_ = io::deadline_after(feed_check_interval);
 }
