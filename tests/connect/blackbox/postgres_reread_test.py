@@ -248,6 +248,36 @@ class Rereads(CaptureTest):
         for words in ("transform flat drops", "topic.creation settings create", "packed.public.packed is compacted"):
             self.lab.wait(words, lambda words=words: words in self.lab.worker.put(path, config | COPY).text)
 
+    def start_with_signals(self, name, config):
+        """Returns a function that sends signals for the table in one transaction."""
+        self.database.run(f"""CREATE TABLE {name} (id int PRIMARY KEY); INSERT INTO {name} VALUES (1);
+                              CREATE TABLE {name}_signals (id serial PRIMARY KEY, type text, data text)""")
+        self.capture(name, config=config | {"signal.data.collection": f"public.{name}_signals"})
+        self.rows(name, 1)
+        data = json.dumps({"data-collections": [f"public.{name}"]})
+        return lambda *types: self.database.run(f"INSERT INTO {name}_signals (type, data) VALUES " + ", ".join(f"('{one}', '{data}')" for one in types))
+
+    def test_a_signal_that_stops_a_required_read_leaves_a_gap(self):
+        send = self.start_with_signals("halted", COPY)
+        send("execute-snapshot", "pause-snapshot")
+        self.wait_for_offset("halted")
+        self.database.run("ALTER TABLE halted ADD n int DEFAULT 7")
+        self.wait_for_log("public.halted has rows that were not sent to Kafka")
+        send("stop-snapshot")
+        self.wait_for_offset("halted")
+        self.assertIn("a signal has stopped", self.gaps("halted").get("public.halted", ""))
+        send("execute-snapshot")
+        self.assertEqual(self.rows("halted", 2)[1], ("r", {"id": 1, "n": 7}))
+        self.lab.wait("the end of the gap", lambda: not self.gaps("halted"))
+
+    def test_a_signal_right_after_alter_table_closes_its_gap(self):
+        send = self.start_with_signals("prompt", {"status.update.interval.ms": None})
+        self.database.run("ALTER TABLE prompt ADD n int DEFAULT 7")
+        send("execute-snapshot")
+        self.wait_for_log("ALTER TABLE may have changed values of public.prompt")
+        self.wait_for_log("The incremental snapshot of public.prompt is complete")
+        self.lab.wait("the end of the gap", lambda: not self.gaps("prompt"))
+
     def test_null_in_a_column_of_a_domain_stays_null(self):
         self.database.run("""CREATE DOMAIN five AS int DEFAULT 5; CREATE TABLE typed (id int PRIMARY KEY, plain five, own five DEFAULT 6);
                              INSERT INTO typed VALUES (1, NULL, NULL)""")

@@ -74,8 +74,9 @@ bool selects_table(const Signal& signal, const std::string& table) {
   return names.empty() || std::ranges::any_of(names, [&](const Json& name) { return names_table(name, table); });
 }
 
-bool reads_all_rows(const SnapshotRequest& request) {
-  return request.condition.empty() && request.keys.columns.empty();
+// A replacement may have emptied a copy.
+bool is_stopped_by(const Signal& signal, const SnapshotRequest& request) {
+  return signal.type == "stop-snapshot" && !request.replaces && selects_table(signal, request.table);
 }
 
 Result<Requests> read_requests(const Json& data, std::span<const std::string> tables) {
@@ -157,10 +158,7 @@ Result<void> SnapshotQueue::apply(const Signal& signal, std::span<const std::str
     if (bytes_of(requests) + bytes_of(added) > max_bytes) return failure("too many tables are waiting for a snapshot");
     requests.insert(requests.end(), added.begin(), added.end());
   } else if (signal.type == "stop-snapshot") {
-    // A replacement may have emptied a copy.
-    const auto stops = [&](const SnapshotRequest& request) {
-      return !request.replaces && selects_table(signal, request.table);
-    };
+    const auto stops = [&](const SnapshotRequest& request) { return is_stopped_by(signal, request); };
     if (!requests.empty() && stops(requests.front())) progress = {};
     std::erase_if(requests, stops);
   } else if (signal.type == "pause-snapshot" || signal.type == "resume-snapshot") {
@@ -221,7 +219,7 @@ bool SnapshotQueue::cancel(const std::string& table) {
 void SnapshotQueue::complete_first(Gaps& gaps) {
   const SnapshotRequest& request = requests.front();
   gaps.log().info("The incremental snapshot of {} is complete", request.table);
-  if (reads_all_rows(request)) gaps.on_reread(request.table, request.replaces ? Reread::replace : Reread::add);
+  if (request.reads_all_rows()) gaps.on_reread(request.table, request.replaces ? Reread::replace : Reread::add);
   finish_first();
 }
 
@@ -255,6 +253,10 @@ bool SnapshotQueue::receive(const Signal& signal, std::span<const std::string> t
     return false;
   }
   refusal.clear();
+  for (const SnapshotRequest& request : requests)
+    if (request.is_required && is_stopped_by(signal, request))
+      gaps.add(request.table, TableEvent::gained_rows,
+               request.table + " has rows that were not sent to Kafka, and a signal has stopped their snapshot");
   if (const auto applied = apply(signal, tables); applied) {
     log.info("Received the signal {}; {} tables are waiting for a snapshot", name, requests.size());
   } else {

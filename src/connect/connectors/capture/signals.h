@@ -47,6 +47,7 @@ struct SnapshotRequest {
   bool replaces = false;  // a required request for all rows, after which consumers remove the others
   std::string repair;     // the sink whose repair has asked for it
 
+  bool reads_all_rows() const { return condition.empty() && keys.columns.empty(); }
   bool operator==(const SnapshotRequest&) const = default;
 };
 

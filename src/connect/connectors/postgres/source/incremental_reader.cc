@@ -62,7 +62,21 @@ void IncrementalReader::add_to(Json& offset) const {
   repeats_.add_to(offset);
 }
 
+bool IncrementalReader::take_check_request() {
+  if (check_ != CatalogCheck::wanted) return false;
+  check_ = CatalogCheck::running;
+  return true;
+}
+
+void IncrementalReader::on_checked() {
+  if (check_ == CatalogCheck::running) check_ = CatalogCheck::done;
+}
+
 // -- Reading --
+
+bool IncrementalReader::may_start() const {
+  return check_ < CatalogCheck::wanted && (!prerequisites_ || reached_ >= prerequisites_->lsn);
+}
 
 TaskResult<std::vector<CapturedTable>> IncrementalReader::list_captured() {
   if (!connection_ || connection_->is_closed()) {
@@ -72,6 +86,7 @@ TaskResult<std::vector<CapturedTable>> IncrementalReader::list_captured() {
 }
 
 TaskResult<std::vector<std::string>> IncrementalReader::captured_tables() {
+  if (check_ == CatalogCheck::done) check_ = CatalogCheck::outdated;
   HW_ASSIGN(const std::vector<CapturedTable> tables, list_captured());
   return map_items(tables, [](const CapturedTable& table) { return full_name(table.relation); });
 }
@@ -97,6 +112,10 @@ TaskResult<ReadResult> IncrementalReader::start(const capture::ReadOrder& order)
 
 TaskResult<ReadResult> IncrementalReader::try_read(const capture::ReadOrder& order) {
   const capture::SnapshotRequest& request = order.request;
+  if (check_ == CatalogCheck::outdated && order.is_first && !request.is_required && request.reads_all_rows()) {
+    check_ = CatalogCheck::wanted;
+    return Delay{"", Milliseconds(0)};
+  }
   if (!scan_ || !connection_ || connection_->is_closed()) {
     HW_ASSIGN(const std::vector<CapturedTable> tables, list_captured());
     const auto found =

@@ -56,7 +56,13 @@ class IncrementalReader final : private capture::SnapshotReader {
   TaskResult<> advance(Lsn lsn, SourceBatch& batch);
   void add_to(Json& offset) const;
 
+  // A read closes only the gaps that are listed before it begins. So one for a signal waits until the catalog has been
+  // checked for an ALTER TABLE that preceded the signal.
+  bool take_check_request();
+  void on_checked();
+
  private:
+  enum class CatalogCheck : std::uint8_t { done, outdated, wanted, running };
   // What precedes the first rows of a required request.
   struct Prerequisites {
     // The stream first passes every earlier change, whose row may have left or been altered since without an event.
@@ -67,7 +73,7 @@ class IncrementalReader final : private capture::SnapshotReader {
 
   TaskResult<std::vector<std::string>> captured_tables() override;
   bool reads_in_background() const override { return false; }
-  bool may_start() const override { return !prerequisites_ || reached_ >= prerequisites_->lsn; }
+  bool may_start() const override;
   TaskResult<capture::ReadResult> start(const capture::ReadOrder& order) override;
   bool is_reached() const override { return reached_ >= read_end_; }
   // ReadPoints keeps the events that the query has seen out of the stream.
@@ -94,6 +100,7 @@ class IncrementalReader final : private capture::SnapshotReader {
   std::deque<std::uint32_t> streamed_;  // the latest transactions that no chunk has seen yet
   Lsn reached_ = 0;
   LogEnd log_end_;
+  CatalogCheck check_ = CatalogCheck::outdated;  // since the last signal
   // These exist only while there is work. All but the connection are of the first request.
   std::optional<postgres::Connection> connection_;
   std::optional<Prerequisites> prerequisites_;

@@ -263,8 +263,10 @@ class ChangeSource final : public CaptureTask {
     if (batch.ends_transaction) HW_TRY(capture::read_signals(signal_topic_, machine));
     HW_TRY(incremental_.advance(stream_->position().lsn, batch));
     if (batch.ends_transaction) {
+      if (incremental_.take_check_request()) watch_.request_check();
       // After the chunk, whose rows a truncate event must follow.
       HW_TRY(watch_.advance(stream_->position().lsn, batch.records));
+      if (!watch_.owes_check()) incremental_.on_checked();
       HW_TRY(heartbeats_.beat(options_, batch.records, [this] { return open_database(options_, context_); }));
       due = std::min({due, watch_.due(), machine.due(), options_.heartbeat_topic.empty() ? due : heartbeats_.due});
       if (signal_topic_ && signal_topic_->has_more()) due = {};

@@ -211,6 +211,11 @@ void TableWatch::on_streamed(const StreamedTables::Entries& tables) {
   }
 }
 
+void TableWatch::request_check() {
+  owed_checks_ = 2;
+  due_ = {};
+}
+
 // An outage is left to the stream, which a server that shuts down still serves.
 TaskResult<> TableWatch::advance(Lsn lsn, std::vector<Record>& records) {
   const Clock::time_point began = Clock::now();
@@ -223,6 +228,7 @@ TaskResult<> TableWatch::advance(Lsn lsn, std::vector<Record>& records) {
   remember();
   // Neither files that keep changing nor a check that fails may cause one after each transaction.
   if (is_early) awaited_.reset();
+  owed_checks_ = awaited_ ? std::max(owed_checks_ - 1, 0) : 0;
   was_full_ = streamed_.is_full();
   const Clock::time_point now = Clock::now();
   // It at most doubles, so that one check that a busy server has delayed does not postpone the next by minutes.

@@ -41,6 +41,9 @@ class TableWatch {
   // Between transactions, when those before `lsn` are delivered. Appends truncate events.
   TaskResult<> advance(Lsn lsn, std::vector<Record>& records);
   Clock::time_point due() const { return due_; }
+  // The next advance() checks the catalog. If that check waits for the stream, one more is owed.
+  void request_check();
+  bool owes_check() const { return owed_checks_ > 0; }
   // Whether a check has changed what add_to() gives since the last call.
   bool take_changed() { return std::exchange(has_changed_, false); }
   // A long list of tables goes into `others` instead, and only when it has changed.
@@ -130,6 +133,7 @@ class TableWatch {
   bool has_changed_ = false;
   Clock::duration pause_ = {};  // after the last check
   Clock::time_point due_;
+  int owed_checks_ = 0;
 };
 
 }  // namespace highwater::connect::postgres_source
