@@ -23,32 +23,47 @@ int written_microseconds(const Expr& expr) {
   return expr.kind == ExprKind::string_literal ? microseconds_in(expr.text) : 0;
 }
 
-// Null unless the node is of that type, or is a constant that stands for one such time.
+// Null if the node has no such form.
 NodePtr as_precise_time(const Expr& expr, const NodePtr& node, const Type& precise, const ExpressionRules& rules) {
   const Type& from = node->type();
+  const bool is_constant = node->constant() != nullptr;
   if (is_precise_time(from)) return is_precise_instant(from) == is_precise_instant(precise) ? node : nullptr;
-  if (node->constant() == nullptr) return nullptr;
-  if (node->constant()->is_null()) return make_constant(precise, {});
-  // No instant leads back to a local time that the zone skips.
-  if (is_instant(from) && !is_precise_instant(precise) && rules.zone.id() != "UTC") return nullptr;
-  if (!from.is(TypeKind::string) && !from.is(TypeKind::date) && !from.is(TypeKind::timestamp)) return nullptr;
+  if (is_constant && node->constant()->is_null()) return make_constant(precise, {});
+  // Beside an instant, a local time becomes one.
+  if (is_instant(from) && !is_precise_instant(precise) && (rules.zone.id() != "UTC" || !is_constant)) return nullptr;
+  if (!(from.is(TypeKind::string) && is_constant) && !from.is(TypeKind::date) && !from.is(TypeKind::timestamp))
+    return nullptr;
   const NodePtr time = rules.postgres_types ? postgres_conversion(node, timestamp_type_of(precise), rules.zone)
                                             : coerce(node, TypeKind::timestamp).value_or(nullptr);
-  if (!time || time->constant() == nullptr) return nullptr;
-  const std::optional<Value> value = precise_value({time->constant()->as_int(), written_microseconds(expr)}, precise);
-  return value ? make_constant(precise, *value) : nullptr;
+  if (!time) return nullptr;
+  const NodePtr result =
+      map_values(time, precise, [precise, microseconds = written_microseconds(expr)](EvalFrame& frame, const Value& it) {
+        const std::optional<Value> value = precise_value({it.as_int(), microseconds}, precise);
+        return value ? *value : frame.fail("Beside a key with microseconds, a time must be from the year 0 to 9999");
+      });
+  return is_constant && result->constant() == nullptr ? nullptr : result;
 }
 
-// Either all of the group keep their microseconds, or none.
-void unify_precision(const Expr& expr, Nodes& operands, const OperandIndexes& group, const ExpressionRules& rules) {
+// Either all of the group have microseconds, or none.
+void unify_precision(const Expr& expr, Nodes& operands, const OperandIndexes& group, bool is_wanted,
+                     const ExpressionRules& rules) {
   const auto first = std::ranges::find_if(group, [&](std::size_t it) { return is_precise_time(operands[it]->type()); });
   if (first == group.end()) return;
   Nodes precise;
   for (const std::size_t index : group)
     precise.push_back(as_precise_time(*expr.args[index], operands[index], operands[*first]->type(), rules));
-  const bool keeps_all = std::ranges::count(precise, NodePtr()) == 0;
+  const bool keeps_all = is_wanted && std::ranges::count(precise, NodePtr()) == 0;
   for (std::size_t i = 0; i < group.size(); ++i)
     operands[group[i]] = keeps_all ? precise[i] : without_microseconds(operands[group[i]]);
+}
+
+// Another column may hold the same time without its microseconds, and must then be equal.
+bool compares_microseconds(const Expr& expr, const Nodes& operands, const OperandIndexes& group) {
+  const auto is_exact = [&](std::size_t it) {
+    return operands[it]->constant() != nullptr || is_precise_time(operands[it]->type());
+  };
+  return std::ranges::all_of(group, is_exact) ||
+         std::ranges::any_of(group, [&](std::size_t it) { return written_microseconds(*expr.args[it]) != 0; });
 }
 
 NodePtr precise_text(const NodePtr& time, const TimeZone& zone) {
@@ -81,12 +96,9 @@ void adapt_precise_operands(const Expr& expr, Nodes& operands, const ExpressionR
   using enum ExprKind;
   if (std::ranges::none_of(operands, is_precise_time, &ExprNode::type)) return;
   const OperandGroups groups = operand_groups(expr, operands.size());
-  unify_precision(expr, operands, groups.compared, rules);
-  if (rules.postgres_types) {
-    unify_precision(expr, operands, groups.chosen, rules);
-  } else {  // their results have no database type
-    for (const std::size_t index : groups.chosen) operands[index] = without_microseconds(operands[index]);
-  }
+  unify_precision(expr, operands, groups.compared, compares_microseconds(expr, operands, groups.compared), rules);
+  // Under other rules, a result has no database type.
+  unify_precision(expr, operands, groups.chosen, rules.postgres_types, rules);
   // The ORDER BY of an aggregate is a STRUCT.
   const bool passes_on = expr.kind == is_null || expr.kind == single_value || expr.kind == make_struct ||
                          (expr.kind == cast && is_planner_cast(expr.type->name));

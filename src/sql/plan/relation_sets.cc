@@ -47,6 +47,20 @@ SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Typ
                     .position = expr->position});
 }
 
+// Microseconds stay, unless a local time must become an instant.
+void unify_union_precision(Type& precise, Type& other) {
+  if (is_precise_instant(precise) && is_precise_time(other) && !is_precise_instant(other)) {
+    precise = other = instant_type();
+    return;
+  }
+  if (!is_precise_time(precise) || !other.is(TypeKind::timestamp)) return;
+  if (is_instant(other) && !is_precise_instant(precise)) {
+    precise = timestamp_type_of(precise);
+  } else {
+    other = precise;
+  }
+}
+
 SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches, const RelationContext& context) {
   std::vector<Type> types(branches[0].analysis.columns.size());
   for (const BoundQuery& branch : branches) {
@@ -59,9 +73,8 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
     for (std::size_t i = 0; i < types.size(); ++i) {
       HW_ASSIGN(const BoundExpr bound, context.bind(columns[i].expr, *branch.input));
       Type own = bound.type();
-      // Microseconds stay only if all branches have them.
-      if (is_precise_time(own) && types[i].is(TypeKind::timestamp)) own = timestamp_type_of(own);
-      if (is_precise_time(types[i]) && own.is(TypeKind::timestamp)) types[i] = timestamp_type_of(types[i]);
+      unify_union_precision(types[i], own);
+      unify_union_precision(own, types[i]);
       const std::optional<Type> common = common_type(types[i], own);
       if (!common) {
         return invalid(fmt::format("Column {} of UNION ALL is both {} and {}. Use CAST.", i + 1, types[i].text(),

@@ -13,7 +13,7 @@ namespace highwater::sql {
 inline constexpr std::string_view calendar_interval_cast = "calendar interval";
 // To a number that is the same for all equal intervals.
 inline constexpr std::string_view interval_length_cast = "interval length";
-// These two take a precise time of the same kind, a constant, or NULL.
+// These two take a time, but no precise one of the other kind.
 inline constexpr std::string_view precise_instant_cast = "precise timestamptz";
 inline constexpr std::string_view precise_local_time_cast = "precise timestamp";
 

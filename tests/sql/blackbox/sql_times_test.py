@@ -53,6 +53,8 @@ KEY_QUERIES = [
     "SELECT r.device, r.at, note FROM readings r JOIN notes o ON r.device = o.device AND r.at = o.at",
     "SELECT device, at FROM readings WHERE at = (SELECT MAX(at) FROM readings)", "SELECT at FROM readings UNION SELECT at FROM notes",
     "SELECT device, at, lag(at) OVER (PARTITION BY device ORDER BY at) AS before FROM readings",
+    "SELECT at FROM readings UNION SELECT date_trunc('day', at AT TIME ZONE 'UTC') AT TIME ZONE 'UTC' FROM notes",
+    f"SELECT device, at, LEAST(at, date_trunc('second', at) + '1 day') AS x FROM readings WHERE at BETWEEN {MOMENT} AND date_trunc('second', at) + '1 day'",
     "SELECT device, array_agg(n ORDER BY at) AS x FROM readings GROUP BY device", "SELECT COUNT(*) AS n FROM readings WHERE at < now() - INTERVAL '1 day'"]
 
 
