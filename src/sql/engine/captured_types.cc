@@ -136,7 +136,9 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
   using Kind = DatabaseType::Kind;
   std::vector<std::string> warnings = column_warnings(table, table.columns);
   const auto has_type = [&](TypeKind kind) {
-    return std::ranges::any_of(table.columns, [&](const Column& column) { return column.type.contains(kind); });
+    return std::ranges::any_of(table.columns, [&](const Column& column) {
+      return column.type.contains(kind) && !is_precise_time(column.type) && !is_interval_text(column.type);
+    });
   };
   const auto count = [&](Kind kind) {
     return std::ranges::count(table.columns, kind, [](const Column& it) {

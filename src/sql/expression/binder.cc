@@ -21,7 +21,7 @@
 #include "sql/functions/system_functions.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
-#include "sql/types/interval_value.h"
+#include "sql/types/planner_casts.h"
 #include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
@@ -658,6 +658,7 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(*expr));
+  if (is_calendar_interval(node->type())) return cast_by_name(expr, interval_length_cast);
   return has_sort_key(node->type()) ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
 }
 

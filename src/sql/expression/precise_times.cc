@@ -36,8 +36,8 @@ NodePtr as_precise_time(const Expr& expr, const NodePtr& node, const Type& preci
   const NodePtr time = rules.postgres_types ? postgres_conversion(node, timestamp_type_of(precise), rules.zone)
                                             : coerce(node, TypeKind::timestamp).value_or(nullptr);
   if (!time) return nullptr;
-  const NodePtr result =
-      map_values(time, precise, [precise, microseconds = written_microseconds(expr)](EvalFrame& frame, const Value& it) {
+  const NodePtr result = map_values(
+      time, precise, [precise, microseconds = written_microseconds(expr)](EvalFrame& frame, const Value& it) {
         const std::optional<Value> value = precise_value({it.as_int(), microseconds}, precise);
         return value ? *value : frame.fail("Beside a key with microseconds, a time must be from the year 0 to 9999");
       });
@@ -101,7 +101,9 @@ void adapt_precise_operands(const Expr& expr, Nodes& operands, const ExpressionR
   unify_precision(expr, operands, groups.chosen, rules.postgres_types, rules);
   // The ORDER BY of an aggregate is a STRUCT.
   const bool passes_on = expr.kind == is_null || expr.kind == single_value || expr.kind == make_struct ||
-                         (expr.kind == cast && is_planner_cast(expr.type->name));
+                         (expr.kind == cast && is_planner_cast(expr.type->name)) ||
+                         (expr.kind == call && rules.captured_types &&
+                          (expr.text.starts_with("TO_JSON") || expr.text.contains("_BUILD_")));
   if (passes_on || !groups.compared.empty() || !groups.chosen.empty()) return;
   const bool takes_text = expr.kind == cast ? expr.type->name == "TEXT" || expr.type->name == "VARCHAR"
                                             : expr.kind == call && writes_as_text(expr.text);

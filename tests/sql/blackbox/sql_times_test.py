@@ -31,6 +31,7 @@ QUERIES = [
     "SELECT COUNT(*) FROM (SELECT interval '1 day' AS x UNION SELECT interval '24 hours' UNION SELECT interval '1 mon') t",
     "SELECT x FROM (SELECT interval '1 day' AS x UNION ALL SELECT interval '36 hours' UNION ALL SELECT NULL) t",
     "SELECT a.x, b.x FROM (SELECT interval '1 day' AS x) a JOIN (SELECT interval '24 hours' AS x) b ON a.x = b.x",
+    "SELECT x, rank() OVER (ORDER BY x), to_jsonb(x) FROM (SELECT interval '1 day' AS x UNION ALL SELECT interval '24 hours' UNION ALL SELECT interval '1 mon') t",
     "SELECT lag(i * interval '20 hours', 1, interval '1 day') OVER (ORDER BY i), SUM(i * interval '20 hours') OVER (ORDER BY i) FROM generate_series(1, 3) i"]
 TABLES = """CREATE TABLE readings (device int, at timestamptz, n int, took interval, day date, PRIMARY KEY (device, at));
     CREATE TABLE notes (device int, at timestamptz, note text, PRIMARY KEY (device, at)); CREATE TABLE shifts (began timestamp PRIMARY KEY, n int)"""
@@ -55,6 +56,7 @@ KEY_QUERIES = [
     "SELECT device, at, lag(at) OVER (PARTITION BY device ORDER BY at) AS before FROM readings",
     "SELECT at FROM readings UNION SELECT date_trunc('day', at AT TIME ZONE 'UTC') AT TIME ZONE 'UTC' FROM notes",
     f"SELECT device, at, LEAST(at, date_trunc('second', at) + '1 day') AS x FROM readings WHERE at BETWEEN {MOMENT} AND date_trunc('second', at) + '1 day'",
+    "SELECT device, at, jsonb_build_object('at', at, 'took', took) AS x FROM readings",
     "SELECT device, array_agg(n ORDER BY at) AS x FROM readings GROUP BY device", "SELECT COUNT(*) AS n FROM readings WHERE at < now() - INTERVAL '1 day'"]
 
 
