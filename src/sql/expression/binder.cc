@@ -223,7 +223,7 @@ class Binder {
     if (std::ranges::count(writing_text, call.text) > 0)
       for (NodePtr& operand : operands) operand = with_object_names(operand, scope_);
     adapt_database_operands(call, operands);
-    if (call.text.starts_with("JSONB_CONTAIN")) read_quoted_array(call, operands);
+    if (call.text.starts_with("JSONB_CONTAIN") || call.text == "ARRAYS_OVERLAP") read_quoted_array(call, operands);
     HW_ASSIGN(const Type adapted, adapt_captured_operands(call, operands, rules_));
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
@@ -280,7 +280,7 @@ class Binder {
     return operands.size() == 1 ? operands[0] : apply_function(rest, operands);
   }
 
-  // For @> and <@ beside an array.
+  // For @>, <@ and && beside an array.
   void read_quoted_array(const Expr& call, Nodes& operands) const {
     for (std::size_t i = 0; operands.size() == 2 && i < 2; ++i) {
       const Type& other = operands[1 - i]->type();
@@ -453,6 +453,10 @@ class Binder {
       case ExprKind::comparison:
         return bind_comparison(expr.text, args[0], args[1], logic());
       case ExprKind::is_distinct:
+        if (rules_.captured_types && expr.args[1]->kind == ExprKind::null_literal)
+          return make_node(TypeKind::boolean, [operand = args[0]](EvalFrame& frame) {
+            return Value::boolean(!operand->evaluate(frame).is_null());
+          });
         return bind_is_distinct(args[0], args[1]);
       case ExprKind::is_null:
         return make_node(TypeKind::boolean, [operand = args[0]](EvalFrame& frame) {

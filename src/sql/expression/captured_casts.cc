@@ -101,7 +101,9 @@ SqlResult<NodePtr> captured_conversion(const NodePtr& node, const Type& to) {
 SqlResult<NodePtr> bind_captured_cast(const Expr& cast, const NodePtr& operand, const Scope& scope) {
   const std::string& name = cast.type->name;
   const TimeZone& zone = scope.rules.zone;
-  const std::optional<Type> target = resolve_type(*cast.type, scope.types) ? std::nullopt : captured_cast_target(name);
+  const SqlResult<Type> defined = resolve_type(*cast.type, scope.types);
+  std::optional<Type> target = defined ? std::nullopt : captured_cast_target(name);
+  if (defined && is_enum(*defined)) target = *defined;
   if (is_jsonb(operand->type()) && (!target || is_smallint(*target))) {
     HW_ASSIGN(const NodePtr of_null, bind_postgres_cast(cast, make_constant({}, {}), scope));
     const Type& to = of_null->type();

@@ -112,7 +112,7 @@ class CapturedAdapter {
       for (NodePtr& operand : operands_) operand = keyed_value_node(operand, rules_);
       return type;
     }
-    if (name.starts_with("JSONB_CONTAIN")) {
+    if (name.starts_with("JSONB_CONTAIN") || name == "ARRAYS_OVERLAP") {
       if (std::ranges::any_of(operands_, &Type::is_nested, &ExprNode::type)) HW_TRY(agree(all_, Text::prevails));
     } else if (!name.contains("JSON") && !name.starts_with("ARRAY_")) {
       remove_types(all_);

@@ -156,6 +156,13 @@ DatabaseType stated_type(std::span<const cdc::ColumnType> stated, std::string_vi
   return found == stated.end() ? DatabaseType() : parse_database_type(found->type);
 }
 
+std::string stated_enum_name(std::span<const cdc::ColumnType> stated, std::string_view column) {
+  constexpr std::string_view prefix = "enum:";
+  for (const auto& [field, type] : stated)
+    if (type.starts_with(prefix) && serde::equal_ignoring_case(field, column)) return type.substr(prefix.size());
+  return {};
+}
+
 // Which of PostgreSQL's types a field has, as far as its schema or else its value shows.
 DatabaseType written_type(const cdc::Member& member, const Type& column) {
   using Kind = DatabaseType::Kind;
@@ -198,6 +205,7 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
       if (type == DatabaseType()) type = written_type(member, column.type);
       column.type = without_captured_type(column.type);
       if (!is_mysql) type = captured_type(type, member.schema, column.type);
+      if (type.kind == DatabaseType::Kind::ordered_enum) type.name = stated_enum_name(stated, column.name);
     }
     if (type == DatabaseType() && column.type.database_type().is_computable()) continue;
     if (is_mysql && column.type.is(TypeKind::string)) type = {DatabaseType::Kind::mysql_text};

@@ -1,6 +1,7 @@
 // PostgreSQL's functions on the subscripts of arrays, and the arrays behind its functions that return rows.
 #include <algorithm>
 #include <array>
+#include <unordered_set>
 
 #include "serde/datetime/calendar.h"
 #include "sql/functions/scalar.h"
@@ -118,15 +119,47 @@ SqlResult<void> type_of_time_series(SignatureMatch& match, std::span<const Argum
 
 Value common_bits(const Call& call) { return Value::integer(call[0].type(), call.integer(0) & call.integer(1)); }
 
+Value has_common_element(const Call& call) {
+  const std::unordered_set<Value, serde::ValueHash> first(call[0].items().begin(), call[0].items().end());
+  return Value::boolean(
+      std::ranges::any_of(call[1].items(), [&](const Value& it) { return !it.is_null() && first.contains(it); }));
+}
+
+// The array has the bounds of two periods, each pair in any order. A period excludes its end, unless it is one instant.
+Value periods_overlap(const Call& call) {
+  const std::span<const Value> times = call[0].items();
+  if (times.size() != 4) return call.fail("OVERLAPS needs four times");
+  const auto period_at = [&](std::size_t at) {
+    const Value &one = times[at], &other = times[at + 1];
+    const bool is_reversed = one.is_null() || (!other.is_null() && other.as_int() < one.as_int());
+    return is_reversed ? std::pair(other, one) : std::pair(one, other);
+  };
+  auto earlier = period_at(0), later = period_at(2);
+  if (earlier.first.is_null() || later.first.is_null()) return {};
+  if (later.first.as_int() < earlier.first.as_int()) std::swap(earlier, later);
+  if (earlier.second.is_null()) return {};
+  const bool starts_together = earlier.first == later.first;
+  if (!starts_together && later.first.as_int() < earlier.second.as_int()) return Value::boolean(true);
+  return later.second.is_null() ? Value() : Value::boolean(starts_together);
+}
+
+SqlResult<void> require_times(SignatureMatch& match, std::span<const Argument> /*arguments*/) {
+  if (match.types[0].element().is_temporal()) return {};
+  return invalid("OVERLAPS compares timestamps, dates or times. Add a CAST.");
+}
+
 constexpr auto array_override_table = std::to_array<ScalarFunction>({
     {"ARRAY_LENGTH(ARRAY<T>, INTEGER) INTEGER", dimension_length, Evaluation::strict, keep_lower_bound},
     {"ARRAY_LOWER(ARRAY<T>, INTEGER) INTEGER", dimension_bound<false>, Evaluation::strict, keep_lower_bound},
     {"ARRAY_POSITION(ARRAY<T>, T) INTEGER", first_subscript_of, Evaluation::takes_nulls, keep_lower_bound},
     {"ARRAY_UPPER(ARRAY<T>, INTEGER) INTEGER", dimension_bound<true>, Evaluation::strict, keep_lower_bound},
-    // The parser and the planner write these for &, _PG_EXPANDARRAY, GENERATE_SERIES and GENERATE_SUBSCRIPTS.
+    // The parser and the planner write these for &&, &, _PG_EXPANDARRAY, OVERLAPS, GENERATE_SERIES and
+    // GENERATE_SUBSCRIPTS.
+    {"ARRAYS_OVERLAP(ARRAY<T>, ARRAY<T>) BOOLEAN", has_common_element},
     {"BITWISE_AND(INTEGER, INTEGER) INTEGER", common_bits},
     {"BITWISE_AND(BIGINT, BIGINT) BIGINT", common_bits},
     {"NUMBERED_ARRAY(ARRAY<T>) ARRAY<STRUCT>", numbered_elements, Evaluation::strict, type_of_numbered},
+    {"OVERLAPS(ARRAY<T>) BOOLEAN", periods_overlap, Evaluation::strict, require_times},
     {"SERIES_ARRAY(INTEGER, INTEGER, [INTEGER]) ARRAY<INTEGER>", series_of},
     {"SERIES_ARRAY(BIGINT, BIGINT, [BIGINT]) ARRAY<BIGINT>", series_of},
     {"SERIES_ARRAY(TIMESTAMP, TIMESTAMP, INTERVAL) ARRAY<TIMESTAMP>", series_of, Evaluation::strict,

@@ -137,7 +137,9 @@ class TypeFinder {
     for (const std::size_t side : {0U, 1U}) {
       const Type other = type_of(*expr.args[1 - side], visible);
       if (!is_call && is_jsonb(other)) expect(*expr.args[side], TypeKind::string);
-      if (is_call && (expr.text.starts_with("JSONB_CONTAIN") || (expr.text == "CONCAT" && !expr.names.empty())) &&
+      if (is_call &&
+          (expr.text.starts_with("JSONB_CONTAIN") || expr.text == "ARRAYS_OVERLAP" ||
+           (expr.text == "CONCAT" && !expr.names.empty())) &&
           (is_jsonb(other) || other.is(TypeKind::array)))
         expect(*expr.args[side], other);
     }

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/foundation/base/text.h"
 #include "sql/syntax/lexer.h"
@@ -149,16 +150,18 @@ class Translator {
         previous_.kind == number || previous_.kind == parameter || previous_.kind == string ||
         previous_.is_any({"(",       ")",        "+",       "-",        "*",        "/",    "::",   "cast",
                           "as",      "int",      "integer", "bigint",   "smallint", "int2", "int4", "int8",
-                          "numeric", "coalesce", "nullif",  "greatest", "least",    "null"}) ||
-        (previous_.is(",") && row_count_depth_ > 0);
+                          "numeric", "coalesce", "nullif",  "greatest", "least",    "null", "case"}) ||
+        (row_count_depth_ > 0 && previous_.is_any({",", "when", "then", "else", "end", "and", "or", "not", "is", "true",
+                                                   "false", "=", "<>", "!=", "<", "<=", ">", ">="}));
     // Only LIMIT is reserved; the others may be columns.
     if (previous_.is("limit") || (previous_.is_any({"offset", "first", "next"}) && in_.peek().kind == parameter) ||
-        (previous_.is("offset") && (in_.peek().kind == number || in_.peek().is_any({"(", "cast", "coalesce"})))) {
+        (previous_.is("offset") &&
+         (in_.peek().kind == number || in_.peek().is_any({"(", "case", "cast", "coalesce"})))) {
       row_count_depth_ = 0;
     } else if (!continues || row_count_depth_ < 0) {
       row_count_depth_ = -1;
-    } else if (previous_.is_any({"(", ")"})) {
-      row_count_depth_ += previous_.is("(") ? 1 : -1;
+    } else if (previous_.is_any({"(", ")", "case", "end"})) {
+      row_count_depth_ += previous_.is_any({"(", "case"}) ? 1 : -1;
     }
   }
 
@@ -172,6 +175,7 @@ class Translator {
                                  previous_.kind == parameter || previous_.is_any({")", "]", "null", "end"});
     if (follows_operand && in_.peek().is_any({"isnull", "notnull"}))
       return in_.take().is("isnull") ? "IS NULL" : "IS NOT NULL";
+    if (in_.accept_all({"exists", "(", "select", "from"})) return "EXISTS (SELECT 1 FROM";
     // These two change nothing.
     const PgToken& next = in_.peek(1);
     const bool precedes_name = is_plain_name(next) && !next.is_any({"emit", "order", "offset", "union"});
@@ -280,12 +284,26 @@ class Translator {
     return (out_.text.ends_with('\'') ? " " : "") + quote_string(token.value);
   }
 
+  // After a parameter: whether it is all of one side, and a literal without a type all of the other.
+  bool at_comparison_with_literal() const {
+    return previous_.is_any({"(", "where", "on", "when", "and", "or", "not"}) && in_.peek().is_any({"=", "<>", "!="}) &&
+           in_.peek(1).kind == string && in_.peek(2).is_any({")", "then", "and", "or"});
+  }
+
   // Also takes a cast that changes nothing.
   PgResult<Constant> take_parameter(Oid fallback = oids::unspecified) {
     const std::size_t index = in_.take().parameter_index();
     if (index >= types_.size()) return pg_error(sqlstate::undefined_parameter, "There is no such parameter.");
     const std::size_t after = in_.position();
-    const std::optional<Oid> cast = take_cast();
+    std::optional<Oid> cast = take_cast();
+    // As in PostgreSQL, `$1 = '' OR id = $1::uuid` makes it a text, whose cast fails only if a row reaches it.
+    if (const bool is_first = seen_.insert(index).second; is_first && !cast && at_comparison_with_literal()) {
+      texts_.insert(index);
+      if (fallback == oids::unspecified) fallback = oids::text;
+    } else if (cast && texts_.contains(index) && types_[index] == oids::text) {
+      in_.seek(after);
+      cast.reset();
+    }
     if (!inferred_.empty() && types_[index] == oids::unspecified)
       inferred_[index] = cast && has_objects(*cast) ? oids::text : cast.value_or(fallback);
     Constant constant{types_[index], {}};
@@ -373,12 +391,18 @@ class Translator {
   }
 
   PgResult<std::string> row_count() {
+    if (previous_.is_any({"when", "and", "or", "not"}) && in_.peek(1).is_any({"then", "and", "or"})) {
+      HW_ASSIGN(const Constant truth, take_parameter(oids::boolean));
+      if (truth.type != oids::boolean) return pg_error(sqlstate::type_mismatch, "A condition must be a boolean.");
+      return truth.value.is_null() ? " NULL " : truth.value.as_bool() ? " TRUE " : " FALSE ";
+    }
+    const bool is_whole_count = previous_.is_any({"limit", "offset", "first", "next"});
     HW_ASSIGN(const Constant count, take_parameter(oids::int8));
     const TypeKind kind = kind_of(count.type);
-    if ((kind != TypeKind::integer && kind != TypeKind::bigint) || count.value.as_int() < 0)
+    if ((kind != TypeKind::integer && kind != TypeKind::bigint) || (is_whole_count && count.value.as_int() < 0))
       return pg_error(sqlstate::invalid_parameter_value, "A number of rows must be an integer that is not negative.");
     if (values_.empty()) return " 1 ";
-    if (count.value.is_null() && !previous_.is_any({"limit", "offset", "first", "next"})) return " NULL ";
+    if (count.value.is_null() && !is_whole_count) return " NULL ";
     // NULL is no limit. An offset can still be added to this.
     const std::int64_t unlimited = previous_.is("offset") ? 0 : INT64_MAX / 2;
     return fmt::format(" {} ", count.value.is_null() ? unlimited : count.value.as_int());
@@ -444,8 +468,10 @@ class Translator {
   bool is_query_ = false;    // or a view
   bool is_in_list_ = false;  // directly within IN (...)
   PgToken previous_;
-  int row_count_depth_ = -1;    // the open parentheses of such a count; -1 outside one
-  std::vector<bool> brackets_;  // for each open one: whether it has become the list of IN
+  int row_count_depth_ = -1;     // the open parentheses and CASEs of such a count; -1 outside one
+  std::vector<bool> brackets_;   // for each open one: whether it has become the list of IN
+  std::set<std::size_t> seen_;   // parameters
+  std::set<std::size_t> texts_;  // those that were first compared with a literal
   Translation out_;
 };
 

@@ -44,6 +44,30 @@ bool is_json_aggregate(const Expr& expr) {
          std::ranges::count(names, expr.text) > 0;
 }
 
+// The unqualified names in places where they may stand for a whole row.
+struct RowUses {
+  std::set<std::string> in_json;
+  std::set<std::string> tested;    // whether an outer join has found the row
+  std::set<std::string> by_field;  // IS [NOT] NULL tests every field of a row, which is not supported
+};
+
+RowUses find_row_uses(const Query& query) {
+  RowUses uses;
+  const auto add = [](std::set<std::string>& names, const ExprPtr& expr) {
+    if (expr->kind == ExprKind::column && expr->qualifier.empty()) names.insert(expr->text);
+  };
+  find_all(own_expressions(query), [&](const Expr& expr) {
+    const bool is_call = expr.kind == ExprKind::call || expr.kind == ExprKind::aggregate_call;
+    for (const ExprPtr& arg : is_call&& expr.text.contains("JSON") ? expr.args : Exprs())
+      add(uses.in_json, arg->text == "ARRAY_AGG" && !arg->args.empty() ? arg->args[0] : arg);
+    if (expr.kind == ExprKind::is_distinct && expr.args[1]->kind == ExprKind::null_literal)
+      add(uses.tested, expr.args[0]);
+    if (expr.kind == ExprKind::is_null) add(uses.by_field, expr.args[0]);
+    return false;
+  });
+  return uses;
+}
+
 }  // namespace
 
 bool needs_json_spelling(const Expr& expr, const Catalog& catalog) {
@@ -57,17 +81,14 @@ ExprPtr without_json_call(const ExprPtr& expr, const Catalog& catalog) {
 }
 
 void add_row_names(Query& query, std::span<const FromClause::Input> inputs, NameScope& names) {
-  std::set<std::string> arguments;
-  find_all(own_expressions(query), [&](const Expr& call) {
-    if (call.kind != ExprKind::call && call.kind != ExprKind::aggregate_call) return false;
-    for (const ExprPtr& arg : call.args)
-      if (call.text.contains("JSON") && arg->kind == ExprKind::column && arg->qualifier.empty())
-        arguments.insert(arg->text);
-    return false;
-  });
+  const RowUses uses = find_row_uses(query);
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     const FromClause::Input& input = inputs[i];
-    const ExprPtr& array = (i == 0 ? query.from : query.joins[i - 1].right).unnest;
+    const Relation& relation = i == 0 ? query.from : query.joins[i - 1].right;
+    const ExprPtr& array = relation.unnest;
+    // A missing row is told by its NULLs, and only a source's row has a key that rules them out.
+    const bool is_used =
+        uses.in_json.contains(input.alias) || (relation.is_source() && uses.tested.contains(input.alias));
     const auto may_lack_it = [&](const Join& join) {
       const auto right = static_cast<std::size_t>(&join - query.joins.data()) + 1;
       return join.kind != JoinKind::inner && right >= i && join.kind != (right == i ? JoinKind::right : JoinKind::left);
@@ -79,7 +100,7 @@ void add_row_names(Query& query, std::span<const FromClause::Input> inputs, Name
         if (item.kind == SelectItem::Kind::expression && item.alias.empty() &&
             same_expr(*item.expr, *make_column("", input.alias)))
           item.alias = input.alias;
-    } else if (arguments.contains(input.alias)) {
+    } else if (is_used && !uses.by_field.contains(input.alias)) {
       names.add_outer(*make_column("", input.alias), row_value(input, std::ranges::any_of(query.joins, may_lack_it)));
     }
   }

@@ -147,7 +147,7 @@ Token Lexer::next() {
   if (rest_.starts_with("/*")) return take(TokenKind::unterminated, rest_.size());
   if (rest_.starts_with("${") && at(end_of_word(2)) == '}') return take(TokenKind::variable, end_of_word(2) + 1);
   for (const std::string_view symbol : {"<>", "!=", "<=", ">=", "||", "->>", "->", "=>", ":=", "::", "!~*", "!~", "~*",
-                                        "#>>", "#>", "#-", "?|", "?&"}) {
+                                        "#>>", "#>", "#-", "?|", "?&", "&&"}) {
     if (rest_.starts_with(symbol)) return take(TokenKind::symbol, symbol.size());
   }
   std::size_t size = 1;

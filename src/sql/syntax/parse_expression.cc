@@ -225,8 +225,8 @@ class ExpressionParser {
   // The operators that have the precedence of `||` in PostgreSQL.
   ExprPtr concatenation() {
     constexpr std::pair<const char*, const char*> json_operators[] = {
-        {"@>", "JSONB_CONTAINS"},   {"<@", "JSONB_CONTAINED"},  {"?", "JSONB_EXISTS"},
-        {"?|", "JSONB_EXISTS_ANY"}, {"?&", "JSONB_EXISTS_ALL"}, {"#-", "JSONB_DELETE_PATH"}};
+        {"@>", "JSONB_CONTAINS"},   {"<@", "JSONB_CONTAINED"},   {"?", "JSONB_EXISTS"},   {"?|", "JSONB_EXISTS_ANY"},
+        {"?&", "JSONB_EXISTS_ALL"}, {"#-", "JSONB_DELETE_PATH"}, {"&&", "ARRAYS_OVERLAP"}};
     ExprPtr left = concatenated(bitwise_and());
     while (true) {
       const auto* found = std::ranges::find_if(json_operators, [&](const auto& it) { return in_.peek().is(it.first); });
@@ -296,17 +296,32 @@ class ExpressionParser {
   // A cast to VARCHAR(n) keeps the first n characters.
   ExprPtr with_cast_type(Expr cast) {
     const TypeName type = read_cast_type(in_);
+    if (type.name == "[]" && type.arguments[0].parameters.size() == 1) return cut_elements(std::move(cast), type);
     if (std::ranges::any_of(type.arguments, has_text_length))
       in_.unsupported("A cast to VARCHAR(n) inside another type is not supported. Leave out the length.",
                       type.position);
     const bool is_cut = type.parameters.size() == 1;
     cast.type = std::make_shared<TypeName>(is_cut ? TypeName{.name = "TEXT", .position = type.position} : type);
     ExprPtr whole = finish(std::move(cast));
-    if (!is_cut) return whole;
+    return is_cut ? cut_text(whole, type.parameters[0]) : whole;
+  }
+
+  ExprPtr cut_text(const ExprPtr& text, std::int64_t length) {
     const auto number = [](std::int64_t value) {
       return make_literal(ExprKind::integer_literal, std::to_string(value));
     };
-    return operator_call("CAST", "SUBSTRING", {whole, number(1), number(type.parameters[0])}, whole->position);
+    return operator_call("CAST", "SUBSTRING", {text, number(1), number(length)}, text->position);
+  }
+
+  // A cast to VARCHAR(n)[].
+  ExprPtr cut_elements(Expr cast, TypeName type) {
+    in_.note_new_syntax();
+    const Position at = cast.position;
+    const ExprPtr element = cut_text(node(ExprKind::lambda_variable, at, "X"), type.arguments[0].parameters[0]);
+    type.arguments[0] = {.name = "TEXT", .position = type.position};
+    cast.type = std::make_shared<TypeName>(std::move(type));
+    const ExprPtr cut = finish({.kind = ExprKind::lambda, .args = {element}, .names = {"X"}, .position = at});
+    return operator_call("CAST", "TRANSFORM", {finish(std::move(cast)), cut}, at);
   }
 
   ExprPtr casts(ExprPtr operand) {
@@ -404,10 +419,28 @@ class ExpressionParser {
     if (!in_.accept("(")) return named(at);
     if (at_select()) return subquery({.kind = ExprKind::scalar_query, .position = at});
     ExprPtr inner = expression();
-    if (in_.peek().is(","))
-      in_.unsupported("A row constructor, such as (a, b), is not supported. Compare the columns one by one.", at);
+    if (in_.peek().is(",")) return overlaps(inner, at);
     in_.expect(")");
     return inner;
+  }
+
+  // The rest of `(start, end) OVERLAPS (start, end)`. The array gives the four times one type.
+  ExprPtr overlaps(const ExprPtr& first_start, Position at) {
+    in_.take();
+    std::vector<ExprPtr> times{first_start, expression()};
+    if (!in_.peek().is(")") || !in_.peek(1).is("OVERLAPS")) {
+      in_.unsupported("A row constructor, such as (a, b), is not supported. Compare the columns one by one.", at);
+      return first_start;
+    }
+    in_.note_new_syntax();
+    for (const char* token : {")", "OVERLAPS", "("}) in_.expect(token);
+    for (const char* after : {",", ")"}) {
+      times.push_back(expression());
+      in_.expect(after);
+    }
+    if (times[1]->kind == ExprKind::interval_literal || times[3]->kind == ExprKind::interval_literal)
+      in_.unsupported("OVERLAPS with a length is not supported. Write (start, start + length).", at);
+    return node(ExprKind::call, at, "OVERLAPS", {node(ExprKind::make_array, at, {}, std::move(times))});
   }
 
   bool at_time_type() const { return in_.peek().is("TIMESTAMP") || in_.peek().is("DATE") || in_.peek().is("TIME"); }

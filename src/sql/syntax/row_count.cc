@@ -1,5 +1,6 @@
 // The number of rows in LIMIT and OFFSET. The tree holds a number, so the parser computes it.
 #include <algorithm>
+#include <functional>
 
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/whole_number.h"
@@ -12,7 +13,7 @@ using Count = std::optional<std::int64_t>;  // nothing is NULL
 
 std::unexpected<Error> not_constant(const Expr& expr) {
   return unsupported(
-      "LIMIT and OFFSET support only whole numbers, with casts, + - * /, COALESCE, NULLIF, GREATEST and LEAST.",
+      "LIMIT and OFFSET support only whole numbers, with casts, + - * /, CASE, COALESCE, NULLIF, GREATEST and LEAST.",
       expr.position);
 }
 
@@ -46,7 +47,38 @@ SqlResult<Count> chosen(const Expr& call, std::vector<Count> values) {
   return call.text == "LEAST" ? std::ranges::min(values) : std::ranges::max(values);
 }
 
+SqlResult<Count> count_of(const Expr& expr);
+
+SqlResult<std::optional<bool>> truth_of(const Expr& expr) {
+  using enum ExprKind;
+  if (expr.kind == null_literal) return std::nullopt;
+  if (expr.kind == boolean_literal) return expr.text == "true";
+  if (expr.kind == logical_not || expr.kind == logical_and || expr.kind == logical_or) {
+    HW_ASSIGN(const std::optional<bool> left, truth_of(*expr.args[0]));
+    if (expr.kind == logical_not) return left.transform(std::logical_not());
+    HW_ASSIGN(const std::optional<bool> right, truth_of(*expr.args[1]));
+    const bool deciding = expr.kind == logical_or;
+    if (left == deciding || right == deciding) return deciding;
+    return left ? right : left;
+  }
+  if (expr.kind != is_null && expr.kind != comparison) return not_constant(expr);
+  HW_ASSIGN(const Count left, count_of(*expr.args[0]));
+  if (expr.kind == is_null) return !left;
+  HW_ASSIGN(const Count right, count_of(*expr.args[1]));
+  if (!left || !right) return std::nullopt;
+  return expr.text.contains(left < right ? '<' : left > right ? '>' : '=');
+}
+
+SqlResult<Count> count_of_case(const Expr& expr) {
+  for (std::size_t i = 0; i + 1 < expr.args.size(); i += 2) {
+    HW_ASSIGN(const std::optional<bool> truth, truth_of(*expr.args[i]));
+    if (truth.value_or(false)) return count_of(*expr.args[i + 1]);
+  }
+  return expr.args.size() % 2 == 1 ? count_of(*expr.args.back()) : Count();
+}
+
 SqlResult<Count> count_of(const Expr& expr) {
+  if (expr.kind == ExprKind::searched_case) return count_of_case(expr);
   if (expr.kind == ExprKind::null_literal) return Count();
   if (is_literal(expr)) {
     std::string_view digits = trimmed(expr.text);

@@ -129,7 +129,7 @@ constexpr Construct constructs[] = {
 
     // Expressions.
     {"BETWEEN SYMMETRIC|ASYMMETRIC", "{} is not supported. Use LEAST and GREATEST."},
-    {"@ OVERLAPS", "OVERLAPS is not supported. Compare the starts with the ends."},
+    {"@ OVERLAPS", "OVERLAPS is supported only as (start, end) OVERLAPS (start, end)."},
     {"COLLATE", "COLLATE is not supported, except for \"C\", \"POSIX\" and \"default\". Text is ordered by its bytes."},
     {"COLLATION FOR", bare_text},
     {"IS @ DOCUMENT|NORMALIZED|NFC|NFD|NFKC|NFKD|JSON|OF", bare_text},

@@ -35,7 +35,8 @@ constexpr auto database_type_names = std::to_array<std::string_view>({"",
                                                                       "typed uuid",
                                                                       "smallint"});
 constexpr std::string_view ordered_enum_prefix = "enum of ";
-constexpr std::uint32_t max_padded_length = 10 << 20;  // PostgreSQL's
+constexpr std::string_view named_enum_prefix = "enum:";  // then NAME of LABELS
+constexpr std::uint32_t max_padded_length = 10 << 20;    // PostgreSQL's
 
 // PostgreSQL also reads upper case, braces and other places of the hyphens.
 Value canonical_uuid(const Value& value) {
@@ -58,6 +59,10 @@ DatabaseType parse_database_type(std::string_view name) {
   }
   if (name.starts_with(ordered_enum_prefix))
     return {.kind = Kind::ordered_enum, .labels = std::string(name.substr(ordered_enum_prefix.size()))};
+  if (const std::size_t end = name.find(" of "); name.starts_with(named_enum_prefix) && end != std::string_view::npos)
+    return {.kind = Kind::ordered_enum,
+            .labels = std::string(name.substr(end + 4)),
+            .name = std::string(name.substr(0, end).substr(named_enum_prefix.size()))};
   if (name == "jsonb") return {Kind::jsonb};
   if (name == "nondeterministic") return {Kind::caseless};
   const auto* found = std::ranges::find(database_type_names, name);
@@ -65,6 +70,7 @@ DatabaseType parse_database_type(std::string_view name) {
 }
 
 std::string database_type_name(const DatabaseType& type) {
+  if (!type.name.empty()) return fmt::format("{}{} of {}", named_enum_prefix, type.name, type.labels);
   if (type.kind == DatabaseType::Kind::ordered_enum) return std::string(ordered_enum_prefix) + type.labels;
   if (type.kind == DatabaseType::Kind::padded) return fmt::format("char({})", type.length);
   if (type.kind >= DatabaseType::Kind::system) return {};

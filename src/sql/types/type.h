@@ -82,6 +82,7 @@ struct DatabaseType {
   std::uint32_t length = 0;  // if padded, in characters; 0 if it has no limit
   std::uint32_t oid = 0;     // of a system type or a vector
   std::string labels = {};   // of an ordered enum, separated by commas
+  std::string name = {};     // of an ordered enum, in lower case; empty if it is not known
 
   bool is_computable() const { return kind >= Kind::calendar_interval; }
   bool operator==(const DatabaseType&) const = default;

@@ -34,6 +34,7 @@ ORDERED = [
     "SELECT MIN(rank), MAX(rank), string_agg(n::text, '' ORDER BY rank, n), percentile_disc(0.5) WITHIN GROUP (ORDER BY rank) FROM tickets",
     "SELECT rank, COUNT(*) FROM tickets GROUP BY rank ORDER BY 1",
     "SELECT n, RANK() OVER (ORDER BY rank), GREATEST(rank, 'normal'), MAX(rank) OVER (ORDER BY n) FROM tickets ORDER BY n",
+    "SELECT n, 'high'::priority > 'low'::priority, rank::text::priority < 'high' FROM tickets WHERE rank = ANY('{low,high}'::priority[]) ORDER BY n",
     "SELECT n FROM tickets ORDER BY rank::text, n"]
 VIEWS = {
     "whole": ("SELECT * FROM tickets", "SELECT * FROM whole ORDER BY rank, n"),
@@ -72,6 +73,9 @@ class CapturedTypes(CapturedTypesTest):
                 self.assertEqual(self.answer(query), self.expected(query))
         wire = Wire(self, self.port)
         self.assertEqual(wire.run("SELECT (attrs - $1) -> $2 FROM tickets WHERE attrs @> $3 AND id = $4", "tags", "color", '{"box":{}}', FIRST_ID), ['"red"'])
+        optional = "SELECT n FROM tickets WHERE ($1 = '' OR id = $1::uuid) AND ($2 = '' OR rank = $2::priority) AND related && $3"
+        for values in ("", "high"), (FIRST_ID.upper(), ""):
+            self.assertEqual(wire.run(optional, *values, f"{{{FIRST_ID}}}"), ["1"])
         self.assertIn("need parentheses", self.answer("SELECT attrs || attrs ->> 'color' FROM tickets"))
         self.assertIn("to UUID", self.answer("SELECT n FROM tickets WHERE id = 'a0'"))
         self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY rank LIMIT 2;"), [[2], [3]])

@@ -49,6 +49,14 @@ PULLS = [
         "LIMIT CAST(2 AS bigint) OFFSET (3 - 1) * 2", "LIMIT NULL OFFSET '9'", "OFFSET 1::int8 LIMIT least(5, 2)", "FETCH FIRST (2) ROWS ONLY OFFSET 1")),
     "SELECT id, author = 1 IS NULL, author IS NULL = false, id IN (1, 2) IS TRUE, (author > 1) IS NOT UNKNOWN, author ISNULL, author NOTNULL FROM p ORDER BY 1",
     "WITH x AS MATERIALIZED (SELECT ALL name FROM ONLY u) SELECT name::varchar(2), CAST(12345 AS character varying(3)) FROM x ORDER BY 1",
+    *(f"SELECT id FROM p ORDER BY id LIMIT CASE WHEN {test} THEN 2 WHEN 1 <> 1 THEN 1 / 0 END" for test in (
+        "1 <= 1 AND NOT 2 < 1", "NULL OR 3 > 2", "NOT (NULL AND true)", "nullif(1, 1) IS NOT NULL")),
+    "WITH t AS (SELECT DATE '2024-02-28' + nullif(n, 0) AS t FROM generate_series(0, 4) n) "
+    "SELECT (a.t, b.t) OVERLAPS (c.t, d.t::timestamp) FROM t a, t b, t c, t d ORDER BY a.t, b.t, c.t, d.t",
+    "SELECT (TIME '10:00', TIME '12:00') OVERLAPS (TIME '11:00', TIME '13:00')",
+    "SELECT id, tags && '{2,3}', tags && ARRAY[NULL, 3], ARRAY[name, NULL, 'x']::varchar(2)[] FROM u ORDER BY 1",
+    "SELECT u.id, p IS DISTINCT FROM NULL, EXISTS (SELECT FROM p q WHERE q.author = u.id) FROM u LEFT JOIN p ON p.id = u.id * 4 ORDER BY 1",
+    "SELECT (SELECT array_to_json(array_agg(x ORDER BY id)) FROM (SELECT id, weight FROM p WHERE author = u.id) x) FROM u ORDER BY id",
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
@@ -83,7 +91,8 @@ REFUSED = {
     "named window": ["SELECT sum(id) OVER (w ORDER BY id) FROM u WINDOW w AS (PARTITION BY team)"],
     "FILTER": ["SELECT count(*) FILTER (WHERE id > 1) OVER () FROM u"],
     "NTH_VALUE": ["SELECT nth_value(id, 2) OVER () FROM u"],
-    "row constructor": ["SELECT 1 FROM u WHERE (id, name) > (1, 'a')", "SELECT (now(), now()) OVERLAPS (now(), now())"],
+    "row constructor": ["SELECT 1 FROM u WHERE (id, name) > (1, 'a')"],
+    "OVERLAPS": ["SELECT (now(), INTERVAL '1 day') OVERLAPS (now(), now())"],
     "SYMMETRIC": ["SELECT 1 BETWEEN SYMMETRIC 2 AND 0"],
     "COLLATE": ['SELECT name FROM u ORDER BY name COLLATE "ucs_basic"'],
     "NORMALIZED": ["SELECT name IS NOT NORMALIZED FROM u"],
@@ -172,6 +181,8 @@ class Constructs(PostgresTest):
                 self.assertEqual(self.ours(text), self.database.run(text))
         wire = Wire(self, self.port)
         self.assertEqual(wire.run("SELECT id FROM p ORDER BY 1 LIMIT CAST($1 AS int) OFFSET ($2 - 1) * $1", "2", "3"), ["5", "6"])
+        optional = "SELECT id FROM u WHERE $1 = '' OR id > $1::int ORDER BY 1 LIMIT CASE WHEN $2 THEN 1 WHEN $3 > 0 THEN $3 END"
+        self.assertEqual([wire.run(optional, *it) for it in (("", "t", "0"), ("1", "f", "2"), ("2", "f", "-1"))], [["1"], ["2", "3"], ["3", "4"]])
         self.assertEqual(wire.run("SELECT ntile($1) OVER (ORDER BY id) FROM u", "2"), ["1", "1", "2", "2"])
         self.assertEqual(wire.run("SELECT DISTINCT ON (team) name FROM u ORDER BY name"), ["42000"])
 

@@ -80,6 +80,8 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
                       made.name_, column.field.name));
     if (info.key_position)
       keys.emplace(*info.key_position, column).first->second.field.schema = info.key_schema.value_or(*info.schema);
+    // Release 1.3.0 reads a field's first entry, and knows no names of enums.
+    if (info.stated_type.starts_with("enum:")) stated.push_back({column.field.name, "enum"});
     if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});
     made.shorten(column, info, log);
     if (options.is_copy && options.has_copy_setting) column.field.schema = keeping_null(column.field.schema);

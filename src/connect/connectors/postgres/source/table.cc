@@ -61,7 +61,10 @@ std::string stated_type_of(const ColumnInfo& info) {
                                          "int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"};
   const TypeInfo& type = info.type;
   if (info.ignores_spelling) return "nondeterministic";
-  if (type.is_enum) return "enum";
+  if (type.is_enum) {
+    const bool is_plain = type.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == std::string::npos;
+    return is_plain ? "enum:" + type.name : "enum";
+  }
   if (type.name == "bpchar") return fmt::format("char({})", padded_length_of(type));
   return std::ranges::count(others, type.name) > 0 ? type.name : "";
 }
