@@ -261,11 +261,15 @@ class QueryRequest {
     if (const PersistentQuery* source = session_.engine().query_of(table.name)) return source;
     const std::vector<Relation> named = named_sources(*statement_.query);
     const auto found = std::ranges::find(named, table.name, &Relation::name);
+    // With a position, libpq adds lines, which Django's inspectdb copies into its models outside the comment.
+    const bool is_postgres = format_.encoder != nullptr;
     return invalid(fmt::format("No query maintains table {0}, so a pull query cannot read it. Use CREATE MATERIALIZED "
                                "VIEW or CREATE TABLE ... AS SELECT * FROM {0} and query that, use CREATE SOURCE TABLE, "
                                "or add EMIT CHANGES.",
                                quote_identifier(table.name)),
-                   found == named.end() ? statement_.position : found->position);
+                   is_postgres            ? Position()
+                   : found == named.end() ? statement_.position
+                                          : found->position);
   }
 
   PullQuery pull_query(const PullPlan& plan, const PersistentQuery& source) const {

@@ -566,7 +566,7 @@ class ExpressionParser {
       if (name != "STRING_AGG" && name != "ARRAY_AGG" && !(name.starts_with("JSON") && name.ends_with("_AGG")))
         in_.unsupported("Only STRING_AGG, ARRAY_AGG and the JSON aggregates take ORDER BY.", order->position);
       if (is_distinct && (order->args.size() > 1 || !same_expr(*order->args[0], *args[0])))
-        in_.fail("With DISTINCT, ORDER BY can have only the aggregated value.", order->position);
+        in_.unsupported("With DISTINCT, ORDER BY can have only the aggregated value.", order->position);
     }
     in_.expect(")");
     if (!accept_constructor("WITHIN", "GROUP")) return;

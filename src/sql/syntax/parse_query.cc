@@ -453,7 +453,7 @@ class QueryParser {
                                     [&](const Named& it) { return it.relation.name == relation.name; });
     if (named != names_.rend()) {
       if (named->is_used && !named->relation.query)
-        in_.fail("A recursive query can read itself only once.", relation.position);
+        in_.unsupported("A recursive query can read itself only once.", relation.position);
       if (std::exchange(named->is_used, true)) count_subqueries(named->subqueries, relation.position);
       relation.query = named->relation.query;
       relation.is_recursive = named->relation.is_recursive;

@@ -170,6 +170,8 @@ TEST_CASE("an error explains the syntax of other dialects") {
   CHECK(parse_statement({"CREATE OR REPLACE MATERIALIZED VIEW v WITH (a=1) AS SELECT a FROM s;"}).value().is_view);
   CHECK(parse_statement({"DROP MATERIALIZED VIEW IF EXISTS v DELETE TOPIC;"}).value().is_view);
   CHECK(outcome("CREATE STREAM s AS SELECT 1;").contains("Only a pull query"));
+  CHECK(outcome("CREATE STREAM s (a CHAR(3));").contains("Use VARCHAR"));
+  CHECK(outcome("CREATE TABLE t (a INT) WITH (kafka_topic 'a');").contains("expected '='"));
   CHECK(outcome("UPDATE t SET a = 1;").contains("Records cannot be changed"));
   CHECK(outcome("INSERT INTO s VALUES (1), (2);").ends_with("one INSERT per row."));
   CHECK(outcome("SELECT \u2018a\u2019 FROM s;").contains("typographic quotes"));

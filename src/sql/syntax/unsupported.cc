@@ -39,6 +39,8 @@ constexpr std::string_view type_form =
 constexpr std::string_view column_types = "A list of columns with types after a function in FROM is not supported.";
 constexpr std::string_view frame_offset =
     "The offset of a window frame is supported only as a whole number or an INTERVAL.";
+constexpr std::string_view joined_subquery =
+    "Parentheses around a join that begins with a subquery are not supported. Remove them.";
 constexpr std::string_view explain_options = "EXPLAIN with options, such as ANALYZE, is not supported.";
 
 // The first that matches counts.
@@ -98,6 +100,8 @@ constexpr Construct constructs[] = {
     {"... NATURAL JOIN|INNER|LEFT|RIGHT|FULL", "NATURAL JOIN is not supported. Write JOIN ... USING (columns)."},
     {"@ JOIN|INNER|LEFT|RIGHT|FULL JOIN|OUTER|name|(",
      "Nested joins are not supported: each JOIN needs its ON before the next one."},
+    {") @ name JOIN|INNER|LEFT|RIGHT|FULL|CROSS", joined_subquery},
+    {") @ AS name JOIN|INNER|LEFT|RIGHT|FULL|CROSS", joined_subquery},
     {"TABLESAMPLE", "TABLESAMPLE is not supported. Write WHERE RANDOM() < fraction."},
     {"FOR UPDATE|SHARE", row_lock},
     {"FOR NO|KEY KEY|SHARE", row_lock},
@@ -154,7 +158,7 @@ constexpr Construct constructs[] = {
     {"] @ . name", "A field after a subscript is not supported. Write (array[i]).field."},
     {"B|X @ string|CAST", "Bit strings are not supported."},
     {"... U & string", "U&'...' is not supported. Write the characters themselves, or E'\\uXXXX'."},
-    {"string @ string", "Adjacent strings are not supported. Join them with ||."},
+    {"string @ string", "Adjacent strings are not supported. Put a comma or || between them."},
     {"YEAR|DAY|HOUR|MINUTE TO MONTH|HOUR|MINUTE|SECOND", interval_fields},
     {"INTERVAL YEAR|MONTH|DAY|HOUR|MINUTE|SECOND|(", interval_fields},
     {"string @ YEAR|MONTH|DAY|HOUR|MINUTE|SECOND", interval_fields},
@@ -167,6 +171,8 @@ constexpr Construct constructs[] = {
     {"name|] @ [ number|]", "An array type with a size or several dimensions is not supported. Write type[]."},
     {"ARRAY @ ,|)|end", "A type with ARRAY after it is not supported. Write type[]."},
     {"name @ . name", other_schema},
+    {"name . name @ (", other_schema},
+    {"INTERVAL string @ any", "An interval without a unit is not supported. Write INTERVAL '5 seconds'."},
     {"operator name @ string|CAST", typed_string},
     {"PRECISION|VARYING|ZONE|) @ string", typed_string},
     {"TIMESTAMP|TIME|) WITH|WITHOUT TIME", typed_string},
@@ -284,12 +290,12 @@ std::optional<Error> find_operator(std::span<const Token> tokens, std::size_t st
 }  // namespace
 
 std::optional<Error> find_unsupported(std::span<const Token> tokens, std::size_t stop) {
-  // PostgreSQL has no such statements, and an operator in them may be part of a password.
-  for (const std::string_view own :
-       {"CREATE SINK|SOURCE|STREAM", "CREATE OR REPLACE STREAM|SOURCE", "SET|DEFINE|ASSERT"})
-    if (match_at(own, tokens, 0) &&
-        std::ranges::none_of(tokens.first(stop), [](const Token& it) { return it.is("SELECT"); }))
-      return std::nullopt;
+  // Properties have a grammar of their own, and an operator in them may be part of a password.
+  if (match_at("SET|DEFINE|ASSERT", tokens, 0) || match_at("CREATE SINK|SOURCE CONNECTOR", tokens, 0))
+    return std::nullopt;
+  for (std::size_t before = stop; before > 0 && !tokens[before - 1].is("SELECT") && !tokens[before - 1].is("AS");
+       --before)
+    if (match_at("WITH (", tokens, before - 1)) return std::nullopt;
   for (const Construct& construct : constructs)
     if (std::optional<Error> error = find_construct(construct, tokens, stop)) return error;
   return find_operator(tokens, stop);

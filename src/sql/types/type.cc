@@ -29,8 +29,12 @@ SqlResult<Type> resolve_simple_type(const TypeName& name, const CustomTypes& cus
   std::string hint = did_you_mean(nearest.found());
   // The names of other databases and of Avro.
   if (name.name == "TEXT" || name.name == "CHAR") hint = did_you_mean("STRING");
-  if (name.name == "FLOAT" || name.name == "REAL") hint = did_you_mean("DOUBLE");
-  if (name.name == "LONG") hint = did_you_mean("BIGINT");
+  if (name.name.starts_with("FLOAT") || name.name == "REAL") hint = did_you_mean("DOUBLE");
+  if (name.name == "LONG" || name.name == "INT8") hint = did_you_mean("BIGINT");
+  if (name.name == "SMALLINT" || name.name == "INT2" || name.name == "INT4") hint = did_you_mean("INTEGER");
+  if (name.name == "BOOL") hint = did_you_mean("BOOLEAN");
+  if (name.name == "NUMERIC")
+    return invalid("Give NUMERIC or DECIMAL a precision and a scale, as in DECIMAL(9, 2).", name.position);
   return invalid("Unknown type " + name.name + "." + hint, name.position);
 }
 

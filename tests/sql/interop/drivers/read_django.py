@@ -1,4 +1,4 @@
-"""read_django.py URL: prints the models that inspectdb writes, and the rows that they read through cursors on the server."""
+"""read_django.py URL: prints the fields that inspectdb finds in the view, and the rows that its model reads through cursors on the server."""
 
 import io
 import sys
@@ -17,10 +17,10 @@ django.setup()
 
 source = io.StringIO()
 call_command("inspectdb", include_views=True, stdout=source)
-print(source.getvalue())
 models: dict[str, Any] = {"__name__": "shop.models"}
 exec(source.getvalue().replace("class Meta:", "class Meta:\n        app_label = 'shop'"), models)
-rows = models["Typed"].objects.filter(pk__lt=9).order_by("pk").values()
+print(*sorted((field.column, type(field).__name__) for field in models["Typed"]._meta.fields if not field.auto_created), sep="\n")
+rows = models["Typed"].objects.filter(id__lt=9).order_by("id").values()
 # Outside a transaction, Django declares its cursor WITH HOLD.
 print(*rows.iterator(chunk_size=2), sep="\n")
 with transaction.atomic():
