@@ -129,8 +129,9 @@ class SourceBuilder {
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope && !existing && !rounded_keys(source_).empty()) {
-      const bool are_open = statement_.columns.empty() && !with_.has("TIMESTAMP");
-      HW_ASSIGN(source_.columns, context_.environment.fit_captured_keys(source_, are_open));
+      const auto unseen =
+          statement_.columns.empty() && !with_.has("TIMESTAMP") ? UnseenKeys::precise : UnseenKeys::unchanged;
+      HW_ASSIGN(source_.columns, context_.environment.fit_captured_keys(source_, unseen));
     }
     return finish();
   }

@@ -36,6 +36,9 @@ enum class KeyPlacement : std::uint8_t {
   java,
 };
 
+// What the timestamps of a captured key become while the topic has no event.
+enum class UnseenKeys : std::uint8_t { unchanged, precise };
+
 class Environment {
  public:
   virtual ~Environment() = default;
@@ -53,8 +56,8 @@ class Environment {
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
   // The columns of a captured table, with microseconds in the timestamps of its key if its latest events need them.
-  // Without an event, `by_default` decides. Fails if another column would round one of their keys.
-  virtual SqlResult<Columns> fit_captured_keys(const Source& source, bool /*by_default*/) { return source.columns; }
+  // Fails if another column would round one of their keys.
+  virtual SqlResult<Columns> fit_captured_keys(const Source& source, UnseenKeys) { return source.columns; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

@@ -231,12 +231,12 @@ SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Sou
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
-SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source, bool by_default) {
+SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source, UnseenKeys unseen) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
   if (extent && extent->starts != extent->ends) return fit_sampled_keys(clients_, source, *extent, registry_);
   Columns columns = source.columns;
   for (Column& column : columns)
-    if (by_default && column.role == ColumnRole::key && column.type.is(TypeKind::timestamp))
+    if (unseen == UnseenKeys::precise && column.role == ColumnRole::key && column.type.is(TypeKind::timestamp))
       column.type = precise_type_of(column.type);
   return columns;
 }

@@ -92,7 +92,7 @@ class ClusterEnvironment final : public Environment {
   RegistryPtr registry() override { return registry_; }
   KeyPlacement key_placement(const Source& source) override;
   SqlResult<std::optional<Columns>> captured_columns(const Source& source) override;
-  SqlResult<Columns> fit_captured_keys(const Source& source, bool by_default) override;
+  SqlResult<Columns> fit_captured_keys(const Source& source, UnseenKeys unseen) override;
   std::int64_t event_time_delay_ms(const Source& source) override;
 
   // With its subjects in the registry.
