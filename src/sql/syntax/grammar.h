@@ -38,8 +38,8 @@ std::int64_t read_duration(TokenCursor& in);
 // Reads ASC, DESC and NULLS after the expression.
 SortItem read_sort_item(TokenCursor& in, ExprPtr expr);
 bool at_query(const TokenCursor& in);
-// `is_view`: it defines a materialized view.
-Query read_query(TokenCursor& in, StatementKind statement, bool is_view);
+enum class QueryPlace : std::uint8_t { select, view, other_definition };
+Query read_query(TokenCursor& in, QueryPlace place);
 
 // row_count.cc
 // The constant after LIMIT, OFFSET or FETCH FIRST. Nothing stands for NULL.

@@ -187,10 +187,11 @@ class QueryParser {
     enclosing_.read_subquery = [this] { return tested_subquery(); };
   }
 
-  Query statement(StatementKind kind, bool is_view) {
+  Query statement(QueryPlace place) {
+    const bool is_view = place == QueryPlace::view;
     const Position at = in_.position();
     Query result = query(true);
-    if (in_.error() || (kind == StatementKind::select && result.emit == Emit::none)) return result;
+    if (in_.error() || (place == QueryPlace::select && result.emit == Emit::none)) return result;
     if (recursion_) in_.unsupported("Only a pull query can have WITH RECURSIVE.", *recursion_);
     if (constant_rows_ && !is_view)
       in_.unsupported("Only a pull query or a materialized view can have " + std::string(constant_rows_->first) + ".",
@@ -734,8 +735,6 @@ bool at_query(const TokenCursor& in) {
           (in.peek(first + 2).is("AS") || in.peek(first + 2).is("(")));
 }
 
-Query read_query(TokenCursor& in, StatementKind statement, bool is_view) {
-  return QueryParser(in).statement(statement, is_view);
-}
+Query read_query(TokenCursor& in, QueryPlace place) { return QueryParser(in).statement(place); }
 
 }  // namespace highwater::sql

@@ -77,7 +77,10 @@ class StatementParser {
   }
 
   Kind query(Kind kind) {
-    out_.query = std::make_shared<Query>(read_query(in_, kind, out_.is_view));
+    const QueryPlace place = kind == Kind::select ? QueryPlace::select
+                             : out_.is_view       ? QueryPlace::view
+                                                  : QueryPlace::other_definition;
+    out_.query = std::make_shared<Query>(read_query(in_, place));
     return kind;
   }
 
