@@ -145,6 +145,7 @@ TaskResult<bool> Survey::has_rows(const std::string& table) {
 TaskResult<bool> Survey::is_emptied(const std::string& topic, comparison::Pace& pace, Milliseconds timeout) {
   HW_TRY(wait_for_sources(topic, pace, timeout));
   Topics reader(sink_, {topic});
+  reader.keep_change_events();
   HW_ASSIGN(const kafka::Offsets ends, reader.ends());
   HW_ASSIGN(kafka::Offsets starts, reader.starts());
   for (const auto& [partition, end] : ends)

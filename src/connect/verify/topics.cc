@@ -14,10 +14,16 @@ constexpr Milliseconds request_timeout{10'000};
 
 }  // namespace
 
-TaskResult<std::set<std::string>> committed_topics(const Connector& sink) {
+TaskResult<std::set<std::string>> consumed_topics(Connector& sink) {
   HW_ASSIGN(const std::vector<SourceOffset> offsets, sink.offsets());
   std::set<std::string> topics;
   for (const SourceOffset& entry : offsets) topics.insert(entry.partition["kafka_topic"].text());
+  // A busy sink may have written rows long before its first commit in their topic.
+  for (const std::string& topic : sink.environment().statuses.topics(sink.connector_name())) {
+    if (topics.contains(topic)) continue;
+    HW_ASSIGN(const kafka::Offsets ends, Topics(sink, {topic}).ends());
+    if (!ends.empty()) topics.insert(topic);
+  }
   return topics;
 }
 
@@ -79,6 +85,7 @@ TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit
   if (!consumer) return kafka_error("Creating a consumer", consumer.error());
 
   HW_ASSIGN(Pipeline pipeline, Pipeline::create(sink_.config()));
+  if (keeps_change_events_) pipeline.keep_change_events();
   const auto decode = [&](const kafka::Received& received) -> TaskResult<> {
     Record record{.origin = std::make_shared<kafka::Received>(received)};
     if (!pipeline.decode(received, record)) return visit(nullptr, {});

@@ -25,6 +25,9 @@ class Topics {
   // too.
   using Visit = std::function<TaskResult<>(const Record* record, const TypedValue& value)>;
   TaskResult<> read_since(const kafka::Offsets& starts, const Visit& visit);
+  // read_since() then also gives the truncate events that a flattening transform drops, as a sink that keeps a copy
+  // sees them.
+  void keep_change_events() { keeps_change_events_ = true; }
 
  private:
   TaskResult<kafka::Offsets> offsets_at(std::int64_t timestamp);
@@ -32,9 +35,10 @@ class Topics {
   Connector& sink_;
   std::set<std::string> names_;
   std::optional<kafka::Admin> admin_;
+  bool keeps_change_events_ = false;
 };
 
-// Those of which the sink has committed offsets.
-TaskResult<std::set<std::string>> committed_topics(const Connector& sink);
+// Those of which the sink has committed offsets, or has read records.
+TaskResult<std::set<std::string>> consumed_topics(Connector& sink);
 
 }  // namespace highwater::connect::verify

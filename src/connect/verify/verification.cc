@@ -130,7 +130,7 @@ void Verification::report_omissions(Survey& survey) {
     for (const std::string& topic : survey.sink().config().common.list("topics")) topics.insert(topic);
     // With topics.regex, only these tell of a table that is dropped or hidden from the source's user.
     const auto written =
-        comparison::retrying(*this, request_.settings.timeout, [&] { return committed_topics(survey.sink()); });
+        comparison::retrying(*this, request_.settings.timeout, [&] { return consumed_topics(survey.sink()); });
     if (!written) return add_unknown(request_.own.sink, written.error().text);
     for (const std::string& topic : *written)
       if (survey.reads(topic)) topics.insert(topic);

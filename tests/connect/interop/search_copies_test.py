@@ -64,6 +64,14 @@ class Copies(unittest.TestCase):
         (table,) = json.loads(subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False).stdout)
         return table["result"], *table["findings"]
 
+    def test_the_emptied_index_of_a_dropped_table_is_no_finding(self):
+        self.postgres.run("CREATE TABLE d1 (id int PRIMARY KEY); CREATE TABLE d2 (LIKE d1 INCLUDING ALL); INSERT INTO d1 VALUES (1); INSERT INTO d2 VALUES (1)")
+        self.lab.create("d", self.postgres.source("d", "public.d[12]") | {"highwater.copy": "true", "status.update.interval.ms": 100})
+        self.copy("dropped", "d.public.d1,d.public.d2", TRUNCATES)
+        self.expect("SELECT * FROM d2", "d.public.d2")
+        self.postgres.run("DROP TABLE d2")
+        self.assertEqual(self.verify("dropped"), ("equal",))
+
     def test_verify_finds_and_repairs_the_documents_that_differ(self):
         self.postgres.run("""CREATE TABLE v (id int PRIMARY KEY, ok bool, price numeric(9, 2), r real, note text, raw bytea, day date, at timestamp,
                                              stamp timestamptz, counts int[], tags text[], doc jsonb, u uuid);

@@ -113,9 +113,11 @@ TaskResult<std::unique_ptr<TopicReader>> open_topic_reader(const ConnectorConfig
       with_defaults(config.consumer, {{"isolation.level", "read_committed"},
                                       {"fetch.max.bytes", "4194304"},
                                       {"default.api.timeout.ms", std::to_string(reader_timeout.count())}});
-  for (const char* key : {"group.id", "group.instance.id", "fetch.min.bytes", "fetch.max.wait.ms"}) settings.erase(key);
+  for (const char* key : {"group.id", "group.instance.id", "fetch.min.bytes"}) settings.erase(key);
   settings["enable.auto.commit"] = settings["allow.auto.create.topics"] = "false";
   settings["max.poll.records"] = "2000";
+  // The fetch that waits at the end of one partition delays the first of the next.
+  settings["fetch.max.wait.ms"] = "10";
   HW_ASSIGN(kafka::Consumer consumer, task_result("Creating the consumer", kafka::Consumer::open(settings, runtime)));
   HW_ASSIGN(kafka::Admin admin, open_task_admin(config.consumer, runtime, reader_timeout));
   return std::make_unique<KafkaTopicReader>(config, std::move(pipeline), std::move(admin), std::move(consumer));
