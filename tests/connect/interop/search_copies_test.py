@@ -70,6 +70,7 @@ class Copies(unittest.TestCase):
         self.copy("dropped", "d.public.d1,d.public.d2", TRUNCATES)
         self.expect("SELECT * FROM d2", "d.public.d2")
         self.postgres.run("DROP TABLE d2")
+        self.lab.wait("the truncate event", lambda: self.search.documents("d.public.d2") == {}, interval=0.3)
         self.assertEqual(self.verify("dropped"), ("equal",))
 
     def test_verify_finds_and_repairs_the_documents_that_differ(self):
