@@ -9,6 +9,7 @@
 #include "sql/plan/join_order.h"
 #include "sql/plan/json_spellings.h"
 #include "sql/plan/ksql_rules.h"
+#include "sql/plan/subquery_order.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -84,6 +85,7 @@ SqlResult<void> FromClause::add_inputs() {
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
   for (const Merged& merged : merged_) names_.add_outer(*make_column("", merged.name), merged.value);
+  if (context_.rules.aggregates_in_order) order_aggregates_as_subquery(query_, context_.catalog);
   if (context_.rules.expressions.captured_types) add_row_names(query_, inputs_, names_);
   respell(query_, names_, context_);
   return {};

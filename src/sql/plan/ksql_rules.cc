@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sql/plan/subquery_order.h"
 #include "sql/syntax/interval_text.h"
 
 namespace highwater::sql {
@@ -118,9 +119,16 @@ SqlResult<std::size_t> mark_ksql_key(BoundQuery& bound, QueryUse use) {
 
 namespace {
 
-bool has_unlimited_order(const Query& query) {
-  return (!query.order_by.empty() && !query.limit && query.distinct_on.empty()) ||
-         std::ranges::any_of(inputs_of(query), [](const Query* input) { return has_unlimited_order(*input); });
+bool is_ordered_without_limit(const Query& query) {
+  return !query.order_by.empty() && !query.limit && query.distinct_on.empty();
+}
+
+bool reads_unused_order(const Query& query, const Rules& rules) {
+  const Query* used =
+      rules.aggregates_in_order && aggregates_ordered_subquery(query) ? query.from.query.get() : nullptr;
+  return std::ranges::any_of(inputs_of(query), [&](const Query* input) {
+    return (input != used && is_ordered_without_limit(*input)) || reads_unused_order(*input, rules);
+  });
 }
 
 bool compares_clock_with_months(const Query& query) {
@@ -142,7 +150,7 @@ std::vector<std::string> Plan::warnings() const {
     texts.emplace_back(
         "Without GRACE PERIOD, an outer join of streams emits an unmatched row at once, even if a match arrives later, "
         "as in ksqlDB. To emit only rows that stay unmatched, add GRACE PERIOD 0 SECONDS after WITHIN.");
-  if (has_unlimited_order(analysis.query))
+  if (is_ordered_without_limit(analysis.query) || reads_unused_order(analysis.query, rules))
     texts.emplace_back(
         "ORDER BY without LIMIT has no effect here, because rows are written as they arrive. To read them in order, "
         "put ORDER BY into a pull query.");

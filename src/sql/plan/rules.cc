@@ -66,6 +66,7 @@ constexpr Rule<Rules> query_rules[] = {{&Rules::is_view, &Dialect::view, PlanVer
                                        {&Rules::finds_mixed_case, &Dialect::postgres, PlanVersion::typed},
                                        {&Rules::keys_like_values, &Dialect::view, PlanVersion::typed},
 
+                                       {&Rules::aggregates_in_order, &Dialect::postgres, PlanVersion::captured},
                                        {&Rules::has_further_clauses, &Dialect::any, PlanVersion::captured}};
 
 constexpr Rule<ExpressionRules> expression_rules[] = {

@@ -52,8 +52,9 @@ struct Rules {
   bool groups_by_position = false;
   bool has_postgres_clauses = false;  // UNION, USING, CROSS JOIN, and the columns that a grouped primary key determines
   bool has_further_clauses =
-      false;                      // DISTINCT ON, OFFSET 0, several arrays in UNNEST, and a view's SELECT without FROM
-  bool finds_mixed_case = false;  // "authorId" is the column AUTHORID, which inference has made of it
+      false;  // DISTINCT ON, OFFSET 0, several arrays in UNNEST, and a view's SELECT without FROM
+  bool aggregates_in_order = false;  // see subquery_order.h
+  bool finds_mixed_case = false;     // "authorId" is the column AUTHORID, which inference has made of it
   bool has_subqueries_as_values = false;
   bool explodes_tables = false;
   bool knows_event_time = false;  // besides ROWTIME; it bounds joins, closes windows and finds first rows

@@ -26,6 +26,9 @@ VIEWS = [
     "SELECT id AS a, score AS b FROM (SELECT * FROM p OFFSET 0) x ORDER BY 2, 1 LIMIT '3'::int OFFSET 0",
     "SELECT id AS a, ntile(4) OVER w AS b, percent_rank() OVER v AS c, cume_dist() OVER v AS d, ntile(30) OVER w AS e FROM p "
     "WINDOW w AS (ORDER BY score, id), v AS (PARTITION BY author ORDER BY weight)",
+    "SELECT author AS a, string_agg(id::text, ',') AS b FROM (SELECT * FROM p ORDER BY author, score DESC, p.id) x GROUP BY author",
+    "SELECT 1 AS a, 2 AS b, json_agg(x) AS d, array_agg(n) FILTER (WHERE n > 1) AS c FROM (SELECT count(*) AS n, author FROM p GROUP BY 2 ORDER BY count(*), 2 DESC) x",
+    "SELECT 1 AS a, 2 AS b, (SELECT json_object_agg(k, v) FROM (SELECT id, weight FROM p ORDER BY id DESC LIMIT 5) x (k, v)) AS c",
     "SELECT id AS a, -2 ^ id * 2 + 2 ^ 3 ^ 2 + weight ^ 2 AS b FROM p",
     "SELECT (SELECT count(*) FROM p) AS a, (SELECT max(name) FROM u) AS b",
     "WITH bounds AS (SELECT 2 AS low) SELECT id AS a, (SELECT id + low) AS b FROM p, bounds WHERE score > low",
