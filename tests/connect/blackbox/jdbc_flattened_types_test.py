@@ -52,6 +52,21 @@ class FlattenedTypes(VerifyTest):
             self.assertEqual(self.result(sink), ("equal",), sink)
         self.assertEqual(self.postgres_types("grown_copy"), "integer,numeric,text,timestamp without time zone")
 
+    def test_a_time_column_takes_mysqls_durations(self):
+        self.mysql.sql("CREATE TABLE spans (id int, lap time, clock time, back time(6) NOT NULL DEFAULT '01:00:00', spent time, "
+                       "quota time DEFAULT '100:00:00', PRIMARY KEY (id, lap))")
+        self.mysql.sql("INSERT INTO spans VALUES (1, '01:00:00', '24:00:00', '02:00:00', '03:00:00', '04:00:00')")
+        self.lab.create("spans", self.mysql.source("spans", "shop.spans") | {"highwater.copy": "true"})
+        topic = {"topics": "spans.shop.spans"}
+        self.copy("spans", self.postgres, "flat", topic | {"auto.evolve": "false"})
+        self.lab.create("whole", self.postgres.change_event_sink("whole") | topic)
+        for number, row in enumerate(("'01:00:00', NULL, '-00:00:01.5', NULL", "'01:00:00', NULL, '00:00:00', '838:59:59'", "'-25:00:00', NULL, '-838:59:59', NULL"), 2):
+            self.mysql.sql(f"INSERT INTO spans (id, lap, clock, back, spent) VALUES ({number}, {row})")
+        for table in ("flat", "whole"):
+            self.lab.wait(f"the rows of {table}", lambda table=table: len(self.postgres.rows(f"SELECT 1 FROM {table}")) == 4)
+            self.assertEqual(self.result(table), ("equal",), table)
+            self.assertEqual(self.postgres_types(table), "integer,interval,time without time zone,interval,interval,interval")
+
     def test_columns_that_were_made_for_the_encoding_keep_it(self):
         self.source("kept")
         self.postgres.run(f"CREATE TABLE encoded ({', '.join(f'{name} {types[0]}' for name, types in ENCODED.items())}, PRIMARY KEY (day, at));"

@@ -66,6 +66,7 @@ Alterations plan_alterations(const Statement& statement, std::span<const StoredC
 enum class Widening : std::uint8_t {
   same_kind,
   also_to_text,  // from a number, a time or the like
+  durations,     // the sink's own `time` columns of PostgreSQL become `interval`, where the change exceeds a day
   null_keys,     // a unique key that admits null replaces the primary key, if the sink has created the table
 };
 

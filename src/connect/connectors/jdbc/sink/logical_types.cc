@@ -81,6 +81,12 @@ Schema without_logical_type(const Schema& schema) {
   return schema.type() == Type::array ? Schema::array(without_logical_type(schema.element())) : schema.with_name("");
 }
 
+bool exceeds_day(const Value& value, const Schema& schema) {
+  const LogicalType* type = find_logical_type(schema);
+  return type != nullptr && type->form == Form::time && !value.is_null() &&
+         (value.as_int() < 0 || value.as_int() > 86'400 * type->per_second);
+}
+
 bool holds_text(const Schema& bytes) {
   const auto type = bytes.parameter(source_type_parameter);
   return type && !type->ends_with("BYTEA") && !type->ends_with("BIT") && !type->ends_with("BLOB") &&

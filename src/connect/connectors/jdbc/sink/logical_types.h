@@ -51,6 +51,9 @@ bool keeps_encoding(const Schema& schema, ColumnContent column, const Options& o
 // The type that carries the encoding.
 Schema without_logical_type(const Schema& schema);
 
+// Whether it is a time that is negative or above 24 hours, as MySQL's TIME may be and PostgreSQL's may not.
+bool exceeds_day(const Value& value, const Schema& schema);
+
 // The source sends a type without a mapping as the bytes of its text.
 bool holds_text(const Schema& bytes);
 // Nothing for bits of varying length.

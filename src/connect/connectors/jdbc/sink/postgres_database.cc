@@ -15,6 +15,7 @@
 #include "common/http/message.h"
 #include "connect/connectors/jdbc/sink/common_types.h"
 #include "connect/connectors/jdbc/sink/dialect.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/jdbc/sink/postgres_sql.h"
 #include "connect/connectors/postgres/catalog/columns.h"
 
@@ -324,6 +325,15 @@ TaskResult<bool> PostgresDatabase::widen(const Change& change, const std::string
   std::string sql;
   if (kind == Widening::null_keys) {
     HW_ASSIGN(sql, null_keys_sql(named, table));
+  } else if (kind == Widening::durations) {
+    for (const StoredColumn& own : table.columns) {
+      if (own.type != "time" || !own.is_own() || own.field == nullptr ||
+          !exceeds_day(change.value_of(*own.field, *options_), own.field->schema))
+        continue;
+      const bool is_required = own.comment == own_required_comment(own.type);
+      const std::string comment = (is_required ? own_required_comment : own_comment)("interval");
+      sql += pg::alter_column_sql(named, {&own, "interval", own.is_nullable, comment}, *options_) + ";";
+    }
   } else if (const auto stored = std::ranges::find(table.columns, column, &StoredColumn::name);
              stored != table.columns.end()) {
     if (const auto alteration = plan_widening(change, *stored, kind, type_rules(), *options_))

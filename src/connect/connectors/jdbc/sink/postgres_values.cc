@@ -12,6 +12,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
 #include "connect/api/scanning.h"
+#include "connect/connectors/jdbc/sink/dialect.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "serde/cdc/types.h"
@@ -392,6 +393,7 @@ std::string column_type(const Schema& schema, const Options& options, const Exte
     if (found != extensions.end()) return found->second;
   }
   if (type != nullptr && type->postgres_type != nullptr) {
+    if (type->form == Form::time && exceeds_day(column_default(schema), schema)) return "interval";
     const auto length = type->form == Form::bits ? fixed_length(schema) : std::nullopt;
     return length ? fmt::format("bit({})", *length) : type->postgres_type;
   }

@@ -8,6 +8,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
+#include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/jdbc/sink/planner.h"
 #include "connect/connectors/jdbc/sink/row_remover.h"
 #include "connect/connectors/jdbc/sink/table_writer.h"
@@ -112,6 +113,13 @@ class TableSink final : public SinkTask, private table_copy::Target {
            options_.key_mode == KeyMode::record_key && !change.statement->is_captured && change.has_null_key();
   }
 
+  // A schema does not tell MySQL's TIME from a time of day, so only a value shows that the sink chose the wrong type.
+  bool has_duration(const Change& change) const {
+    return std::ranges::any_of(change.statement->columns, [&](const Column& column) {
+      return exceeds_day(change.value_of(column, options_), column.schema);
+    });
+  }
+
   TaskResult<bool> widen(const RowChange& refused, const Refusal& refusal) override {
     const Change change = change_of(refused);
     if (writer_ && refusal.cause == Refusal::Cause::narrow && is_null_group(change)) {
@@ -119,6 +127,11 @@ class TableSink final : public SinkTask, private table_copy::Target {
       if (admits && *admits)
         context_.log().warn("Replaced the primary key of {} with a nullable unique key", refused.table);
       return repeatable_if_lost(admits);
+    }
+    if (writer_ && (options_.creates_tables || options_.adds_columns) && has_duration(change)) {
+      const auto holds = writer_->widen(change, "", Widening::durations);
+      if (holds && *holds) context_.log().info("Changed a time column of {} to interval", refused.table);
+      if (!holds || *holds) return repeatable_if_lost(holds);
     }
     if (refusal.column.empty() || !options_.adds_columns || !refused.is_captured || !writer_) return false;
     auto is_wider = writer_->widen(change, refusal.column, Widening::same_kind);
