@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import unittest
 
@@ -9,6 +10,7 @@ from tests.connect.support.postgres_capture import SETTINGS, CaptureTest
 from tests.harness.connect.connect_api import status, wait_for_states
 from tests.harness.connect.connector_fixture import Lab
 from tests.harness.paths import BINARY
+from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE
 
 
@@ -50,10 +52,33 @@ class Slots(CaptureTest):
         self.lab.names.append("second")
         self.assertEqual(self.rows("first2", 2, "first")[:2], [("r", {"id": 1}), ("r", {"id": 2})])
 
+    def other_worker(self, platform, offsets):
+        settings = SETTINGS | {"offset.storage.file.filename": os.path.join(platform.folder, offsets)}
+        return Lab(platform.bootstrap, platform.start("connect", settings, alias="connect-standalone"))
+
+    def test_a_task_without_an_offset_waits_for_its_own_old_connection(self):
+        self.database.run("CREATE TABLE own (id int PRIMARY KEY)")
+        config = self.database.source("own", "public.own") | {"errors.retry.delay.max.ms": 100}
+        # Like a dead host, a frozen worker closes no connection. Its offsets do not reach the next worker.
+        dead = self.other_worker(self.platform, "lost-offsets")
+        self.addCleanup(dead.worker.kill)
+        dead.create("own", config)
+        dead.wait("the stream", lambda: "Reading the replication slot own" in dead.worker.output)
+        dead.worker.send(signal.SIGSTOP)
+        self.database.run("INSERT INTO own VALUES (1)")
+        self.lab.create("own", config)
+        self.lab.wait_for_trouble("own", "is active for another connection")
+
+        elsewhere = self.other_worker(self.enterContext(Platform(BINARY)), "offsets")
+        elsewhere.create("own", config)
+        self.assertIn("belongs to another connector, which is reading it", elsewhere.wait_for_failure("own"))
+
+        dead.worker.kill()
+        self.assertEqual(self.rows("own", 1)[0][1], {"id": 1})
+
     def test_a_connector_of_another_cluster_is_refused(self):
         second = self.start("here")
-        settings = SETTINGS | {"offset.storage.file.filename": os.path.join(self.platform.folder, "other-offsets")}
-        other = Lab(self.lab.bootstrap, self.platform.start("connect", settings, alias="connect-standalone"))
+        other = self.other_worker(self.platform, "other-offsets")
         other.create("here", second)
         self.assertIn("belongs to another connector, which is reading it", other.wait_for_failure("here"))
 

@@ -138,7 +138,7 @@ class PostgresOracle(Oracle):
 
     def kill(self, victim):
         if victim == "sessions":
-            self.database.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'highwater-connect'")
+            self.database.run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'highwater-connect%'")
             return
         process = {"worker": self.lab.worker, "pooler": self.pooler, "server": self.database}[victim]
         process.kill()

@@ -126,6 +126,7 @@ struct Slot {
   bool is_active = false;
   bool is_lost = false;
   std::string plugin;
+  std::string reader;  // the application_name of the connection that has it
 
   bool has_other_plugin() const { return is_in_database && plugin != "pgoutput"; }
 };

@@ -41,6 +41,7 @@ struct Options : capture::Options {
   std::string initial_statements;
   std::string database;
   std::string slot;
+  std::string reader_name;  // of replication connections, if it is not the usual one; see slot_owner.h
   bool is_failover_slot;
   std::string publication;
   std::string publication_mode;

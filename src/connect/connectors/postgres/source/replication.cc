@@ -71,6 +71,7 @@ TaskResult<std::string> check_wal_level(postgres::Connection& connection) {
 TaskResult<Replication> open_replication(const Options& options, const TaskContext& context) {
   postgres::Settings settings = options.connection;
   settings["replication"] = "database";
+  if (!options.reader_name.empty()) settings["application_name"] = options.reader_name;
   HW_ASSIGN(auto connection, postgres::Connection::open(std::move(settings), context, options.connection_options));
   HW_ASSIGN(Server server, inspect_server(connection, options));
   return Replication{std::move(connection), std::move(server)};

@@ -56,6 +56,9 @@ class ChangeSource final : public CaptureTask {
     if (!level_problem.empty()) return fatal(level_problem);
     // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
     if (stored) stored->is_own = stored->is_own || may_repeat_snapshot();
+    if (!stored) {
+      HW_ASSIGN(options_.reader_name, reader_name_of(options_, context_));
+    }
     HW_ASSIGN(Replication replication, open_own_slot(connection, stored, options_, context_));
     collations_ = read_collations(connection, options_).value_or(cdc::Collations());
     // An edited offset may be of a server with other ids.
