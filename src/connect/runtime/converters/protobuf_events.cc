@@ -61,9 +61,8 @@ std::string namespace_of(std::string_view topic) {
 }  // namespace
 
 Schema with_stated_names(const Schema& captured) {
-  if (captured.type() != Type::structure || !is_captured_schema(captured.name())) return captured;
-  const auto state = [](const Schema& row) { return map_columns(row, stated); };
-  return cdc::is_envelope_name(captured.name()) ? map_rows(captured, state) : state(captured);
+  if (captured.type() != Type::structure || !cdc::is_envelope_name(captured.name())) return captured;
+  return map_rows(captured, [](const Schema& row) { return map_columns(row, stated); });
 }
 
 Schema with_restored_names(const Schema& read, std::string_view topic) {
@@ -71,7 +70,6 @@ Schema with_restored_names(const Schema& read, std::string_view topic) {
   const auto restore = [&](const Schema& row) {
     return map_columns(row, restored).with_name(namespace_of(topic) + "Value");
   };
-  if (read.name() == "Value") return map_columns(read, restored);
   if (read.name() != "Envelope" || !read.field_index("op") || !read.field_index("source") || !read.field_index("after"))
     return read;
   return map_rows(read, restore).with_name(namespace_of(topic) + "Envelope");

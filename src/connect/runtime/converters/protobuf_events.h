@@ -8,9 +8,10 @@
 
 namespace highwater::connect {
 
-// An envelope or a row whose Protobuf fields will state their semantic types. Any other schema stays as it is.
+// An envelope whose Protobuf fields will state their semantic types. Any other schema stays as it is, also a row that
+// the source has flattened: sinks have made their columns for its plain types.
 Schema with_stated_names(const Schema& captured);
-// For a schema that was read from Protobuf. Any other than an envelope or such a row stays as it is.
+// For a schema that was read from Protobuf. Any other than an envelope stays as it is.
 Schema with_restored_names(const Schema& read, std::string_view topic);
 
 }  // namespace highwater::connect
