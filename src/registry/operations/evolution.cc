@@ -89,12 +89,17 @@ Problems evolution_problems(const State& state, std::string_view subject, const 
   return {};
 }
 
+std::string place_of_level(const State& state, std::string_view subject) {
+  const auto scope = state.scope_of_level(subject);
+  if (!scope) return state.defaults().is_level_chosen ? "in the registry's setting schema.compatibility.level" : "";
+  if (*scope == subject) return "for the subject";
+  return scope->empty() || *scope == global_scope ? "globally" : "for the context " + *scope;
+}
+
 bool may_follow_table(const State& state, std::string_view subject, const Candidate& candidate) {
   const Json config = state.effective_config(subject);
-  const auto own = state.configs().find(subject);
   const NumberedVersion* latest = latest_of(state.versions(subject), Show::live);
-  if (latest == nullptr || config["compatibilityLevel"] != "BACKWARD" ||
-      (own != state.configs().end() && own->second.contains("compatibilityLevel")) ||
+  if (latest == nullptr || config["compatibilityLevel"] != "BACKWARD" || !place_of_level(state, subject).empty() ||
       (config["validateFields"] == true && !reserved_field_problems(candidate, latest).empty()))
     return false;
   const auto old = parse_stored_schema(state, context_of(subject), *latest->second.schema);

@@ -168,29 +168,37 @@ TEST_CASE("null removes a key of a config, or a mode") {
   CHECK(registry.state.modes().empty());
 }
 
-TEST_CASE("a changed table passes only an inherited BACKWARD, and only with the same record") {
+TEST_CASE("a changed table passes only the untouched default, and only with the same record") {
   const auto row = [](const std::string& name, const std::string& type) {
     return schema_body("AVRO", "{'type':'record','name':'" + name + "','fields':[{'name':'a','type':'" + type + "'}]}");
   };
-  const auto code_for = [&](const char* inherited, const char* own, const Json& next, bool is_changed_table = true) {
-    TestRegistry registry{State({.compatibility = inherited})};
-    REQUIRE(registry.add("t", row("Value", "int")));
-    if (own != nullptr)
-      REQUIRE(registry.state.apply(R"({"keytype":"CONFIG","subject":"t","magic":0})",
-                                   Json::object({{"compatibilityLevel", own}}).dump(), 0));
-    SchemaRequest request = SchemaRequest::read("t", next).value();
-    request.is_changed_table = is_changed_table;
+  const auto code_for = [&](TestRegistry&& registry, const Json& next, const std::string& subject = "t") {
+    REQUIRE(registry.add(subject, row("Value", "int")));
+    SchemaRequest request = SchemaRequest::read(subject, next).value();
+    CHECK(code_of(register_schema(registry.state, request)) == static_cast<int>(Code::incompatible));
+    request.is_changed_table = true;
     return code_of(register_schema(registry.state, request));
   };
-  constexpr int refused = static_cast<int>(Code::incompatible);
   const Json wider = row("Value", "string");
-  CHECK(code_for("BACKWARD", nullptr, wider) == 0);
-  CHECK(code_for("BACKWARD", nullptr, wider, false) == refused);
-  CHECK(code_for("BACKWARD", "BACKWARD", wider) == refused);
-  CHECK(code_for("FULL", nullptr, wider) == refused);
-  CHECK(code_for("BACKWARD_TRANSITIVE", nullptr, wider) == refused);
-  CHECK(code_for("BACKWARD", nullptr, row("Other", "string")) == refused);
-  CHECK(code_for("BACKWARD", nullptr, schema_body("JSON", "{'title':'Value'}")) == refused);
+  const auto code_after = [&](const std::string& scope, const Json& config, const std::string& subject) {
+    TestRegistry registry{State()};
+    REQUIRE(registry.commit(update_config(registry.state, scope, config)));
+    return code_for(std::move(registry), wider, subject);
+  };
+  constexpr int refused = static_cast<int>(Code::incompatible);
+  constexpr int chosen = static_cast<int>(Code::level_is_chosen);
+  CHECK(code_for({State()}, wider) == 0);
+  CHECK(code_for({State()}, row("Other", "string")) == refused);
+  CHECK(code_for({State()}, schema_body("JSON", "{'title':'Value'}")) == refused);
+  CHECK(code_for({State({.is_level_chosen = true})}, wider) == chosen);
+  const Json backward = Json::object({{"compatibility", "BACKWARD"}});
+  CHECK(code_after("t", backward, "t") == chosen);
+  CHECK(code_after("", backward, "t") == chosen);
+  CHECK(code_after(std::string(global_scope), backward, ":.shop:t") == chosen);
+  CHECK(code_after(":.shop:", backward, ":.shop:t") == chosen);
+  CHECK(code_after(":.shop:", backward, "t") == 0);
+  CHECK(code_after("", Json::object({{"compatibility", "FULL"}}), "t") == chosen);
+  CHECK(code_after("", Json::object({{"normalize", true}}), "t") == 0);
 }
 
 TEST_CASE("qualifying a subject name twice changes nothing") {

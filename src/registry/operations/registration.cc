@@ -234,6 +234,18 @@ class Registration {
     return deleted->second.id;
   }
 
+  std::unexpected<Error> incompatible(const std::vector<std::string>& found) const {
+    const std::string& level = config_["compatibilityLevel"].text();
+    const std::string text = fmt::format(
+        "Schema being registered is incompatible with an earlier schema for subject \"{}\" at level {}, details: [{}]",
+        subject_, level, fmt::join(found, "; "));
+    const std::string place = request_.is_changed_table ? place_of_level(state_, subject_) : "";
+    if (place.empty()) return refuse(Code::incompatible, text);
+    return refuse(
+        Code::level_is_chosen,
+        fmt::format("The level {} was set {}, so it also applies to a changed table. {}", level, place, text));
+  }
+
   Outcome<Id> admit(int number, int last) {
     if (request_.id) return refuse(Code::not_permitted, fmt::format("Subject {} is not in import mode", subject_));
     if (number - 1 != last) return wrong_version();
@@ -243,10 +255,7 @@ class Registration {
                     "set the registry's metadata.encoder.secret");
     if (const auto found = problems(nullptr);
         !found.empty() && !(request_.is_changed_table && may_follow_table(state_, subject_, candidate_)))
-      return refuse(Code::incompatible,
-                    fmt::format("Schema being registered is incompatible with an earlier schema for subject \"{}\" at "
-                                "level {}, details: [{}]",
-                                subject_, config_["compatibilityLevel"].text(), fmt::join(found, "; ")));
+      return incompatible(found);
     if (const auto set = set_version_property(number); !set) return std::unexpected(set.error());
     if (const auto known = known_id()) return *known;
     if (state_.max_id(context_) == INT32_MAX) return refuse(Code::not_permitted, "The context has no schema ids left");

@@ -69,6 +69,7 @@ Defaults read_defaults(services::Settings& settings) {
       settings.all().contains("schema.compatibility.level") ? "schema.compatibility.level" : "avro.compatibility.level";
   defaults.compatibility = settings.choice(level_key, {"BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD",
                                                        "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"});
+  defaults.is_level_chosen = settings.all().contains(level_key);
   // Two keys for one check: it is off only if a key turns it off and none turns it on.
   const auto by_avro_key = settings.flag("schema.providers.avro.validate.defaults");
   const auto by_general_key = settings.flag("schema.validate.new.schemas");

@@ -30,6 +30,7 @@ enum class Code : int {
   subject_is_strongly_associated = 40905,
   no_live_version = 40907,
   association_is_frozen = 40908,
+  level_is_chosen = 40970,  // Highwater's own, in place of `incompatible` for a request with tableChanged
   invalid_schema = 42201,
   invalid_version = 42202,
   invalid_config = 42203,

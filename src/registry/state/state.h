@@ -45,6 +45,7 @@ const NumberedVersion* latest_of(const Versions& versions, Show show);
 
 struct Defaults {
   std::string compatibility = "BACKWARD";
+  bool is_level_chosen = false;  // the server's settings name it
   bool validates_avro_defaults = true;
   bool validates_fields = false;
   std::size_t max_bytes = std::size_t{2} << 30;  // of State::bytes()
@@ -96,6 +97,8 @@ class State {
   const ByName<std::string>& modes() const { return modes_; }
   // With inheritance: the subject, its context, the global scope, the defaults.
   Json effective_config(std::string_view scope) const;
+  // The scope whose level applies. Nothing if it is that of the defaults.
+  std::optional<std::string> scope_of_level(std::string_view scope) const;
   std::string effective_mode(std::string_view scope) const;
   // Whether the mode is one in which a registration brings its id: IMPORT or FORWARD.
   bool is_importing(std::string_view scope) const;

@@ -153,6 +153,15 @@ Json State::effective_config(std::string_view scope) const {
   return config;
 }
 
+std::optional<std::string> State::scope_of_level(std::string_view scope) const {
+  std::optional<std::string> nearest;
+  for (const std::string& level : scopes_of(scope))
+    if (const auto found = configs_.find(level);
+        found != configs_.end() && found->second.contains("compatibilityLevel"))
+      nearest = level;
+  return nearest;
+}
+
 std::string State::effective_mode(std::string_view scope) const {
   std::string mode = "READWRITE";
   for (const std::string& level : scopes_of(scope))

@@ -14,6 +14,7 @@ inline constexpr int subject_not_found = 40401;
 inline constexpr int version_not_found = 40402;
 inline constexpr int schema_not_found = 40403;
 inline constexpr int incompatible = 409;
+inline constexpr int level_is_chosen = 40970;
 inline constexpr int not_permitted = 42205;
 }  // namespace registry_code
 

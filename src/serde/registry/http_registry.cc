@@ -200,7 +200,8 @@ class HttpRegistry final : public Registry, public SubjectIndex, public TableSch
   Result<void> add_changed_table(std::string_view subject, const SchemaText& schema) override {
     const std::string path = subject_path(subject) + "/versions" + normalize_query(schema);
     Result<Json> added = call("POST", path + "&tableChanged=true", request_body(schema));
-    if (!added && added.error().kind == Error::Kind::incompatible) {
+    if (!added && added.error().kind == Error::Kind::incompatible &&
+        added.error().code != registry_code::level_is_chosen) {
       const Result<bool> is_allowed = may_skip_check(subject, schema);
       if (!is_allowed) return std::unexpected(is_allowed.error());
       if (!*is_allowed) return std::unexpected(added.error());
@@ -215,12 +216,18 @@ class HttpRegistry final : public Registry, public SubjectIndex, public TableSch
   }
 
  private:
-  // The rule by which Highwater's registry decides on tableChanged, for one that ignores that parameter.
+  // The rule by which Highwater's registry decides on tableChanged, for one that ignores that parameter. Its API does
+  // not tell a global BACKWARD that somebody has set from the default.
   Result<bool> may_skip_check(std::string_view subject, const SchemaText& schema) {
     const std::string config = "/config/" + http::escape(subject);
-    const auto own = call("GET", config);
-    if (own) return false;
-    if (own.error().kind != Error::Kind::not_found) return std::unexpected(own.error());
+    std::vector<std::string_view> scopes{subject};
+    if (const std::size_t end = subject.find(':', 1); subject.starts_with(":.") && end != std::string_view::npos)
+      scopes.push_back(subject.substr(0, end + 1));
+    for (const std::string_view scope : scopes) {
+      const auto own = call("GET", "/config/" + http::escape(scope));
+      if (own) return false;
+      if (own.error().kind != Error::Kind::not_found) return std::unexpected(own.error());
+    }
     const auto inherited = call("GET", config + "?defaultToGlobal=true");
     if (!inherited) return std::unexpected(inherited.error());
     const auto latest = by_version(subject, latest_version);

@@ -123,15 +123,38 @@ class Migrations(VerifyTest):
         self.assertTrue(has_new_version())
         self.assertEqual(self.registry.get("/config/other.public.other-value").status, 404)
 
-    def test_a_level_that_was_chosen_for_the_subject_applies(self):
-        config = "/config/chosen.public.chosen-value"
-        has_new_version = self.constrain("chosen", COPY, prepare=lambda: self.registry.put(config, {"compatibility": "BACKWARD"}))
-        self.assertIn("chosen.public.chosen-value) to NONE", self.lab.wait_for_failure("chosen"))
+    def check_chosen_level(self, name, config, place):
+        self.addCleanup(self.registry.delete, config)
+        has_new_version = self.constrain(name, COPY, prepare=lambda: self.registry.put(config, {"compatibility": "BACKWARD"}))
+        failure = self.lab.wait_for_failure(name)
+        self.assertIn(f"{name}.public.{name}-value) to NONE", failure)
+        self.assertIn(f"The level BACKWARD was set {place}", failure)
+        self.assertFalse(has_new_version())
         self.assertEqual(self.registry.get(config).json()["compatibilityLevel"], "BACKWARD")
-        self.registry.delete(config)
-        self.lab.worker.post("/connectors/chosen/restart?includeTasks=true")
-        wait_for_states(self.lab.worker, "chosen", "RUNNING", "RUNNING")
+        self.registry.put(f"/config/{name}.public.{name}-value", {"compatibility": "NONE"})
+        self.lab.worker.post(f"/connectors/{name}/restart?includeTasks=true")
+        wait_for_states(self.lab.worker, name, "RUNNING", "RUNNING")
         self.lab.wait("the new version", has_new_version)
+
+    def test_a_level_that_was_chosen_for_the_subject_applies(self):
+        self.check_chosen_level("chosen", "/config/chosen.public.chosen-value", "for the subject")
+
+    def test_a_level_that_was_chosen_globally_applies(self):
+        self.check_chosen_level("everywhere", "/config", "globally")
+
+    def test_a_level_in_the_registrys_settings_applies(self):
+        strict = self.platform.start("registry", {"kafkastore.topic": "_strict", "schema.compatibility.level": "BACKWARD"})
+        self.constrain("strict", COPY, strict.url)
+        self.assertIn("was set in the registry's setting schema.compatibility.level", self.lab.wait_for_failure("strict"))
+        self.lab.remove("strict")
+
+    def test_protobuf_rows_that_the_source_flattens_fit_the_columns_of_their_numbers(self):
+        self.postgres.run("CREATE TABLE flat (id int PRIMARY KEY, seen timestamp); INSERT INTO flat VALUES (1, '2024-01-01 12:00:00')")
+        self.postgres.run("CREATE TABLE flat_copy (id int PRIMARY KEY, seen bigint); COMMENT ON COLUMN flat_copy.seen IS 'JDBC sink: bigint'")
+        self.capture("flat", **COPY, **self.converters("protobuf"), **{"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"})
+        self.lab.create("flat_copy", self.postgres.change_event_sink("flat_copy") | self.converters("protobuf") | {"topics": "flat.public.flat"})
+        self.lab.wait("the row", lambda: self.postgres.rows("SELECT 1 FROM flat_copy"))
+        self.assertEqual(self.postgres.run("SELECT concat(pg_typeof(seen), ' ', seen) FROM flat_copy"), "bigint 1704110400000000")
 
 
 if __name__ == "__main__":

@@ -64,6 +64,9 @@ class RegistryConverter final : public Converter {
             fmt::format("The table of topic {} has changed, and the registry refuses its new schema. Set the "
                         "compatibility of its subjects to NONE, or correct this: {}",
                         topic, added.error().text));
+      // This refusal says where the level was set.
+      if (!added && added.error().kind == serde::Error::Kind::incompatible)
+        return encoding_error(added.error(), topic, options_.part);
       if (added) serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
     }
     if (!serialized) return encoding_error(serialized.error(), topic, options_.part);
@@ -119,7 +122,7 @@ class RegistryConverter final : public Converter {
   }
 
   void restore_names(TypedValue& value, std::string_view topic) {
-    if (value.schema.name() != "Envelope" && value.schema.name() != "Value") return;
+    if (value.schema.name() != "Envelope") return;
     if (restored_.size() >= max_renamed) restored_.clear();
     value.schema = renamed(restored_[std::string(topic)], value.schema,
                            [&](const Schema& read) { return with_restored_names(read, topic); });
