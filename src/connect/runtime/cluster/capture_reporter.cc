@@ -118,7 +118,8 @@ void CaptureReporter::report(const CaptureJob& job) {
 }
 
 std::set<std::string> CaptureReporter::find_destinations(const cdc::CaptureOutputs& outputs) {
-  std::set<std::string> topics{std::string(cdc::capture_status_topic), cdc::scoped_status_topic(outputs.prefix)};
+  std::set<std::string> topics{std::string(cdc::capture_status_topic)};
+  if (!outputs.prefix.empty()) topics.insert(cdc::scoped_status_topic(outputs.prefix));
   for (const std::string& topic : outputs.topics)
     if (topic.contains('.') && !topic.starts_with("__")) topics.insert(cdc::scoped_status_topic(topic));
   std::erase_if(topics, [this](const std::string& topic) { return !exists(topic); });

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <atomic>
 
+#include "connect/runtime/config/topic_sets.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -11,6 +13,14 @@ constexpr std::int64_t status_repeat_ms = 2000;  // at most this often for progr
 
 // STOPPED takes effect when the tasks are removed.
 TargetState task_target(TargetState target) { return target == TargetState::started ? target : TargetState::paused; }
+
+// Empty if a router moves all topics away from it. Then its user may have no right to it.
+std::string written_prefix(const ConnectorConfig& config) {
+  if (!config.errors.empty()) return {};
+  const std::string prefix = value_or_default(config.own.values(), "topic.prefix");
+  const auto covers = [&](const TopicSet& it) { return it.is_prefix && (prefix + ".").starts_with(it.name); };
+  return std::ranges::any_of(data_topics(config), covers) ? prefix : "";
+}
 
 }  // namespace
 
@@ -108,7 +118,7 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   job->failure = config->error_text();
   job->target = state.target;
   if (config->type != nullptr && !config->type->is_sink() && config->type->name.starts_with("io.debezium."))
-    job->capture = {id.connector, value_or_default(config->own.values(), "topic.prefix"), !config->transforms.empty()};
+    job->capture = {id.connector, written_prefix(*config), !config->transforms.empty()};
   if (!id.is_task()) {
     for (const auto& entry : config->warnings) log_.warn("Connector {}: {}", id.connector, entry.second);
     if (!job->failure.empty()) log_.error("Connector {} cannot run: {}", id.connector, job->failure);
