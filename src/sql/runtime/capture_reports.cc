@@ -54,15 +54,29 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   const bool is_state = key.starts_with(cdc::state_key_prefix);
   if (!is_state && !key.starts_with(cdc::outputs_key_prefix)) return false;
   const std::string id(key.substr(key.find(':') + 1));
+  const auto known = connectors_.find(id);
+  const bool is_known = known != connectors_.end();
+  if (!value && is_known) bytes_ -= known->second.status_bytes + known->second.outputs_bytes;
   if (!value) return connectors_.erase(id) > 0;
-  if (connectors_.size() >= max_connectors && !connectors_.contains(id)) return false;
+  const auto counted = is_state ? &Connector::status_bytes : &Connector::outputs_bytes;
+  const std::size_t size = key.size() + value->size();
+  const std::size_t total = bytes_ + size - (is_known ? known->second.*counted : 0);
+  if (total > max_bytes || (connectors_.size() >= max_connectors && !is_known)) return false;
   Connector& connector = connectors_[id];
+  // An unreadable record replaces nothing, but its key is kept.
+  const auto count = [&] {
+    connector.*counted = size;
+    bytes_ = total;
+  };
+  if (!is_known) count();
   if (!is_state) {
     const auto outputs = cdc::CaptureOutputs::parse(*value);
+    if (outputs) count();
     return outputs && std::exchange(connector.outputs, *outputs) != *outputs;
   }
   const auto status = cdc::CaptureStatus::parse(*value);
   if (!status) return false;
+  count();
   connector.timestamp_ms = std::clamp<std::int64_t>(timestamp_ms, 0, 253'402'300'799'999);
   connector.heard = heard;
   return std::exchange(connector.status, status) != status;

@@ -31,6 +31,7 @@ class CaptureReports {
  public:
   static constexpr Duration silence_limit = Duration::from_ms(5 * cdc::status_interval_ms);
   static constexpr std::size_t max_connectors = 10'000;
+  static constexpr std::size_t max_bytes = 16 << 20;  // of the kept records, since a team may write its topic
 
   // `heard` is when the record counts as written, so that later ones do not depend on the worker's clock. Returns
   // whether it says something new.
@@ -48,6 +49,8 @@ class CaptureReports {
     cdc::CaptureOutputs outputs;
     std::int64_t timestamp_ms = 0;  // of the status
     Instant heard;
+    std::size_t status_bytes = 0;
+    std::size_t outputs_bytes = 0;
 
     bool is_deleted() const { return status && status->state == cdc::CaptureState::deleted; }
     bool is_attended(Instant now) const { return !is_deleted() && now - heard < silence_limit; }
@@ -57,6 +60,7 @@ class CaptureReports {
   std::vector<const Connector*> writers_of(const std::string& topic) const;
 
   std::map<std::string, Connector, std::less<>> connectors_;  // by id
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace highwater::sql

@@ -60,5 +60,18 @@ TEST_CASE_FIXTURE(ReportingWorkers, "foreign records are ignored, and an unknown
   CHECK(trouble("p.t", 1).ends_with("behind since 9999-12-31T23:59:59Z"));
 }
 
+TEST_CASE_FIXTURE(ReportingWorkers, "the kept records have a maximum size") {
+  report({"a"}, {"p"}, 1);
+  const std::string name(CaptureReports::max_bytes / 4, 'x');
+  for (const char* connector : {"b", "b", "b", "c", "d", "e"}) report({connector}, {connector, {name}}, 1);
+  CHECK(reports.covers("d.t"));
+  CHECK_FALSE(reports.covers("e.t"));
+  report({"a", cdc::CaptureState::stopped}, {"p"}, 2);
+  CHECK(trouble("p.t", 2).starts_with("a has been stopped"));
+  reports.add("outputs:g/b", std::nullopt, 0, at(2));
+  report({"e"}, {"e", {name}}, 2);
+  CHECK(reports.covers("e.t"));
+}
+
 }  // namespace
 }  // namespace highwater::sql
