@@ -25,27 +25,42 @@ constexpr auto editing_functions = std::to_array<std::string_view>(
     {"BTRIM",          "CONCAT",     "CONCAT_WS", "FORMAT",    "LEFT",      "LPAD", "LTRIM",
      "REGEXP_REPLACE", "REPEAT",     "REPLACE",   "REVERSE",   "RIGHT",     "RPAD", "RTRIM",
      "SPLIT_PART",     "STRING_AGG", "SUBSTR",    "SUBSTRING", "TRANSLATE", "TRIM"});
+constexpr auto json_part_functions = std::to_array<std::string_view>(
+    {"JSONB_ARRAY_ELEMENTS", "JSONB_EXTRACT_PATH", "JSON_ARRAY_ELEMENTS", "JSON_ELEMENT_LIST", "JSON_EXTRACT_PATH",
+     "JSON_GET", "JSON_GET_PATH", "JSON_VALUE_LIST"});
 constexpr auto text_type_names = std::to_array<std::string_view>({"BPCHAR", "CHAR", "STRING", "TEXT", "VARCHAR"});
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-void note_order(TextValue& value) { value.compared.insert(value.copied.begin(), value.copied.end()); }
+bool extracts_json_text(std::string_view name) {
+  return name.starts_with("JSON") && (name.contains("_TEXT") || name.contains("_KEY"));
+}
+
+void note_order(TextValue& value) {
+  for (const TextColumn& column : value.copied)
+    if (column.rule != TextRule::document) value.compared.insert(column);
+}
 
 void note_equality(TextValue& value) {
   for (const TextColumn& column : value.copied)
     if (column.rule == TextRule::own_equality) value.compared.insert(column);
 }
 
+template <class Test>
+void change_rules(TextValue& value, TextRule to, const Test& is_changed) {
+  TextColumns changed;
+  for (TextColumn column : value.copied) {
+    if (is_changed(column.rule)) column.rule = to;
+    changed.insert(std::move(column));
+  }
+  value.copied = std::move(changed);
+}
+
 // The result is plain text, which has the collation's order. An edited citext still ignores case.
 void make_plain(TextValue& value, TextRule up_to) {
-  TextColumns plain;
-  for (TextColumn column : value.copied) {
-    if (column.rule <= up_to) column.rule = TextRule::collation;
-    plain.insert(std::move(column));
-  }
-  value.copied = std::move(plain);
+  change_rules(value, TextRule::collation, [&](TextRule rule) { return rule <= up_to || rule == TextRule::document; });
 }
 
 class TextFollower {
@@ -193,6 +208,8 @@ class TextFollower {
       return equated(std::move(value));
     if (expr->kind == cast && is_among(text_type_names, expr->type->name)) {
       make_plain(value, TextRule::own_equality);
+    } else if (expr->kind == cast && (expr->type->name == "JSON" || expr->type->name == "JSONB")) {
+      change_rules(value, TextRule::document, [](TextRule /*rule*/) { return true; });
     } else if (expr->kind != searched_case && expr->kind != scalar_query && expr->kind != subscript &&
                expr->kind != make_array) {
       value.copied.clear();
@@ -222,9 +239,9 @@ class TextFollower {
     if (parts.is_distinct) note_equality(value);
     if (is_among(ordering_functions, name)) {
       note_order(value);
-    } else if (is_among(case_functions, name) || is_among(editing_functions, name)) {
+    } else if (is_among(case_functions, name) || is_among(editing_functions, name) || extracts_json_text(name)) {
       make_plain(value, is_among(case_functions, name) ? TextRule::own_equality : TextRule::own_order);
-    } else if (!is_among(choosing_functions, name)) {
+    } else if (!is_among(choosing_functions, name) && !is_among(json_part_functions, name)) {
       value.copied.clear();
     }
     return value;
@@ -245,6 +262,7 @@ std::optional<TextRule> text_rule_of(const Type& type) {
   const DatabaseType::Kind kind = type.database_type().kind;
   if (!type.contains(TypeKind::string)) return std::nullopt;
   if (kind == caseless || kind == mysql_text) return TextRule::own_equality;
+  if (kind == json || kind == jsonb) return TextRule::document;
   if (kind == enumeration || kind == opaque) return TextRule::own_order;
   if (kind == none || kind == unknown || kind == padded) return TextRule::collation;
   return std::nullopt;
@@ -271,6 +289,12 @@ TextDependence text_dependence(const Source& table) {
     result.columns.push_back({upper_case(column.name), std::move(value)});
   }
   return result;
+}
+
+TextDependence with_documents_as_text(TextDependence source) {
+  for (TextDependence::Output& output : source.columns)
+    change_rules(output.value, TextRule::own_order, [](TextRule rule) { return rule == TextRule::document; });
+  return source;
 }
 
 TextDependence text_dependence(const Query& query,

@@ -15,8 +15,8 @@
 namespace highwater::sql {
 
 struct TextColumn {
-  // How the database compares it.
-  enum class Rule : std::uint8_t { collation, own_order, own_equality };
+  // How the database compares it. This server compares a `document` alike, but the text in it has the collation.
+  enum class Rule : std::uint8_t { collation, own_order, own_equality, document };
 
   std::string table;
   std::string topic;
@@ -48,6 +48,8 @@ using TextDependencePtr = std::shared_ptr<const TextDependence>;
 
 // For a table with ENVELOPE.
 TextDependence text_dependence(const Source& table);
+// For a reader without the types json and jsonb.
+TextDependence with_documents_as_text(TextDependence source);
 // `of_source` returns null for a source without captured columns.
 TextDependence text_dependence(const Query& query,
                                const std::function<TextDependencePtr(const std::string& source)>& of_source);

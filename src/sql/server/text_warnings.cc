@@ -14,7 +14,7 @@ namespace {
 constexpr int max_view_depth = 100;
 constexpr std::size_t max_named_text_columns = 5;
 
-// As TextColumn::Rule.
+// As TextColumn::Rule, without the last.
 constexpr std::array<std::string_view, 3> text_differences = {
     "The answer depends on the order of {}. The database orders that text by its collation, but this server by "
     "character codes, so 'B' comes before 'a'.",
@@ -29,6 +29,10 @@ TextDependencePtr of_captured_table(const LogState& state, const std::string& na
   Source table = *source;
   for (Column& column : table.columns) column.type = type_under_rules(column.type, rules);
   return std::make_shared<TextDependence>(text_dependence(table));
+}
+
+TextDependencePtr as_plain_text(const TextDependence& source) {
+  return std::make_shared<TextDependence>(with_documents_as_text(source));
 }
 
 }  // namespace
@@ -47,7 +51,7 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
   for (const Relation& from : named_sources(*statement->query)) {
     TextDependencePtr input = of_captured_table(state, from.name, writer->plan->rules.expressions);
     if (!input) input = of_source(state, from.name, depth + 1);
-    if (input) inputs[from.name] = std::move(input);
+    if (input) inputs[from.name] = writer->plan->rules.expressions.captured_types ? input : as_plain_text(*input);
   }
   if (inputs.empty()) return nullptr;
   // A view's rows have no order of their own.
@@ -65,7 +69,8 @@ std::string TextWarnings::of(const Session& session, const Query& query) {
     const MutexLock lock(mutex_);
     if (std::exchange(sequence_, session.state->sequence) != session.state->sequence) sources_.clear();
     for (const Relation& from : named)
-      if (auto input = of_source(*session.state, from.name, 0)) inputs[from.name] = std::move(input);
+      if (auto input = of_source(*session.state, from.name, 0))
+        inputs[from.name] = query.session_zone.empty() ? as_plain_text(*input) : input;
   }
   if (inputs.empty()) return {};
   std::array<std::vector<std::string>, text_differences.size()> names;

@@ -84,6 +84,25 @@ class Connectors(StalenessTest):
         self.assertIn("may be wrong", self.read(view)[1])
         check("was deleted", lambda: create(self.worker, "shop", self.config))
 
+    def test_a_connector_cannot_speak_for_a_prefix_that_it_does_not_write(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE other (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1, 1)")
+        self.start()
+        self.capture(database, "ours", "public.t")
+        self.declare("t", "v INT", "ours.public.t", "SOURCE")
+        self.await_answer("SELECT v FROM t", ["1"])
+        self.worker.delete(path_of("ours"))
+        self.await_warning_of("SELECT v FROM t", "was deleted")
+        create(self.worker, "theirs", database.source("theirs", "public.other") | JSON | {
+            "topic.prefix": "ours", "transforms": "r", "transforms.r.type": "org.apache.kafka.connect.transforms.TimestampRouter",
+            "transforms.r.topic.format": "theirs.${topic}"})
+        wait_for_states(self.worker, "theirs", "RUNNING", "RUNNING")
+        # The report on a later connector follows those on this one.
+        create(self.worker, "later", database.source("later", "public.t") | JSON)
+        self.declare("later", "v INT", "later.public.t", "SOURCE")
+        self.await_answer("SELECT v FROM later", ["1"])
+        self.assertIn("Connector ours was deleted", self.read("SELECT v FROM t")[1])
+
     def test_a_database_that_hangs_and_a_lost_worker_are_told_from_a_quiet_database(self):
         database = self.enterContext(Postgres())
         self.start()
@@ -164,6 +183,21 @@ class Connectors(StalenessTest):
         self.assertIn("comparisons of T.MAIL", self.read("SELECT COUNT(DISTINCT mail) FROM t")[1])
         for query in ("SELECT * FROM t ORDER BY id", "SELECT name FROM t WHERE name <> 'apple' GROUP BY name", "SELECT MAX(code) FROM labels",
                       "SELECT name FROM t ORDER BY LENGTH(name)", "SELECT id AS name FROM t ORDER BY name", "SELECT id FROM t WHERE LOWER(mail) = 'a'"):
+            self.assertEqual(self.read(query)[1], "", query)
+
+    def test_the_text_in_a_document_has_the_collation_of_the_database(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE DATABASE words TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en'")
+        database.run("""CREATE TABLE t (id int PRIMARY KEY, doc jsonb); INSERT INTO t VALUES (1, '{"name": "apple", "size": 2}')""", database="words")
+        self.start()
+        self.capture(database, "words", "public.t", JSON | {"database.dbname": "words"})
+        self.declare("t", "doc STRING", "words.public.t", "SOURCE")
+        self.ksql("CREATE MATERIALIZED VIEW docs AS SELECT id, doc FROM t;")
+        self.await_answer("SELECT id FROM docs", ["1"])
+        self.await_answer("SELECT id FROM t", ["1"])
+        for query in ("SELECT id FROM t ORDER BY doc->>'name'", "SELECT MAX(doc->'a'#>>'{b}') FROM docs", "SELECT k FROM t, jsonb_object_keys(doc) k ORDER BY k"):
+            self.assertIn("depends on the order of T.DOC. ", self.read(query)[1], query)
+        for query in ("SELECT id FROM t WHERE doc->>'name' = 'a' ORDER BY (doc->>'size')::int", "SELECT id FROM t WHERE doc->'size' > '1'"):
             self.assertEqual(self.read(query)[1], "", query)
 
 
