@@ -9,7 +9,8 @@
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/parser.h"
-#include "sql/types/planner_casts.h"
+#include "sql/types/database_type.h"
+#include "sql/types/interval_value.h"
 
 namespace highwater::sql {
 namespace {
@@ -90,22 +91,20 @@ std::optional<ClosingWindow> closing_window(const Exprs& key, const RelationNode
   return std::nullopt;
 }
 
-// Intervals of one length are equal, like '1 day' and '24 hours'. So the lengths make the groups, and each shows the
-// least of its intervals. Null if the key has no calendar interval.
-SqlResult<RelationPtr> group_by_lengths(const RelationPtr& input, const Query& query, const Exprs& calls,
-                                        const RelationContext& context) {
-  if (!context.rules.expressions.calendar_intervals || context.rules.keeps_record_keys || query.window) return nullptr;
-  Query by_lengths = query;
+// Each group shows the least of its equal values. Null if equality_key() changes no part of the key.
+SqlResult<RelationPtr> group_by_equality(const RelationPtr& input, const Query& query, const Exprs& calls,
+                                         const RelationContext& context) {
+  if (!context.rules.expressions.captured_types || context.rules.keeps_record_keys || query.window) return nullptr;
+  Query by_keys = query;
   Exprs columns = query.group_by, aggregates = calls;
   for (std::size_t i = 0; i < columns.size(); ++i) {
-    HW_ASSIGN(const BoundExpr bound, context.bind(columns[i], *input));
-    if (!is_calendar_interval(bound.type())) continue;
-    by_lengths.group_by[i] = cast_by_name(columns[i], interval_length_cast);
+    by_keys.group_by[i] = equality_key(columns[i], *input, context);
+    if (by_keys.group_by[i] == columns[i]) continue;
     columns[i] = make_call("MIN", {columns[i]}, columns[i]->position);
     if (!contains_expr(aggregates, *columns[i])) aggregates.push_back(columns[i]);
   }
   if (columns == query.group_by) return nullptr;
-  HW_ASSIGN(const RelationPtr groups, group_relation(input, by_lengths, nullptr, aggregates, context));
+  HW_ASSIGN(const RelationPtr groups, group_relation(input, by_keys, nullptr, aggregates, context));
   Exprs names = query.group_by;
   for (const ExprPtr& other : groups->row.expressions()) {
     if (contains_expr(names, *other)) continue;
@@ -174,6 +173,26 @@ const Expr* varying_call(const Expr& expr, const RelationNode& input, const Cata
   for (const ExprPtr& arg : expr.args)
     if (const Expr* call = varying_call(*arg, input, catalog)) return call;
   return nullptr;
+}
+
+Layout with_union_types(const Layout& branch, const RelationNode& all) {
+  Layout row;
+  bool has_captured = false;
+  for (std::size_t i = 0; i < branch.size(); ++i) {
+    const std::optional<Slot> common = all.row.find(*branch.expr(i));
+    const bool is_captured = common && (is_captured_type(common->type) || is_captured_type(branch.type(i)));
+    row.add(branch.expr(i), is_captured ? common->type : branch.type(i));
+    has_captured = has_captured || is_captured;
+  }
+  return has_captured ? row : branch;
+}
+
+ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const RelationContext& context) {
+  if (!context.rules.expressions.captured_types) return expr;
+  const Scope scope = context.scope(input.row);
+  const SqlResult<BoundExpr> bound = bind_expression(*expr, scope);
+  if (!bound || (!is_json_text(bound->type()) && !is_calendar_interval(bound->type()))) return expr;
+  return sort_expression(expr, scope).value_or(expr);
 }
 
 SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& input, const RelationContext& context) {
@@ -310,7 +329,8 @@ SqlResult<RelationPtr> explode_relation(const RelationPtr& input, const Exprs& c
 SqlResult<RelationPtr> group_relation(const RelationPtr& input, const Query& query, const Query* written,
                                       const Exprs& calls, const RelationContext& context) {
   if (!context.rules.keeps_record_keys) HW_TRY(check_key_terms(query.group_by, "GROUP BY"));
-  if (SqlResult<RelationPtr> groups = group_by_lengths(input, query, calls, context); !groups || *groups) return groups;
+  if (SqlResult<RelationPtr> groups = group_by_equality(input, query, calls, context); !groups || *groups)
+    return groups;
   RelationNode::Group group{query.group_by, calls, query.window, query.emit == Emit::final, {}, written};
   group.drops_null_keys = !context.rules.null_is_group;
   if (!query.window && context.use != QueryUse::pull) {

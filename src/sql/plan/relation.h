@@ -234,6 +234,11 @@ SqlResult<RelationPtr> join_relations(RelationPtr left, RelationPtr right, const
 // The first call whose result may differ for the same row, or null.
 const Expr* varying_call(const Expr& expr, const RelationNode& input, const Catalog& catalog);
 SqlResult<void> check_sortable(const RowNumber& window, const RelationNode& input, const RelationContext& context);
+// The row of one branch of a union, with the captured types that hold for all branches.
+Layout with_union_types(const Layout& branch, const RelationNode& all);
+// Keys match by their bytes, but 1.0 equals 1 in a jsonb, and '1 day' equals '24 hours'. Returns an expression whose
+// bytes are the same for equal values: mostly `expr` itself, also if it cannot be bound.
+ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const RelationContext& context);
 SqlResult<void> check_key_terms(const Exprs& terms, std::string_view clause);
 // Whether each column of the key is among the expressions.
 bool determines(const Exprs& expressions, const KeyExpressions& key);

@@ -377,6 +377,10 @@ class JoinBuilder {
         const auto instant = std::make_shared<TypeName>(TypeName{.name = "TIMESTAMP WITH TIME ZONE"});
         other = make_expr({.kind = ExprKind::cast, .args = {other}, .type = instant, .position = other->position});
       }
+      if (is_json_text(left.type()) && is_json_text(right.type())) {
+        join_.left[i] = equality_key(join_.left[i], *left_, context_);
+        join_.right[i] = equality_key(join_.right[i], *right_, context_);
+      }
       if (left.type() == right.type()) continue;
       const auto type = common_type(left.type(), right.type());
       // As doubles, different keys could become equal.

@@ -63,6 +63,7 @@ void unify_union_precision(Type& precise, Type& other) {
 
 SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches, const RelationContext& context) {
   std::vector<Type> types(branches[0].analysis.columns.size());
+  std::vector<bool> has_only_literals(types.size());
   for (const BoundQuery& branch : branches) {
     const std::vector<ResultColumn>& columns = branch.analysis.columns;
     if (columns.size() != types.size()) {
@@ -73,6 +74,12 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
     for (std::size_t i = 0; i < types.size(); ++i) {
       HW_ASSIGN(const BoundExpr bound, context.bind(columns[i].expr, *branch.input));
       Type own = bound.type();
+      // A quoted label takes the enum of the other branches.
+      const bool is_quoted = columns[i].expr->kind == ExprKind::string_literal;
+      if (is_quoted && is_enum(types[i])) own = types[i];
+      if (has_only_literals[i] && is_enum(own)) types[i] = own;
+      if (!own.is(TypeKind::null))
+        has_only_literals[i] = is_quoted && (has_only_literals[i] || types[i].is(TypeKind::null));
       unify_union_precision(types[i], own);
       unify_union_precision(own, types[i]);
       const std::optional<Type> common = common_type(types[i], own);
@@ -191,8 +198,9 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const Relat
 SqlResult<RelationPtr> distinct_relation(const RelationPtr& input, const Exprs& columns,
                                          const RelationContext& context) {
   HW_TRY(check_key_terms(columns, "DISTINCT"));
-  const Exprs key = without_repeats(columns);
+  Exprs key = without_repeats(columns);
   if (input->changes || !context.needs_stream) return group_relation(input, {.group_by = key}, nullptr, {}, context);
+  for (ExprPtr& column : key) column = equality_key(column, *input, context);
   return rank_relation(input, make_row_number({.partition_by = key}, key[0]->position), 1, context);
 }
 

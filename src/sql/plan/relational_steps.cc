@@ -346,7 +346,7 @@ class StepBuilder {
     for (const RelationPtr& input : node.inputs) {
       HW_ASSIGN(const Flow branch, build(*input, used));
       flow.steps.push_back(branch.steps[0]);
-      flow.row = branch.row;
+      flow.row = with_union_types(branch.row, node);
     }
     add(flow, UnionStep{});
     return flow;

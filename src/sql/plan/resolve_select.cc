@@ -71,6 +71,11 @@ class SelectResolver {
     }
     HW_TRY(partition());
     if (const Exprs calls = calls_in(selected(), FunctionKind::table); !calls.empty()) {
+      // PostgreSQL would choose the first row before it calls the function.
+      if (!distinct_keys_.empty() && !query_.order_by.empty() && calls_in(distinct_keys_, FunctionKind::table).empty())
+        return unsupported(
+            "With DISTINCT ON, a function that returns rows is not supported in SELECT. Call it in FROM.",
+            calls[0]->position);
       HW_ASSIGN(result_, explode_relation(result_, calls, context_));
     }
     HW_TRY(over());
@@ -213,6 +218,18 @@ class SelectResolver {
     return add_empty_groups(groups, outer_->domain, aggregates_, context_);
   }
 
+  ExprPtr with_counted_keys(const ExprPtr& expr) const {
+    return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
+      if (node->kind != ExprKind::aggregate_call || node->text != "COUNT") return nullptr;
+      AggregateCall parts = split_aggregate(node);
+      if (!parts.is_distinct || parts.call->args.size() != 1) return nullptr;
+      const ExprPtr key = equality_key(parts.call->args[0], *result_, context_);
+      if (key == parts.call->args[0]) return nullptr;
+      parts.call = make_call("COUNT", {key}, node->position);
+      return make_aggregate(parts);
+    });
+  }
+
   SqlResult<void> group() {
     HW_TRY(resolve_groups());
     if (query_.having) {
@@ -222,6 +239,8 @@ class SelectResolver {
     uses.insert(uses.begin(), &query_.having);
     HW_TRY(join_grouped_subqueries(uses));
     HW_ASSIGN(result_, lower_group_window(result_, query_, uses, context_));
+    for (ExprPtr* expr : uses)
+      if (*expr && context_.rules.expressions.captured_types) *expr = with_counted_keys(*expr);
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
     aggregates_ = calls_in(results, FunctionKind::aggregate);
@@ -285,19 +304,22 @@ class SelectResolver {
     return found == columns_.end() ? nullptr : &*found;
   }
 
-  void partition_by_correlated() {
+  // In a correlated subquery, each outer row has its own partitions.
+  void complete_partitions() {
     for (ExprPtr* expr : selected_slots()) {
       *expr = rewrite(*expr, [&](const ExprPtr& node) -> ExprPtr {
         if (!is_over(*node)) return nullptr;
         OverCall call = split_over(*node);
-        std::ranges::copy(correlated_, std::back_inserter(call.window.partition_by));
-        return make_over(call);
+        const Exprs written = call.window.partition_by;
+        for (ExprPtr& key : call.window.partition_by) key = equality_key(key, *result_, context_);
+        if (is_expression()) std::ranges::copy(correlated_, std::back_inserter(call.window.partition_by));
+        return is_expression() || call.window.partition_by != written ? make_over(call) : node;
       });
     }
   }
 
   SqlResult<void> over() {
-    if (is_expression()) partition_by_correlated();
+    if (is_expression() || context_.rules.expressions.captured_types) complete_partitions();
     const ResultColumn* limited = limited_rank();
     std::map<std::string, Exprs> by_window;
     for (const ExprPtr& call : find_all(selected(), is_over)) {
@@ -334,7 +356,7 @@ class SelectResolver {
   SqlResult<void> distinct_on() {
     RowNumber first{correlated_, order_};
     for (const ExprPtr& key : distinct_keys_)
-      if (!contains_expr(correlated_, *key)) first.partition_by.push_back(key);
+      if (!contains_expr(correlated_, *key)) first.partition_by.push_back(equality_key(key, *result_, context_));
     std::erase_if(first.order_by, [&](const SortItem& item) { return contains_expr(distinct_keys_, *item.expr); });
     return keep_ranks(make_row_number(first, query_.distinct_on[0]->position), 1);
   }

@@ -102,8 +102,7 @@ ExprPtr as_array_operation(const Expr& expr, const Catalog& catalog) {
                        {make_any(std::string(opposite_comparison(expr.text)), expr.args[0], right.args[0])});
 }
 
-// PostgreSQL's spellings of calls with times. A series of times gives rows, whereas that of numbers is ksqlDB's array.
-// Null for other expressions.
+// PostgreSQL's spellings of calls with times. Null for other expressions.
 ExprPtr as_time_call(const Expr& expr, const Catalog& catalog) {
   if (expr.kind != ExprKind::call || catalog.functions.contains(expr.text)) return nullptr;
   if (expr.text == "AGE" && expr.args.size() == 1)
@@ -115,6 +114,18 @@ ExprPtr as_time_call(const Expr& expr, const Catalog& catalog) {
   };
   if (expr.args[2]->kind != ExprKind::string_literal && find_all({expr.args[2]}, is_step).empty()) return nullptr;
   return make_call("EXPLODE", {make_call("SERIES_ARRAY", expr.args, expr.position)}, expr.position);
+}
+
+// In SELECT, a series gives rows. As an argument or with a subscript, that of numbers stays ksqlDB's array.
+ExprPtr with_series_as_rows(const ExprPtr& expr, const Catalog& catalog) {
+  return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
+    using enum ExprKind;
+    if (node->kind == call && node->text == "GENERATE_SERIES" && !catalog.functions.contains(node->text))
+      return make_call("EXPLODE", {make_call("SERIES_ARRAY", node->args, node->position)}, node->position);
+    const bool takes_scalars = node->kind == arithmetic || node->kind == sign || node->kind == comparison ||
+                               (node->kind == cast && node->type->arguments.empty());
+    return takes_scalars ? nullptr : node;
+  });
 }
 
 // In `time + '1 day'`, the day follows summer time like that of any literal. Null for other expressions.
@@ -227,6 +238,7 @@ void respell(Query& query, const NameScope& names, const RelationContext& contex
   };
   for (SelectItem& item : query.select) {
     const ExprPtr written = item.expr;
+    if (written && context.rules.expressions.captured_types) item.expr = with_series_as_rows(written, context.catalog);
     replace(item.expr);
     if (is_postgres_pull(context) && item.kind == SelectItem::Kind::expression && item.alias.empty() &&
         item.expr->kind != ExprKind::column && !is_system_column(implicit_name(written)))

@@ -280,7 +280,8 @@ class PullTreeBuilder {
       HW_TRY(project(flow, columns, used));
       inputs.push_back(std::move(flow.rows));
     }
-    if (context_.catalog.system == nullptr) return Flow{concatenate_rows(std::move(inputs)), flow.row};
+    if (context_.catalog.system == nullptr)
+      return Flow{concatenate_rows(std::move(inputs)), with_union_types(flow.row, node)};
     Flow united{concatenate_rows(std::move(inputs))};
     for (const std::size_t index : node.row.used_by(used)) united.row.add(node.row.expr(index), node.row.type(index));
     return united;

@@ -26,6 +26,7 @@ PULLS = [
     "SELECT json_agg(t) FROM (SELECT n, raw FROM tickets ORDER BY n DESC LIMIT 3) t",
     "SELECT row_to_json(a), to_jsonb(b) FROM tickets a LEFT JOIN tickets b ON b.n = a.n + 3 ORDER BY a.n",
     "SELECT seats FROM tickets UNION ALL SELECT n * 70000 FROM tickets ORDER BY 1",
+    "SELECT x * x FROM (SELECT 1000 AS x UNION ALL SELECT seats FROM tickets WHERE n = 2) t ORDER BY 1",
     "SELECT (SELECT attrs FROM tickets b WHERE b.n = a.n + 1), SUM(seats) OVER (ORDER BY n) FROM tickets a ORDER BY n",
     "SELECT column_name::text, data_type::text FROM information_schema.columns WHERE table_name = 'tickets' AND column_name <> 'rank' ORDER BY ordinal_position"]
 ORDERED = [
@@ -35,11 +36,14 @@ ORDERED = [
     "SELECT rank, COUNT(*) FROM tickets GROUP BY rank ORDER BY 1",
     "SELECT n, RANK() OVER (ORDER BY rank), GREATEST(rank, 'normal'), MAX(rank) OVER (ORDER BY n) FROM tickets ORDER BY n",
     "SELECT n, 'high'::priority > 'low'::priority, rank::text::priority < 'high' FROM tickets WHERE rank = ANY('{low,high}'::priority[]) ORDER BY n",
+    "SELECT rank FROM tickets UNION ALL SELECT 'normal' ORDER BY 1",
+    "SELECT 'high' AS rank UNION SELECT rank FROM tickets ORDER BY 1",
     "SELECT n FROM tickets ORDER BY rank::text, n"]
 VIEWS = {
     "whole": ("SELECT * FROM tickets", "SELECT * FROM whole ORDER BY rank, n"),
     "extremes": ("SELECT n % 2 AS odd, MIN(rank) AS low, MAX(rank) AS high, MAX(seats) AS seats FROM tickets GROUP BY 1", "SELECT * FROM extremes ORDER BY high, odd"),
     "first": ("SELECT n, rank FROM whole WHERE rank > 'low' ORDER BY rank, n LIMIT 2", "SELECT n, rank FROM first ORDER BY n"),
+    "united": ("SELECT MAX(rank) AS high FROM (SELECT rank FROM tickets UNION ALL SELECT 'normal' FROM tickets) t", "SELECT high FROM united"),
     "colors": ("SELECT attrs->'color' AS color, jsonb_agg(id ORDER BY n) AS ids, json_object_agg(n, seats ORDER BY n) AS seats FROM tickets "
                "WHERE attrs ? 'color' GROUP BY 1", "SELECT * FROM colors ORDER BY color"),
     "tags": ("SELECT tag, COUNT(*) AS n FROM tickets, jsonb_array_elements_text(attrs->'tags') tag GROUP BY tag", "SELECT * FROM tags ORDER BY n, tag"),
@@ -79,6 +83,8 @@ class CapturedTypes(CapturedTypesTest):
         self.assertIn("need parentheses", self.answer("SELECT attrs || attrs ->> 'color' FROM tickets"))
         self.assertIn("to UUID", self.answer("SELECT n FROM tickets WHERE id = 'a0'"))
         self.assertEqual(self.rows("SELECT n FROM tickets ORDER BY rank LIMIT 2;"), [[2], [3]])
+        by_size = self.sql.post("/query", {"ksql": "SELECT n FROM tickets ORDER BY attrs->'size';"})
+        self.assertIn("order of TICKETS.ATTRS", by_size.headers["Highwater-Notice"])
         self.ksql("CREATE TABLE as_text AS SELECT id, rank FROM tickets WHERE rank > 'low';")
         eventually("a warning", lambda: self.answer("SELECT * FROM as_text") and "order of TICKETS.RANK" in str(self.ours.notices))
         for name, (select, _) in VIEWS.items():

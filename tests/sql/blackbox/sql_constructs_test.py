@@ -15,6 +15,14 @@ ROWS = [*(f"INSERT INTO users VALUES ({it})" for it in ("1, 'ann', 'a', ARRAY[1,
         *(f"INSERT INTO posts VALUES ({n}, {['NULL', 1, 2, 1][n % 4]}, {n * 7 % 5}.25, {n % 3})" for n in range(1, 12))]
 CHANGES = ["DELETE FROM posts WHERE id IN (2, 7)", "INSERT INTO posts VALUES (20, 4, 9.5, 1)", "INSERT INTO posts VALUES (21, 1, 0.1, 2)",
            "DELETE FROM users WHERE id = 2"]
+# Equal values of different texts.
+SPELLED = ["WITH s AS (SELECT id, concat(id % 3, CASE WHEN id % 2 = 0 THEN '.0' END)::jsonb AS x FROM p) ",
+           "WITH s AS (SELECT id, CASE WHEN id % 2 = 0 THEN id % 3 * INTERVAL '1 day' ELSE id % 3 * INTERVAL '24 hours' END AS x FROM p) "]
+EQUATING = ["SELECT min(id) AS a, count(*) AS b FROM s GROUP BY x",
+            "SELECT count(DISTINCT x) AS a, (SELECT count(*) FROM (SELECT DISTINCT x FROM s) d) AS b FROM s",
+            "SELECT DISTINCT ON (x) id AS a, 1 AS b FROM s ORDER BY x, id",
+            "SELECT id AS a, count(*) OVER (PARTITION BY x) AS b FROM s",
+            "SELECT s.id AS a, t.id AS b FROM s JOIN s t ON s.x = t.x WHERE s.x IN (SELECT x FROM s WHERE id = 1)"]
 # Pull queries and views read u and p, which show the tables. A view sorts its answer by the columns a and b.
 VIEWS = [
     "SELECT DISTINCT ON (author) author AS a, id AS b, score FROM p ORDER BY author, score DESC, id",
@@ -33,11 +41,13 @@ VIEWS = [
     "SELECT (SELECT count(*) FROM p) AS a, (SELECT max(name) FROM u) AS b",
     "WITH bounds AS (SELECT 2 AS low) SELECT id AS a, (SELECT id + low) AS b FROM p, bounds WHERE score > low",
     "SELECT name AS a, id AS b FROM u UNION ALL SELECT 'total', (SELECT count(*)::int FROM u) UNION ALL SELECT 'none', 0",
+    "SELECT id AS a, generate_series(2, id) * 10 AS b FROM u",
     "SELECT n AS a, count(id) AS b FROM generate_series(0, 3) n LEFT JOIN p ON author = n GROUP BY n",
     "SELECT label AS a, id AS b FROM (VALUES ('a', 'first'), ('b', 'second')) v (team, label) JOIN u USING (team)",
     "SELECT id AS a, n AS b, x, y FROM u, unnest(tags, ARRAY[name]) WITH ORDINALITY z (x, y, n)",
     "SELECT u.id AS a, p.id AS b FROM u LEFT JOIN p ON p.author = u.id AND p.id = (SELECT max(id) FROM p q WHERE q.author = u.id)",
-    "SELECT u.id AS a, p.id AS b FROM u FULL JOIN p ON p.author = u.id AND u.id < (SELECT count(*) FROM p q WHERE q.score = p.score)"]
+    "SELECT u.id AS a, p.id AS b FROM u FULL JOIN p ON p.author = u.id AND u.id < (SELECT count(*) FROM p q WHERE q.score = p.score)",
+    *(rows + query for rows in SPELLED for query in EQUATING)]
 PULLS = [
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
     "SELECT u.id, x.id FROM u LEFT JOIN LATERAL (SELECT id FROM p WHERE id > u.id * 3 ORDER BY id LIMIT 2 OFFSET 1) x ON x.id % 2 = 0 ORDER BY 1, 2",
@@ -60,6 +70,7 @@ PULLS = [
     "SELECT id, tags && '{2,3}', tags && ARRAY[NULL, 3], ARRAY[name, NULL, 'x']::varchar(2)[] FROM u ORDER BY 1",
     "SELECT u.id, p IS DISTINCT FROM NULL, EXISTS (SELECT FROM p q WHERE q.author = u.id) FROM u LEFT JOIN p ON p.id = u.id * 4 ORDER BY 1",
     "SELECT (SELECT array_to_json(array_agg(x ORDER BY id)) FROM (SELECT id, weight FROM p WHERE author = u.id) x) FROM u ORDER BY id",
+    "SELECT generate_series(1, 9, 4), generate_series(1, 2)::text, ARRAY(SELECT generate_series(3, 1))",
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
@@ -72,6 +83,7 @@ REFUSED = {
     "NATURAL JOIN": ["SELECT * FROM u NATURAL JOIN p", "SELECT * FROM u a NATURAL LEFT JOIN p b WHERE true"],
     "TABLESAMPLE": ["SELECT * FROM u TABLESAMPLE SYSTEM (10)", "SELECT * FROM u a TABLESAMPLE BERNOULLI (10)"],
     "FOR UPDATE": ["SELECT * FROM users FOR UPDATE", "SELECT * FROM users WHERE id = 1 LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED"],
+    "Call it in FROM": ["SELECT DISTINCT ON (team) unnest(tags) FROM u ORDER BY team, id"],
     "WITH TIES": ["SELECT * FROM u ORDER BY team FETCH FIRST 1 ROW WITH TIES"],
     "SELECT INTO": ["SELECT id INTO other FROM u"],
     "without columns": ["SELECT FROM u"],
@@ -182,6 +194,7 @@ class Constructs(PostgresTest):
         for text in [*(f"SELECT * FROM ({it}) q ORDER BY a, b" for it in VIEWS), *VIEWS[:3], *PULLS]:
             with self.subTest(text):
                 self.assertEqual(self.ours(text), self.database.run(text))
+        self.assertEqual(self.ours("SELECT explode(generate_series(2, 1)), generate_series(5, 6)[2], coalesce(generate_series(1, 2))"), "2|6|{1,2}\n1|6|{1,2}")
         wire = Wire(self, self.port)
         self.assertEqual(wire.run("SELECT id FROM p ORDER BY 1 LIMIT CAST($1 AS int) OFFSET ($2 - 1) * $1", "2", "3"), ["5", "6"])
         optional = "SELECT id FROM u WHERE $1 = '' OR id > $1::int ORDER BY 1 LIMIT CASE WHEN $2 THEN 1 WHEN $3 > 0 THEN $3 END"
