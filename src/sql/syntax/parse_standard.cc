@@ -151,11 +151,12 @@ TypeName read_cast_type(TokenCursor& in) {
 
 TypeName read_declared_type(TokenCursor& in) {
   const Token* first = &in.peek();
+  const Token& second = in.peek(1);
   TypeName type = read_cast_type(in);
   // The forms that 1.3.0 has only in casts. It reads DECIMAL(p, s), ARRAY<...> and the like.
   const std::ptrdiff_t tokens = &in.peek() - first;
   const bool is_known =
-      first->is("DECIMAL") ? tokens == 6 : tokens == 1 || first[1].is("<") || first[1].is("<>") || first->is("VARCHAR");
+      first->is("DECIMAL") ? tokens == 6 : tokens == 1 || second.is("<") || second.is("<>") || first->is("VARCHAR");
   if (!is_known || type.name == "[]") in.note_new_syntax();
   if (type.name == "[]") type.name = "ARRAY";
   TypeName& scalar = type.name == "ARRAY" && !type.arguments.empty() ? type.arguments[0] : type;
