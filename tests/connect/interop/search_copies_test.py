@@ -8,7 +8,7 @@ import threading
 import unittest
 
 from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
-from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connect_api import offsets, wait_for_states
 from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Mock
 from tests.harness.databases.postgres import Postgres
@@ -114,6 +114,45 @@ class Copies(unittest.TestCase):
             for field in ("day", "at", "coarse", "stamp"):
                 self.assertEqual([self.found(name, field, gte="2024-03-04", lte="2024-03-04"), self.found(name, field, lt="1961-01-01")], [["2", "6"], ["1", "4"]])
             self.assertNotIn("last_error", self.lab.worker.get(f"/connectors/{name}/status").text)
+
+    def test_later_columns_and_wider_numbers_are_mapped_by_their_schema(self):
+        self.postgres.run("CREATE TABLE m (id int PRIMARY KEY, qty smallint); INSERT INTO m VALUES (1, 1), (2, 2)")
+        strings = [{"strings": {"match_mapping_type": "string", "mapping": {"type": "keyword"}}}]
+        self.search.put("/precreated", {"mappings": {"properties": {"id": {"type": "long"}}}})
+        self.search.put("/templated", {"mappings": {"properties": {"id": {"type": "long"}}, "dynamic_templates": strings, "date_detection": False}})
+        self.search.put("/closed", {"mappings": {"properties": {"id": {"type": "long"}}, "dynamic": False}})
+        topic, indexes = self.capture("m"), ("created", "precreated", "templated", "closed")
+        for index in indexes:
+            self.copy(index, topic, routed(".*", index))
+        self.expect("SELECT * FROM m", *indexes)
+        self.postgres.run("""ALTER TABLE m ADD price numeric(12, 2), ADD code varchar(20), ALTER qty TYPE bigint;
+                             UPDATE m SET price = 1234567.89, code = '2024-01-15' WHERE id = 1; UPDATE m SET price = 1234567.91, code = 'ABC', qty = 5000000000 WHERE id = 2""")
+        self.expect("SELECT * FROM m", *indexes)
+        for index in indexes[:3]:
+            self.assertEqual([self.found(index, "price", lte=1234567.89), self.found(index, "qty", gt=2**32)], [["1"], ["2"]])
+        fields = {index: self.search.get(f"/{index}/_mapping").json()[index]["mappings"]["properties"] for index in indexes}
+        self.assertEqual([fields[index].get("code", {}).get("type") for index in indexes], ["text", "text", "keyword", None])
+
+    def test_the_advised_rebuild_takes_changed_types(self):
+        def rebuild(text):
+            self.lab.worker.put("/connectors/rebuilt/stop")
+            wait_for_states(self.lab.worker, "rebuilt", "STOPPED")
+            self.search.delete(f"/{topic}")
+            path, body = text.split("PUT ")[1].split(" ", 1)
+            self.assertEqual(self.search.put(path, json.JSONDecoder().raw_decode(body)[0]).status, 200)
+            self.assertEqual(self.lab.worker.delete("/connectors/rebuilt/offsets").status, 200)
+            self.lab.worker.put("/connectors/rebuilt/resume")
+            self.lab.wait("the last row", lambda: self.search.documents(topic).get("1") == self.postgres.rows("SELECT * FROM r")[0], interval=0.3)
+
+        self.postgres.run("CREATE TABLE r (id int PRIMARY KEY, amount int, zip int); INSERT INTO r VALUES (1, 1, 1)")
+        topic = self.capture("r")
+        self.copy("rebuilt", topic, TRUNCATES)
+        self.expect("SELECT * FROM r", topic)
+        self.postgres.run("ALTER TABLE r ALTER amount TYPE numeric(9, 2); UPDATE r SET amount = 1.5")
+        rebuild(json.loads(re.search(r'"Indexed values.*?[^\\]"', json.dumps(self.lab.wait("the gap", lambda: gaps_of(self.lab, "rebuilt"))))[0]))
+        self.postgres.run("ALTER TABLE r ALTER zip TYPE text; UPDATE r SET zip = 'SW1'")
+        rebuild(self.lab.wait_for_failure("rebuilt"))
+        self.assertEqual((self.found(topic, "amount", gt=1.4, lt=1.6), gaps_of(self.lab, "rebuilt")), (["1"], []))
 
     def test_fields_that_were_mapped_for_the_encoding_keep_it(self):
         self.postgres.run("CREATE TABLE o (id int PRIMARY KEY, price numeric, day date, at timestamp); INSERT INTO o VALUES (1, 12.345, '1970-01-03', '1970-01-01 00:00:01')")

@@ -19,11 +19,6 @@ constexpr std::string_view upsert_start = R"({"doc_as_upsert":true,"doc":)";
 // A truncate event tells a document that was written again by its version, which an equal one would keep.
 constexpr std::string_view forced_upsert_start = R"({"doc_as_upsert":true,"detect_noop":false,"doc":)";
 
-// Otherwise a map is a list of {"key", "value"}. Without a schema, a map is a JSON object.
-bool map_is_object(const Schema& schema, const DocumentOptions& options) {
-  return !schema || (options.compacts_maps && schema.key().type() == Type::string);
-}
-
 void append_document(std::string& out, const Value& value, const Schema& schema, const DocumentOptions& options,
                      const FieldForm& form) {
   if (append_converted(out, value, schema, form.kind)) return;
@@ -69,40 +64,11 @@ void set_document(Action& action, const Json& document) {
   action.lines += action.is_versioned ? "\n" : "}\n";
 }
 
-const char* scalar_mapping(Type type) {
-  switch (type) {
-    case Type::boolean:
-      return "boolean";
-    case Type::int8:
-      return "byte";
-    case Type::int16:
-      return "short";
-    case Type::int32:
-      return "integer";
-    case Type::int64:
-      return "long";
-    case Type::date:
-    case Type::time:
-    case Type::timestamp:
-      return "date";
-    case Type::float32:
-      return "float";
-    case Type::float64:
-    case Type::decimal:
-      return "double";
-    case Type::bytes:
-      return "binary";
-    case Type::null:
-    case Type::string:
-    case Type::array:
-    case Type::map:
-    case Type::structure:
-      break;
-  }
-  return "object";
-}
-
 }  // namespace
+
+bool map_is_object(const Schema& schema, const DocumentOptions& options) {
+  return !schema || (options.compacts_maps && schema.key().type() == Type::string);
+}
 
 Result<std::string> index_name(std::string_view topic) {
   std::string name = http::to_lower(topic.substr(0, max_index_bytes));
@@ -126,27 +92,6 @@ Result<IndexMap> parse_index_map(const std::vector<std::string>& entries) {
       return failure("expected TOPIC:INDEX with a valid index name, once for each topic");
   }
   return indexes;
-}
-
-Json mapping_of(const Schema& schema, const DocumentOptions& options) {
-  if (schema.type() == Type::array) return mapping_of(schema.element(), options);
-  if (point_in_time_of(schema)) return Json::object({{"type", "date"}});
-  if (cdc::is_variable_decimal(schema)) return Json::object({{"type", "double"}});
-  if (schema.type() == Type::string) {
-    const Json keyword = Json::object({{"type", "keyword"}, {"ignore_above", 256}});
-    return Json::object({{"type", "text"}, {"fields", Json::object({{"keyword", keyword}})}});
-  }
-  Json properties = Json::object();
-  if (schema.type() == Type::map && !map_is_object(schema, options)) {
-    properties.add("key", mapping_of(schema.key(), options));
-    properties.add("value", mapping_of(schema.value(), options));
-  } else if (schema.type() == Type::structure) {
-    for (const serde::Field& field : schema.fields())
-      if (field.schema) properties.add(field.name, mapping_of(field.schema, options));
-  } else {
-    return Json::object({{"type", scalar_mapping(schema.type())}});
-  }
-  return Json::object({{"properties", properties}});
 }
 
 Result<Action> make_action(const Record& record, const DocumentOptions& options, const FieldForm& forms) {

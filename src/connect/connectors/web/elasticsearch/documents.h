@@ -1,4 +1,4 @@
-// Records as the index names, mappings and bulk actions of Elasticsearch and OpenSearch.
+// Records as the index names and bulk actions of Elasticsearch and OpenSearch.
 #pragma once
 
 #include <cstddef>
@@ -47,7 +47,8 @@ Result<std::string> index_name(std::string_view topic);
 Result<std::string> index_of(const Record& record, const DocumentOptions& options);
 // Entries of TOPIC:INDEX.
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
-Json mapping_of(const Schema& schema, const DocumentOptions& options);
+// Otherwise a map is a list of {"key", "value"}. Without a schema, a map is a JSON object.
+bool map_is_object(const Schema& schema, const DocumentOptions& options);
 // A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item.
 Result<Action> make_action(const Record& record, const DocumentOptions& options, const FieldForm& forms = {});
 // Null for a delete.

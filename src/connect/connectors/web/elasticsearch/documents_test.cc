@@ -6,6 +6,7 @@
 #include <set>
 
 #include "connect/connectors/web/elasticsearch/document_ids.h"
+#include "connect/connectors/web/elasticsearch/mappings.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -59,6 +60,22 @@ TEST_CASE("a time has all its digits, or is in milliseconds beyond the years tha
   CHECK(text_of("ZonedTimestamp", Value::string("+10000-01-01T00:00:00Z")) == R"("253402300800000")");
   CHECK(text_of("ZonedTimestamp", Value::string("2024-01-01T00:00:00Z")).empty());
   CHECK(text_of("MicroTime", Value::int64(1)).empty());
+}
+
+TEST_CASE("a field is added to a mapping unless that has a rule for it") {
+  const Schema schema = Schema::structure({{"n", Type::int32}, {"o", Schema::structure({{"x", Type::float32}})}});
+  const auto missing = [&](const char* stored) {
+    return missing_mapping(*Json::parse(stored), mapping_of(schema, {}, NumberWidth::widest)).dump();
+  };
+  const std::string only_n = R"({"properties":{"n":{"type":"long"}}})";
+  CHECK(missing(R"({"properties":{"n":{"type":"keyword"},"o":{"type":"nested"}}})") ==
+        R"({"properties":{"o":{"properties":{"x":{"type":"double"}},"type":"nested"}}})");
+  CHECK(missing(R"({"dynamic":"strict"})") == "null");
+  for (const char* stored : {R"({"properties":{"o":{"enabled":false}}})", R"({"properties":{"o":{"dynamic":"false"}}})",
+                             R"({"properties":{"o":{"type":"flattened"}}})", R"({"runtime":{"o.x":{}}})",
+                             R"({"dynamic_templates":[{"t":{"path_match":"o.*"}}]})",
+                             R"({"dynamic_templates":[{"t":{"match_mapping_type":["string","double"]}}]})"})
+    CHECK(missing(stored) == only_n);
 }
 
 TEST_CASE("keys of several fields have different ids") {

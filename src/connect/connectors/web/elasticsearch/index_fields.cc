@@ -4,12 +4,14 @@
 
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
+#include "connect/connectors/web/elasticsearch/mappings.h"
 #include "serde/cdc/event.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
 
 constexpr int sampled_documents = 10;
+constexpr int max_mapping_attempts = 3;
 
 bool counts_days(const Schema& schema) {
   const auto time = cdc::time_type_of(schema);
@@ -29,16 +31,13 @@ bool has_forms(const Schema& schema) {
          std::ranges::any_of(properties_of(schema), has_forms, &serde::Field::schema);
 }
 
-// The server takes a name with dots for nested objects.
-const Json& property_in(const Json& mapping, std::string_view name) {
-  const std::size_t dot = name.find('.');
-  if (dot == std::string_view::npos || mapping["properties"].contains(name)) return mapping["properties"][name];
-  return property_in(mapping["properties"][name.substr(0, dot)], name.substr(dot + 1));
-}
-
-bool is_object_mapping(const Json& mapping) {
-  const std::string& type = mapping["type"].text();
-  return type.empty() || type == "object" || type == "nested";
+TaskResult<bool> has_pipeline(Servers& servers, const std::string& index_path) {
+  HW_ASSIGN(const http::Response response, servers.call("GET", index_path + "/_settings?flat_settings=true"));
+  const Json indexes = body_of(response);
+  return std::ranges::any_of(indexes.members(), [](const Json::Member& index) {
+    const Json& settings = index.value["settings"];
+    return settings.contains("index.default_pipeline") || settings.contains("index.final_pipeline");
+  });
 }
 
 // What some documents have in a field.
@@ -111,7 +110,7 @@ class FormSearch {
     if (!time || !is_date || !(format.empty() || format.contains("date_optional_time"))) return Kind::unchanged;
     if (!is_count) return Kind::time_text;
     const bool is_right_as_number = takes_milliseconds && time->unit_ns == millisecond_ns;
-    HW_ASSIGN(const bool may_be_kept, is_right_as_number ? true : has_pipeline());
+    HW_ASSIGN(const bool may_be_kept, is_right_as_number ? true : has_pipeline(servers_, index_path_));
     if (!may_be_kept) return Kind::time_text;
     // An ingest pipeline may convert the number itself.
     HW_ASSIGN(const FieldSample sample, sample_at(path));
@@ -127,15 +126,6 @@ class FormSearch {
       return Kind::milliseconds;
     fields_.dates_in_days.push_back(path);
     return Kind::unchanged;
-  }
-
-  TaskResult<bool> has_pipeline() const {
-    HW_ASSIGN(const http::Response response, servers_.call("GET", index_path_ + "/_settings?flat_settings=true"));
-    const Json indexes = body_of(response);
-    return std::ranges::any_of(indexes.members(), [](const Json::Member& index) {
-      const Json& settings = index.value["settings"];
-      return settings.contains("index.default_pipeline") || settings.contains("index.final_pipeline");
-    });
   }
 
   TaskResult<FieldSample> sample_at(const std::string& path) const {
@@ -157,13 +147,6 @@ class FormSearch {
   IndexFields& fields_;
 };
 
-std::optional<cdc::NumberColumn> number_column(std::string_view type) {
-  if (type == "byte" || type == "short" || type == "integer" || type.ends_with("long"))
-    return cdc::NumberColumn::integers;
-  if (type == "double" || type.ends_with("float")) return cdc::NumberColumn::fractions;
-  return std::nullopt;
-}
-
 }  // namespace
 
 bool IndexFields::matter_for(const Schema& schema) {
@@ -175,6 +158,7 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
   HW_ASSIGN(const http::Response response, servers.call("GET", path + "/_mapping"));
   const Json mapping = mapping_in(response);
   IndexFields fields;
+  if (cdc::is_captured_schema(schema.name())) fields.mapping = mapping;
   if (!response.ok()) fields.refusal = web::describe(server, response);
   const auto unmapped = response.ok() ? FormSearch::Unmapped::is_new : FormSearch::Unmapped::may_exist;
   HW_ASSIGN(fields.forms, FormSearch(servers, path, fields).forms_in(schema, mapping, "", unmapped));
@@ -185,12 +169,36 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
   return fields;
 }
 
-std::optional<std::size_t> IndexFields::changed_field(const Value& row) const {
+std::vector<std::size_t> IndexFields::changed_fields(const Value& row) const {
+  std::vector<std::size_t> changed;
   for (const auto& [field, column] : numbers) {
     const auto decimal = cdc::variable_decimal(row[field]);
-    if (cdc::changes_as_number(decimal ? Value::decimal(*decimal) : row[field], column)) return field;
+    if (cdc::changes_as_number(decimal ? Value::decimal(*decimal) : row[field], column)) changed.push_back(field);
   }
-  return std::nullopt;
+  return changed;
+}
+
+TaskResult<std::string> add_missing_fields(Servers& servers, const std::string& index, const Json& wanted) {
+  const std::string path = "/" + http::escape(index);
+  std::string refused, refusal;
+  // Another task may have added one of the fields with another type.
+  for (int attempt = 0; attempt < max_mapping_attempts; ++attempt) {
+    HW_ASSIGN(const http::Response stored, servers.call("GET", path + "/_mapping"));
+    if (!stored.ok()) return web::describe(server, stored);
+    const Json missing = missing_mapping(mapping_in(stored), wanted);
+    if (missing.is_null()) return std::string();
+    if (missing.dump() == refused) break;
+    // A pipeline may give a field another type than the schema has.
+    HW_ASSIGN(const bool may_convert, has_pipeline(servers, path));
+    if (may_convert) return std::string();
+    refused = missing.dump();
+    const bool has_several = body_of(stored).members().size() > 1;
+    HW_ASSIGN(const http::Response response,
+              servers.call("PUT", path + (has_several ? "/_mapping?write_index_only=true" : "/_mapping"), refused));
+    if (response.ok()) return std::string();
+    refusal = web::describe(server, response);
+  }
+  return refusal;
 }
 
 }  // namespace highwater::connect::elasticsearch

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +20,8 @@ struct IndexFields {
   std::vector<std::string> encoded_decimals;
   // The fields of a captured row that the index converts to numbers.
   std::vector<std::pair<std::size_t, cdc::NumberColumn>> numbers;
+  // Of the index, if the rows are captured.
+  Json mapping;
   // Why the mapping is unknown, so that the others are empty.
   std::string refusal;
 
@@ -28,8 +29,12 @@ struct IndexFields {
   static bool matter_for(const Schema& schema);
   static TaskResult<IndexFields> read(Servers& servers, const std::string& index, const Schema& schema);
 
-  // The first field in which searches would find another value than the row has.
-  std::optional<std::size_t> changed_field(const Value& row) const;
+  // Those in which searches would find another value than the row has.
+  std::vector<std::size_t> changed_fields(const Value& row) const;
 };
+
+// Maps the fields that dynamic mapping would otherwise guess from their first values. Returns why the server has
+// refused that; empty if it has not.
+TaskResult<std::string> add_missing_fields(Servers& servers, const std::string& index, const Json& wanted);
 
 }  // namespace highwater::connect::elasticsearch

@@ -18,7 +18,9 @@
 #include "connect/connectors/web/elasticsearch/document_ids.h"
 #include "connect/connectors/web/elasticsearch/document_remover.h"
 #include "connect/connectors/web/elasticsearch/index_fields.h"
+#include "connect/connectors/web/elasticsearch/mappings.h"
 #include "connect/connectors/web/elasticsearch/unchanged_values.h"
+#include "serde/cdc/event.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -171,13 +173,35 @@ class BulkSink final : public SinkTask, private table_copy::Target {
           "overwrite each other. Unless it is unique, remove the key's transform, and rebuild the index. {}",
           change.table, rebuild_advice));
     }
-    const auto field = fields.changed_field(record.value.value);
-    if (!field) return {};
-    return machine_.gaps().report_rows(
-        change.table, "type",
-        fmt::format("Indexed values of {} differ from the documents: the field's mapped type "
-                    "drops leading zeros or fractions, so use a new index with a different type",
-                    printable(record.value.schema.fields()[*field].name)));
+    const std::vector<std::size_t> changed = fields.changed_fields(record.value.value);
+    if (changed.empty()) return {};
+    // The text is the same for each such row, and costs a mapping.
+    std::string& text = type_gaps_[change.table];
+    if (text.empty())
+      text = fmt::format(
+          "Indexed values of {} differ from the documents: the field's mapped type drops leading zeros or fractions. "
+          "{}",
+          printable(record.value.schema.fields()[changed.front()].name), mapping_advice(change, ""));
+    return machine_.gaps().report_rows(change.table, "type", text);
+  }
+
+  // The oldest record would give a new index the same mapping again. `refusal` may name a field.
+  std::string mapping_advice(const RowChange& change, std::string_view refusal) const {
+    const auto& [schema, row] = change.record->value;
+    const IndexFields* fields = row.is_null() ? nullptr : known_fields(change.table, schema);
+    std::vector<std::string> names;
+    if (fields != nullptr && !fields->mapping.is_null()) {
+      const std::vector<std::size_t> changed = fields->changed_fields(row);
+      for (std::size_t index = 0; const serde::Field& field : schema.fields()) {
+        // Foreign text: only the server's message names the field that it cannot parse.
+        if (std::ranges::count(changed, index++) > 0 || refusal.contains(fmt::format("field [{}] of type", field.name)))
+          names.push_back(field.name);
+      }
+    }
+    const std::string advice = "The new index needs a mapping that takes the column's old and new values";
+    if (names.empty()) return advice;
+    return fmt::format("{}, so create it before the sink resumes: PUT /{} {}", advice, http::escape(change.table),
+                       rebuilt_index(fields->mapping, mapping_of(schema, options_, NumberWidth::widest), names).dump());
   }
 
   TaskResult<> fill_pending() {
@@ -201,9 +225,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
 
   TaskResult<> refuse_malformed(const RowChange& change, std::string reason) {
     const bool has_remedy = change.is_captured && config_.text("behavior.on.malformed.documents") == "fail";
-    if (has_remedy)
-      reason +=
-          fmt::format(". The index needs a mapping that takes the column's old and new values. {}", rebuild_advice);
+    if (has_remedy) reason += fmt::format(". {}. {}", rebuild_advice, mapping_advice(change, reason));
     return machine_.refuse(change, {.reason = std::move(reason),
                                     .has_remedy = has_remedy,
                                     .is_discarded = config_.text("behavior.on.malformed.documents") != "fail"});
@@ -219,9 +241,11 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   TaskResult<> learn_fields(const std::string& index, const Record& record) {
     const bool is_known = indexes_.contains(index);
     if (!is_known) HW_TRY(prepare_index(index, record));
+    const bool reads_mapping = IndexFields::matter_for(record.value.schema);
+    if (is_known && reads_mapping) HW_TRY(send_pending());  // their new fields extend the mapping
+    if (maps_fields_of(record)) HW_TRY(extend_mapping(index, record.value.schema));
     IndexFields fields;
-    if (IndexFields::matter_for(record.value.schema)) {
-      if (is_known) HW_TRY(send_pending());  // their new fields extend the mapping
+    if (reads_mapping) {
       HW_ASSIGN(fields, IndexFields::read(servers_, index, record.value.schema));
     }
     if (!fields.refusal.empty()) {
@@ -249,6 +273,24 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     return {};
   }
 
+  bool maps_fields_of(const Record& record) const {
+    return !config_.flag("schema.ignore") && record.value.schema.type() == Type::structure &&
+           std::ranges::count(config_.list("topic.schema.ignore"), record.topic) == 0;
+  }
+
+  TaskResult<> extend_mapping(const std::string& index, const Schema& schema) {
+    HW_ASSIGN(const std::string refusal,
+              add_missing_fields(servers_, index, mapping_of(schema, options_, NumberWidth::widest)));
+    if (!refusal.empty()) {
+      context_.report_warning(
+          fmt::format("Cannot add new fields to the mapping of the index {}: {}. The server chooses their types by "
+                      "their first values, so it may round decimals and take a text for a date. Map them yourself, or "
+                      "grant the privilege manage before the next new field",
+                      index, refusal));
+    }
+    return {};
+  }
+
   // The mapping comes second, so that one from an index template is kept.
   TaskResult<> prepare_index(const std::string& index, const Record& record) {
     const std::string path = "/" + http::escape(index);
@@ -257,12 +299,12 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     if (!response) return std::unexpected(response.error());
     if (!response->ok() && body_of(*response)["error"]["type"].text() != "resource_already_exists_exception")
       return fatal(fmt::format("cannot use the index {}: {}", index, web::describe(server, *response)));
-    if (config_.flag("schema.ignore") || record.value.schema.type() != Type::structure ||
-        std::ranges::count(config_.list("topic.schema.ignore"), record.topic) > 0)
-      return {};
+    if (!maps_fields_of(record)) return {};
+    // Other indexes have the types of Confluent's sink, so that a search can sort across old and new ones.
+    const auto width = cdc::is_captured_schema(record.value.schema.name()) ? NumberWidth::widest : NumberWidth::exact;
     response = servers_.call("GET", path + "/_mapping");
     if (response && response->ok() && !response->body.contains(R"("properties")"))
-      response = servers_.call("PUT", path + "/_mapping", mapping_of(record.value.schema, options_).dump());
+      response = servers_.call("PUT", path + "/_mapping", mapping_of(record.value.schema, options_, width).dump());
     if (!response) return std::unexpected(response.error());
     if (response->ok()) return {};
     return fatal(fmt::format("cannot set the mapping of the index {}: {}", index, web::describe(server, *response)));
@@ -344,6 +386,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   std::size_t learned_schemas_ = 0;
   std::map<std::string, std::string> index_of_topic_;  // empty if it has several
   std::set<std::string> partly_keyed_;                 // indexes that have had the warning
+  std::map<std::string, std::string> type_gaps_;       // their texts, by index
   // A repeated write() continues with these.
   std::span<RowChange> batch_;
   table_copy::WriteResult result_;
