@@ -6,6 +6,7 @@ import unittest
 
 from tests.connect.support.verify_fixture import VerifyTest
 from tests.harness.connect.connect_api import wait_for_states
+from tests.harness.waiting import PATIENCE, until
 
 CONVERTERS = {"avro": "io.confluent.connect.avro.AvroConverter", "protobuf": "io.confluent.connect.protobuf.ProtobufConverter",
               "json": "io.confluent.connect.json.JsonSchemaConverter"}
@@ -90,11 +91,16 @@ class Migrations(VerifyTest):
             self.assertEqual(self.registry.get(f"/config/{name}.{schema}.{table}-value").status, 404)
 
     def follow_new_key(self, names):
-        """The primary key of a copy is its owner's decision."""
+        """Unless the schema has a default for the new column, only the owner of a copy can fill it."""
         for name in names:
-            self.assertIn("make the same change in this table", self.lab.wait_for_failure(f"{name}-copy"))
-            self.postgres.run(f"ALTER TABLE {name} ADD COLUMN IF NOT EXISTS line int NOT NULL DEFAULT 1, DROP CONSTRAINT {name}_pkey, ADD PRIMARY KEY (id, line)",
-                              database="copy")
+            def outcome(name=name):
+                return self.lab.failure(f"{name}-copy") or self.postgres.rows(f"SELECT id FROM {name} WHERE id = {len(STEPS)}", database="copy")
+
+            trace = until(PATIENCE, f"the new key in {name}", outcome)
+            if not isinstance(trace, str):
+                continue
+            self.assertIn("fill any nulls in the key's columns", trace)
+            self.postgres.run(f"UPDATE {name} SET line = 1; {trace[trace.rindex('ALTER TABLE'):]}", database="copy")
             self.lab.worker.post(f"/connectors/{name}-copy/restart?includeTasks=true")
             wait_for_states(self.lab.worker, f"{name}-copy", "RUNNING", "RUNNING")
 

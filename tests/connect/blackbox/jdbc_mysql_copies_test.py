@@ -28,6 +28,12 @@ def event(key, op=None, **fields):
                                                                     "op": op or ("u" if fields else "d")}}
 
 
+def tenant_event(key, tenant, kind=TEXT, **fields):
+    """The key has a second column."""
+    schema = {"type": "struct", "fields": [kind | {"field": "tenant"}, {"field": "id", "type": "int64"}]}
+    return {"schema": schema, "payload": {"tenant": tenant, "id": key}}, event(key, tenant=(kind, tenant), **fields)[1]
+
+
 def named(kind, name, **more):
     return {"type": kind, "name": name} | more
 
@@ -63,6 +69,23 @@ class Copies:
         self.copy("again", records)
         self.expect_all_written("again", len(records))
         self.expect("SELECT * FROM again ORDER BY id", [(2, "a", "two"), (3, "c", "new")])
+
+    def test_the_sink_extends_its_own_primary_key(self):
+        numbered = INT | {"default": 1}
+        self.copy("extended", [event(1, n=0), event(1, n=1, tenant="a"), tenant_event(1, "b", n=2), tenant_event(1, "a", n=3)])
+        self.expect("SELECT tenant, id, n FROM extended ORDER BY n", [("b", 1, 2), ("a", 1, 3)])
+        self.copy("defaulted", [event(1, n=0), tenant_event(1, 2, numbered, n=1)])
+        self.expect("SELECT tenant, id, n FROM defaulted ORDER BY n", [(1, 1, 0), (2, 1, 1)])
+
+    def test_another_change_of_a_primary_key_is_advised_at_once(self):
+        self.run_sql("CREATE TABLE theirs (id bigint PRIMARY KEY, n int, tenant varchar(9))")
+        for name, first in (("theirs", event(1, n=0, tenant="a")), ("unfilled", event(1, n=0))):
+            with self.subTest(name):
+                self.copy(name, [first, tenant_event(1, "b", n=1)], **{"highwater.missing.row.timeout.ms": 3_600_000})
+                trace = self.failure(name)
+                self.run_sql(f"UPDATE {name} SET tenant = 'a'; {trace[trace.rindex('ALTER TABLE'):]}")
+                self.copy(name, [])
+                self.expect(f"SELECT tenant, id, n FROM {name} ORDER BY n", [("a", 1, 0), ("b", 1, 1)])
 
     def test_a_change_waits_for_the_rows_of_a_foreign_key(self):
         self.run_sql("""CREATE TABLE parent (id int PRIMARY KEY, n int); CREATE TABLE child (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES parent (id));

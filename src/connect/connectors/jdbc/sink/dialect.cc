@@ -32,10 +32,7 @@ std::unexpected<TaskError> missing_table(const Statement& statement) {
 }
 
 std::unexpected<TaskError> missing_key_column(const Statement& statement, std::string_view quoted) {
-  return fatal(
-      fmt::format("the table {} has no column {} for the primary key. If the source has another key now, make the same "
-                  "change in this table, and restart the task",
-                  statement.table, quoted));
+  return fatal(fmt::format("the table {} has no column {} for the primary key", statement.table, quoted));
 }
 
 std::unexpected<TaskError> missing_column(const Statement& statement, std::string_view quoted) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "connect/connectors/jdbc/sink/evolution.h"
+#include "connect/connectors/jdbc/sink/key_change.h"
 #include "connect/connectors/jdbc/sink/statement.h"
 #include "connect/connectors/table_copy/row_change.h"
 
@@ -76,6 +77,8 @@ class Database {
   // Alters a column that the sink has not defined, so that it holds more values and all that it has. Returns whether it
   // did.
   virtual TaskResult<bool> widen(const Change& change, const std::string& column, Widening kind) = 0;
+  // As compare_keys(), with the SQL for run(). The statement need not be prepared.
+  virtual TaskResult<std::optional<KeyChange>> plan_key_change(const Statement& statement) = 0;
 
   // -- Transactions --
 

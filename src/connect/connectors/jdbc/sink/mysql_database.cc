@@ -148,6 +148,31 @@ class MysqlDatabase final : public Database {
     return !answer.refusal;
   }
 
+  TaskResult<std::optional<KeyChange>> plan_key_change(const Statement& statement) override {
+    HW_ASSIGN(Table table, describe(statement.table));
+    HW_ASSIGN(const Statement named, named_for(statement, table));
+    TableKeys keys{.primary = table.primary_key, .unique = table.unique_indexes};
+    std::vector<const Column*> missing;
+    for (std::size_t index = 0; const Column& column : named.columns) {
+      HW_ASSIGN(const auto id, find_column(named.table, table, column.name));
+      if (id) table.stored[*id].field = &column;
+      if (index++ >= named.key_count) continue;
+      keys.wanted.insert(id.value_or(column.name));
+      if (!id) missing.push_back(&column);
+    }
+    std::vector<StoredColumn> stored;
+    for (const auto& [id, column] : table.stored) keys.add_column(id, stored.emplace_back(column));
+    // The sink's keys of strings have no comment. A table of such keys alone has no sign of who has created it.
+    const bool has_own = !keys.own.empty();
+    for (const auto& [id, column] : table.stored)
+      if (has_own && is_exact_string(table, column)) keys.own.insert(id);
+    std::optional<KeyChange> change = compare_keys(keys);
+    if (!change) return change;
+    if (!missing.empty()) change->add_columns = my::add_columns_sql(named, missing, connection_->server(), options_);
+    change->replace_key = my::replace_key_sql(named, stored, connection_->server(), options_);
+    return change;
+  }
+
   // The locks come first, so that the transaction sees what their last holder has written. They lack the database,
   // which only one of two sinks may name. SideTableSql::exclude_writers needs the gap locks of that isolation level.
   TaskResult<> begin(const std::set<std::string>& locked) override {
@@ -530,6 +555,10 @@ class MysqlDatabase final : public Database {
     return found;
   }
 
+  static bool is_exact_string(const Table& table, const StoredColumn& column) {
+    return table.collations.at(column.name).ends_with("_bin") || column.type.starts_with("varbinary");
+  }
+
   // Nothing unless the sink has created the table. Its keys of strings have no comment, and are compared by their
   // bytes.
   static std::optional<std::string> null_keys_sql(const Statement& named, const Table& table, const Match& found) {
@@ -537,7 +566,7 @@ class MysqlDatabase final : public Database {
     std::vector<StoredColumn> keys;
     for (const StoredColumn& column : found.stored) {
       const std::string& collation = table.collations.at(column.name);
-      const bool is_string_key = column.is_key && (collation.ends_with("_bin") || column.type.starts_with("varbinary"));
+      const bool is_string_key = column.is_key && is_exact_string(table, column);
       if (column.field != nullptr && !column.is_own() && !is_string_key) return std::nullopt;
       if (column.is_key) keys.emplace_back(column).type += collation.empty() ? "" : " COLLATE " + collation;
     }

@@ -143,6 +143,14 @@ std::string value_definition(const Column& column, bool is_nullable, const mysql
          comment_clause(new_column_comment(column, type, {.is_required = !is_nullable}));
 }
 
+// Of each string in a primary key, in characters.
+std::size_t key_length(std::span<const Column> keys, const Options& options) {
+  const auto is_string = [&](const Column& key) { return is_string_type(column_type(key.schema, options)); };
+  const auto strings = static_cast<std::size_t>(std::ranges::count_if(keys, is_string));
+  const std::size_t other_bytes = std::min(max_index_bytes / 2, (keys.size() - strings) * max_number_bytes);
+  return std::min(max_key_length, (max_index_bytes - other_bytes) / 4 / std::max<std::size_t>(strings, 1));
+}
+
 }  // namespace
 
 ChangeSql::ChangeSql(const Statement& statement, std::vector<Target> targets, Uniqueness uniqueness,
@@ -259,11 +267,7 @@ std::size_t ChangeSql::invalid_labels(const Change& change, const Options& optio
 
 std::string create_table_sql(const Statement& statement, const mysql::Server& server, const Options& options) {
   const auto keys = std::span(statement.columns).first(statement.key_count);
-  const auto is_string = [&](const Column& key) { return is_string_type(column_type(key.schema, options)); };
-  const auto strings = static_cast<std::size_t>(std::ranges::count_if(keys, is_string));
-  const std::size_t other_bytes = std::min(max_index_bytes / 2, (keys.size() - strings) * max_number_bytes);
-  const std::size_t length =
-      std::min(max_key_length, (max_index_bytes - other_bytes) / 4 / std::max<std::size_t>(strings, 1));
+  const std::size_t length = key_length(keys, options);
   std::string parts;
   for (const Column& key : keys) {
     const std::string type = column_type(key.schema, options);
@@ -345,6 +349,22 @@ std::string admit_null_keys_sql(const Statement& statement, std::span<const Stor
     sql += fmt::format(", MODIFY {} {} NULL{}", quote_name(key.name), key.type, comment_clause(key.comment));
   return fmt::format("{}, ADD UNIQUE KEY {} ({})", sql, null_keys_index,
                      joined(std::span(statement.columns).first(statement.key_count), "{0}"));
+}
+
+std::string replace_key_sql(const Statement& statement, std::span<const StoredColumn> stored,
+                            const mysql::Server& server, const Options& options) {
+  const auto keys = std::span(statement.columns).first(statement.key_count);
+  std::string sql = fmt::format("ALTER TABLE {} DROP PRIMARY KEY", statement.table);
+  for (const Column& key : keys) {
+    const std::string type = column_type(key.schema, options);
+    const auto column = std::ranges::find(stored, &key, &StoredColumn::field);
+    // An index takes no whole text, and the sink compares its own keys by their bytes.
+    if (is_string_type(type) && (column == stored.end() || column->is_own() || column->type.ends_with("text") ||
+                                 column->type.ends_with("blob")))
+      sql += fmt::format(", MODIFY {} {} NOT NULL", quote_name(key.name),
+                         key_type(type, key_length(keys, options), server));
+  }
+  return fmt::format("{}, ADD PRIMARY KEY ({})", sql, joined(keys, "{0}"));
 }
 
 std::string json_check(std::string_view column) { return fmt::format(" CHECK (json_valid({}))", quote_name(column)); }

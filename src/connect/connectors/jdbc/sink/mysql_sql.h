@@ -73,6 +73,9 @@ std::optional<std::string> widen_column_sql(const Statement& statement, const Al
                                             std::string_view ddl, std::string_view collation);
 // `keys` are the stored columns of the statement's key, with their whole types.
 std::string admit_null_keys_sql(const Statement& statement, std::span<const StoredColumn> keys);
+// `stored` has the table's columns, and may lack those that are yet to be added.
+std::string replace_key_sql(const Statement& statement, std::span<const StoredColumn> stored,
+                            const mysql::Server& server, const Options& options);
 // What makes a column JSON in MariaDB's SHOW CREATE TABLE.
 std::string json_check(std::string_view column);
 // The table's own, from SHOW CREATE TABLE.

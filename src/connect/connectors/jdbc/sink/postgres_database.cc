@@ -90,6 +90,7 @@ class PostgresDatabase final : public Database {
   TaskResult<std::optional<Outcome>> commit(std::span<const Change> changes,
                                             const BeforeCommit& before_commit) override;
   TaskResult<bool> widen(const Change& change, const std::string& column, Widening kind) override;
+  TaskResult<std::optional<KeyChange>> plan_key_change(const Statement& statement) override;
   TaskResult<> begin(const std::set<std::string>& locked) override;
   TaskResult<> end(Ending ending) override;
   TaskResult<TableState> inspect(const std::string& table) override;
@@ -344,6 +345,40 @@ TaskResult<bool> PostgresDatabase::widen(const Change& change, const std::string
   if (!done && done.error().is_retriable()) return std::unexpected(done.error());
   HW_TRY(inspect(name));
   return done || done.error().sql_state == postgres::sql_states::division_by_zero;
+}
+
+TaskResult<std::optional<KeyChange>> PostgresDatabase::plan_key_change(const Statement& statement) {
+  HW_ASSIGN(Table table, describe(statement.table));
+  const Statement named = statement.named_for([&](const std::string& name) { return table.targets.contains(name); });
+  alterations_of(named, table);
+  HW_ASSIGN(
+      const postgres::Rows parts,
+      query_alone(fmt::format(
+          "SELECT indexrelid, coalesce(attname, ''), coalesce(conname, '') FROM pg_index LEFT JOIN pg_attribute "
+          "ON attrelid = indrelid AND attnum = ANY((indkey::int2[])[0:indnkeyatts - 1]) LEFT JOIN pg_constraint "
+          "ON conindid = indexrelid AND contype = 'p' WHERE indrelid = to_regclass({}) AND indisunique ORDER BY 1",
+          jdbc::literal(named.table))));
+  TableKeys keys;
+  std::string constraint;
+  for (int row = 0; row < parts.size(); ++row) {
+    if (row == 0 || parts.text(row, 0) != parts.text(row - 1, 0)) keys.unique.emplace_back();
+    keys.unique.back().emplace(parts.text(row, 1));
+    if (parts.text(row, 2).empty()) continue;
+    keys.primary.emplace(parts.text(row, 1));
+    constraint = parts.text(row, 2);
+  }
+  for (const StoredColumn& column : table.columns) keys.add_column(column.name, column);
+  const auto wanted = std::span(named.columns).first(named.key_count);
+  for (const Column& key : wanted) keys.wanted.insert(key.name);
+  std::optional<KeyChange> change = compare_keys(keys);
+  if (!change) return change;
+  HW_ASSIGN(const pg::ExtensionTypes extensions, postgres_catalog::read_extension_types(connection_, settings_));
+  for (const Column& key : wanted)
+    if (!table.targets.contains(key.name))
+      change->add_columns +=
+          (change->add_columns.empty() ? "" : "; ") + pg::add_column_sql(named, key, *options_, extensions);
+  change->replace_key = pg::replace_key_sql(named, constraint);
+  return change;
 }
 
 TaskResult<TableState> PostgresDatabase::inspect(const std::string& name) {

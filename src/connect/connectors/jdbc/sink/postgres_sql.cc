@@ -211,6 +211,11 @@ std::string admit_null_keys_sql(const Statement& statement, const std::string& p
                      joined(keys, "{0}"));
 }
 
+std::string replace_key_sql(const Statement& statement, const std::string& primary_key) {
+  return fmt::format("ALTER TABLE {} DROP CONSTRAINT {}, ADD PRIMARY KEY ({})", statement.table,
+                     quote_name(primary_key), joined(Roles(statement, {}).keys, "{0}"));
+}
+
 bool exceeds(std::string_view type, std::string_view text) {
   const std::size_t open = type.find('(') + 1, comma = type.find(',');
   if (open == 0 || !type.ends_with(')')) return false;

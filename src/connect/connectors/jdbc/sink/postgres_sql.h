@@ -38,6 +38,7 @@ bool exceeds(std::string_view type, std::string_view text);
 
 // Needs PostgreSQL 15. `primary_key` is the name of that constraint.
 std::string admit_null_keys_sql(const Statement& statement, const std::string& primary_key);
+std::string replace_key_sql(const Statement& statement, const std::string& primary_key);
 SideTableSql side_table_sql();
 
 // Each is followed by a zero byte in `text`.

@@ -81,6 +81,7 @@ class TableSink final : public SinkTask, private table_copy::Target {
     if (planner_.statement_count() > max_statements) {
       writer_.reset();
       planner_.clear();
+      fitting_keys_.clear();
     }
     refused_repairs_.clear();
     for (Record& record : records) inferred_.add_to(record);
@@ -174,7 +175,7 @@ class TableSink final : public SinkTask, private table_copy::Target {
         return outcome.unmatched.empty() ? machine_.gaps().report_respelling(given.front().table) : TaskResult<>();
       };
     }
-    HW_ASSIGN(Outcome outcome, write_transaction(changes, report));
+    HW_ASSIGN(Outcome outcome, write_with_key(changes, report));
     table_copy::WriteResult result{.refusal = std::move(outcome.refusal), .deferred = outcome.deferred};
     for (const std::size_t index : outcome.unmatched)
       result.unmatched.emplace_back(index, refusal_of_unmatched(*changes[index].statement));
@@ -183,6 +184,70 @@ class TableSink final : public SinkTask, private table_copy::Target {
     // Inserted rows do not replace each other, so they cannot wait: their order could not be restored.
     if (options_.insert_mode == InsertMode::insert) result.refusal->cause = Refusal::Cause::narrow;
     return result;
+  }
+
+  // The key changes only for the first change, so that all records with the old key are written before.
+  TaskResult<Outcome> write_with_key(std::span<const Change> changes, const TableWriter::BeforeCommit& before_commit) {
+    auto outcome = write_transaction(changes, before_commit);
+    const Change& first = changes.front();
+    const Refusal* refusal = outcome && outcome->refusal ? &*outcome->refusal : nullptr;
+    const bool is_conflict = refusal != nullptr && refusal->cause == Refusal::Cause::conflict &&
+                             !refusal->is_foreign_key && (changes.size() == 1 || refusal->index == 0);
+    const bool has_failed = !outcome && !outcome.error().is_retriable() && changes.size() == 1;
+    if ((!is_conflict && !has_failed) || options_.insert_mode != InsertMode::upsert || !options_.has_row_keys() ||
+        fitting_keys_.contains(first.statement) || origins::is_from_repair(*first.record))
+      return outcome;
+    const auto review = review_key(first);
+    if (!review) return review.error().is_retriable() ? repeatable(review.error().text) : outcome;
+    if (review->is_replaced) return write_transaction(changes, before_commit);
+    if (!review->change || (is_conflict && !review->change->extends)) {
+      fitting_keys_.insert(first.statement);
+      return outcome;
+    }
+    const std::string advice = ". " + key_advice(*first.statement, *review->change);
+    if (has_failed) return fatal(outcome.error().text + advice);
+    // Otherwise the delete of the other row may still arrive.
+    if (review->is_ordered && review->change->explains_conflicts)
+      return table_copy::cannot_write(*first.record, refusal->reason + advice);
+    outcome->refusal->reason += advice;
+    outcome->refusal->has_remedy = true;
+    return outcome;
+  }
+
+  struct KeyReview {
+    std::optional<KeyChange> change;
+    bool is_ordered = false;  // the rows are captured, and no record with the old key can follow
+    bool is_replaced = false;
+  };
+
+  // A longer key merges no rows. The server refuses it if a new column has nulls, or if a foreign key needs the old
+  // one.
+  TaskResult<KeyReview> review_key(const Change& change) {
+    const Statement& statement = *change.statement;
+    HW_ASSIGN(const auto database, dialect_of(options_).open(options_, context_));
+    KeyReview review;
+    HW_ASSIGN(review.change, database->plan_key_change(statement));
+    if (!review.change) return review;
+    HW_ASSIGN(const std::int32_t partitions, context_.partition_count(std::string(change.record->origin->topic)));
+    HW_ASSIGN(const TableState table, database->inspect(statement.table));
+    const origins::TableOrigins sources = origins_in(table.comment);
+    review.is_ordered = statement.is_captured && partitions == 1 && !sources.is_shared &&
+                        (sources.first.empty() || origins::may_delete(change.origin, sources.first));
+    if (!review.is_ordered || !options_.adds_columns || !review.change->extends || !review.change->is_own)
+      return review;
+    for (std::string* sql : {&review.change->add_columns, &review.change->replace_key}) {
+      if (sql->empty()) continue;
+      HW_ASSIGN(const Database::Answer answer, database->run(*sql));
+      if (answer.refusal) {
+        context_.log().warn("Cannot change the primary key of {}: {}", statement.table, answer.refusal->reason);
+        return review;
+      }
+      sql->clear();
+    }
+    context_.log().info("Extended the primary key of {} to the key of its source", statement.table);
+    writer_.reset();
+    review.is_replaced = true;
+    return review;
   }
 
   TaskResult<Outcome> write_transaction(std::span<const Change> changes,
@@ -253,6 +318,7 @@ class TableSink final : public SinkTask, private table_copy::Target {
   Planner planner_{options_};
   std::optional<TableWriter> writer_;
   std::map<const Statement*, std::string> refused_repairs_;  // in this put(), with the reasons
+  std::set<const Statement*> fitting_keys_;                  // whose refusals are not due to the primary key
 };
 
 }  // namespace
