@@ -4,6 +4,7 @@ import json
 import unittest
 
 from tests.connect.support.search_copies import PLACEHOLDER, UNWRAP, gaps_of
+from tests.harness.connect.connect_api import wait_for_task
 from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Mock, elasticsearch
 from tests.harness.paths import BINARY
@@ -39,6 +40,22 @@ class Changes(unittest.TestCase):
         for words in ("truncate.enabled is not set", "Indexed values of n", "a placeholder in body"):
             lab.wait(words, lambda words=words: words in str(gaps_of(lab, "t")), interval=0.2)
         self.assertNotIn("--repair", str(gaps_of(lab, "t")))
+
+    def test_a_sink_that_waits_for_its_topic_and_may_not_map_new_fields_continues(self):
+        self.documents = {}
+        platform = self.enterContext(Platform(BINARY, {"auto.create.topics.enable": "false"}))
+        server = self.enterContext(Mock(self.respond, [("PUT /t/_mapping", (403, ""))]))
+        lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("search")))
+        lab.create("t", UNWRAP | {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "topics": "t"})
+        lab.wait_for_trouble("t", "UNKNOWN_TOPIC_OR_PARTITION")
+        platform.tool("topic", "create", "t")
+        lab.produce("t", [event("c", 1, n=1)])
+        task = wait_for_task(lab.worker, "t", lambda task: self.documents and "retrying" not in task)
+        self.assertNotIn("last_error", task)
+        lab.produce("t", [event("c", 2, n=2, code="2024-01-15")])
+        lab.wait("the document", lambda: "2" in self.documents)
+        lab.wait_for_trouble("t", "Cannot add new fields")
+        self.assertEqual([list(json.loads(request.body)["properties"]) for request in server.seen("PUT /t/_mapping")], [["code"]])
 
     def test_a_refused_mapping_is_a_warning(self):
         self.documents = {}

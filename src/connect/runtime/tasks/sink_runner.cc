@@ -148,6 +148,7 @@ class SinkRunner final : public WorkerSinkContext {
     if (!polled) return kafka_error("Reading", polled.error());
     const std::optional<kafka::Error> trouble = polled->empty() ? consumer_->trouble() : std::nullopt;
     if (trouble && !trouble->is_transient()) return kafka_error("Reading", *trouble);
+    if (trouble && is_unknown_topic(*trouble)) note_missing_topic(trouble->text);
     report_kafka_trouble(trouble ? trouble->text : "");
     return std::move(*polled);
   }

@@ -296,7 +296,8 @@ void TaskRunner::publish_status() {
   status.state = has_failed ? JobState::failed : job.state == State::paused ? JobState::paused : JobState::running;
   status.is_retrying = job.state == State::retrying;
   status.last_progress_ms = job.last_progress_time.value_or(WallTime()).ms;
-  if (job.last_error_time && (has_failed || status.is_retrying || job.last_error_time->ms >= status.last_error_ms)) {
+  if (job.last_error_time && (has_failed || status.is_retrying ||
+                              (job.last_error != missing_topic_ && job.last_error_time->ms >= status.last_error_ms))) {
     status.last_error = std::move(job.last_error);
     status.last_error_ms = job.last_error_time->ms;
   }

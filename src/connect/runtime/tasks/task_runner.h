@@ -128,6 +128,8 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void set_report(std::shared_ptr<const TaskReport> report);
   // Like report_waiting(), for the task's own Kafka clients.
   void report_kafka_trouble(std::string_view reason) { set_obstacle(kafka_trouble_, reason); }
+  // A sink may start before its source, so the status shows this trouble only while it lasts.
+  void note_missing_topic(std::string_view reason) { missing_topic_ = redacted(reason); }
   // Logs something that does not stop the task, and shows it as the last error.
   void warn(std::string_view text);
 
@@ -166,7 +168,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   Duration waited_in_step_;      // by back_off()
   std::int64_t hold_at_ms_ = 0;  // no hold() before it, so that its errors cannot cause a busy loop
   std::int64_t next_skip_log_ms_ = 0;
-  std::string waiting_for_, kafka_trouble_;
+  std::string waiting_for_, kafka_trouble_, missing_topic_;
   JobStatus details_;  // lag, gaps, and the last warning or skipped record
 
   mutable std::mutex mutex_;  // guards the next four
