@@ -101,6 +101,17 @@ class Slots(CaptureTest):
         self.database.run(printed[printed.index("SELECT"):])
         self.assertEqual(self.database.rows("SELECT 1 FROM pg_replication_slots WHERE slot_name = 'gone'"), [])
 
+    def test_a_deletion_does_not_advise_to_drop_the_slot_of_another_connector(self):
+        second = self.start("kept")
+        self.stop("kept")
+        for host, words in (("localhost", "if that is the same server, do not drop"), (second["database.hostname"], "another connector uses it")):
+            self.lab.create("refused", second | {"database.hostname": host})
+            self.lab.wait_for_failure("refused")
+            self.lab.names.remove("refused")
+            printed = self.shell("highwater connector delete refused")
+            self.assertIn(words, printed)
+        self.assertNotIn("pg_drop_replication_slot", printed)
+
     def advice_for_a_gap(self, name, config=None):
         self.start(name, config)
         self.database.run(f"DROP TABLE {name}")

@@ -6,7 +6,6 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/runtime/cluster/server_check.h"
-#include "connect/runtime/config/capture_advice.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/tasks/source_offsets.h"
 
@@ -126,7 +125,7 @@ ApiResult<> ConfigWriter::remove(const std::string& name) {
     return on_success(write(removal_records(name, state)), [&] {
       static_cast<void>(environment_.statuses.reset_topics(name));
       static_cast<void>(environment_.statuses.withdraw_signals(name));
-      if (const std::string note = deletion_note(state.config); !note.empty())
+      if (const std::string note = deletion_note(environment_, name, state.config); !note.empty())
         Logger(environment_.log, "org.apache.kafka.connect.runtime.Worker")
             .warn("Deleted connector {}. {}", name, note);
     });

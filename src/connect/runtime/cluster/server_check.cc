@@ -51,6 +51,15 @@ void check_shared_slot(const TaskEnvironment& environment, const Properties& giv
 
 }  // namespace
 
+std::string deletion_note(const TaskEnvironment& environment, const std::string& name, const Properties& config) {
+  if (!slot_of(config)) return "";
+  const auto connectors = environment.configs.snapshot().connectors;
+  std::vector<ReplicationSlot> others;
+  for (const auto& [other, state] : connectors)
+    if (const auto slot = other == name ? std::nullopt : slot_of(state->config)) others.push_back(*slot);
+  return deletion_note(config, others);
+}
+
 void check_server(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed) {
   if (!parsed.errors.empty() || parsed.type->check_server == nullptr) return;
   Config config = parsed.own;

@@ -10,4 +10,7 @@ namespace highwater::connect {
 // other settings, so it gets an error only for a key that changes from its stored configuration, and else a warning.
 void check_server(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed);
 
+// As in capture_advice.h, with regard to the other stored connectors.
+std::string deletion_note(const TaskEnvironment& environment, const std::string& name, const Properties& config);
+
 }  // namespace highwater::connect

@@ -41,13 +41,24 @@ std::optional<ReplicationSlot> slot_of(const Properties& config) {
                          value_of(config, "slot.name", "debezium")};
 }
 
-std::string deletion_note(const Properties& config) {
+std::string deletion_note(const Properties& config, std::span<const ReplicationSlot> others) {
   const auto slot = slot_of(config);
   if (!slot) return "";
+  if (std::ranges::count(others, *slot) > 0)
+    return fmt::format(
+        "The replication slot {} stays in PostgreSQL at {}:{}. Do not drop it: another connector uses it, and would "
+        "lose changes.",
+        slot->name, slot->host, slot->port);
+  // A server may have several addresses.
+  const bool may_be_shared = std::ranges::count(others, slot->name, &ReplicationSlot::name) > 0;
   return fmt::format(
       "The replication slot {} stays in PostgreSQL at {}:{}, and retains the server's log until the disk is full. "
-      "Unless a connector will continue with it, run in the database {}: SELECT pg_drop_replication_slot({});",
-      slot->name, slot->host, slot->port, value_of(config, "database.dbname"), enclosed(slot->name, "'"));
+      "{}Unless a connector will continue with it, run in the database {}: SELECT pg_drop_replication_slot({});",
+      slot->name, slot->host, slot->port,
+      may_be_shared ? "Another connector uses a slot of this name at another address; if that is the same server, do "
+                      "not drop the slot. "
+                    : "",
+      value_of(config, "database.dbname"), enclosed(slot->name, "'"));
 }
 
 std::string how_to_close_gaps(const Properties& config, std::string_view table) {

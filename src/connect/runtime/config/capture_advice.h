@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,7 +21,8 @@ struct ReplicationSlot {
 // Nothing for a connector that reads none.
 std::optional<ReplicationSlot> slot_of(const Properties& config);
 // What stays in the database when the connector is deleted, and how to remove it. Empty if nothing does.
-std::string deletion_note(const Properties& config);
+// `others` are the slots of the other connectors.
+std::string deletion_note(const Properties& config, std::span<const ReplicationSlot> others);
 // How to send the signal close-gaps for the table, or the setting that this needs. It continues a sentence.
 std::string how_to_close_gaps(const Properties& config, std::string_view table);
 

@@ -5,6 +5,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/runtime/cluster/server_check.h"
 #include "connect/runtime/config/capture_advice.h"
 #include "connect/runtime/rest/api.h"
 #include "service/host/work_problem.h"
@@ -208,7 +209,8 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
   if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
   if (owner_has_left(state)) status.add("orphaned", true);
   if (const std::string phase = migration_phase(api, name); !phase.empty()) status.add("migration", phase);
-  if (const std::string note = deletion_note(state.config); !note.empty()) status.add("deletion_note", note);
+  if (const std::string note = deletion_note(api.environment(), name, state.config); !note.empty())
+    status.add("deletion_note", note);
   if (Json problem = problem_of(name, state, status); !problem.is_null()) status.add("problem", std::move(problem));
   return status;
 }
