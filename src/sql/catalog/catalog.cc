@@ -1,6 +1,7 @@
 #include "sql/catalog/catalog.h"
 
 #include "common/foundation/base/nearest_word.h"
+#include "sql/expression/captured_operands.h"
 #include "sql/types/database_type.h"
 
 namespace highwater::sql {
@@ -26,12 +27,15 @@ SqlResult<Type> Catalog::resolve(const TypeName& name) const { return resolve_ty
 
 SqlResult<Columns> Catalog::resolve(const std::vector<ColumnDefinition>& definitions) const {
   // A custom type may have had the name first.
-  const auto with_instant = [this](const std::string& name) {
-    return name == "TIMESTAMPTZ" && !types.contains(name) ? instant_type() : custom_types()(name);
+  const auto with_postgres_names = [this](const std::string& name) -> std::optional<Type> {
+    if (types.contains(name)) return types.at(name);
+    if (name == "TIMESTAMPTZ") return instant_type();
+    if (name == "TEXT") return Type(TypeKind::string);
+    return captured_type_named(name).transform([](const Type& it) { return Type(it.kind()); });
   };
   Columns columns;
   for (const ColumnDefinition& column : definitions) {
-    HW_ASSIGN(const Type type, resolve_type(column.type, with_instant));
+    HW_ASSIGN(const Type type, resolve_type(column.type, with_postgres_names));
     columns.push_back(
         {column.name, type, column.role == ColumnRole::primary_key ? ColumnRole::key : column.role, column.header_key});
   }

@@ -8,6 +8,7 @@
 #include <ranges>
 
 #include "sql/engine/compatibility.h"
+#include "sql/expression/captured_operands.h"
 #include "sql/plan/change_events.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
@@ -105,6 +106,17 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
       column.type = plain;
   }
   return {};
+}
+
+void add_declared_types(Source& table, const std::vector<ColumnDefinition>& declared, const Catalog& catalog) {
+  using Kind = DatabaseType::Kind;
+  for (const ColumnDefinition& definition : declared) {
+    const std::optional<Type> type = captured_type_named(definition.type.name);
+    const auto column = std::ranges::find(table.columns, definition.name, &Column::name);
+    if (!type || catalog.types.contains(definition.type.name) || column == table.columns.end()) continue;
+    const Kind shown = column->type.database_type().kind;
+    if (shown == Kind::none || shown == Kind::unknown || (shown == Kind::json && is_jsonb(*type))) column->type = *type;
+  }
 }
 
 std::optional<Source> with_new_labels(const Source& table, const Columns& sampled) {

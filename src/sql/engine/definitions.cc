@@ -128,6 +128,7 @@ class SourceBuilder {
     if (existing && statement_.or_replace && source_.has_envelope && statement_.columns.empty())
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
+    if (source_.has_envelope) add_declared_types(source_, statement_.columns, context_.catalog);
     if (source_.has_envelope && !existing && !rounded_keys(source_).empty()) {
       const auto unseen =
           statement_.columns.empty() && !with_.has("TIMESTAMP") ? UnseenKeys::precise : UnseenKeys::unchanged;

@@ -77,7 +77,7 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   const ExtraDigits digits = plan.rules.rounds_extra_digits ? ExtraDigits::rounded : ExtraDigits::refused;
   const streams::Format format =
       is_captured
-          ? change_event_format(source, registry, decoded)
+          ? change_event_format(source, registry, decoded, part.shared.context.on_rounded_time)
           : with_pass_through(
                 topic_format(source, registry, &decoded, digits,
                              [log = part.log](std::string_view text) { log({.text = text, .is_of_value = true}); }),

@@ -10,7 +10,7 @@
 
 #include "sql/execution/delays.h"
 #include "sql/execution/processing_log.h"
-#include "sql/formats/topic_format.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/plan/plan.h"
 
 namespace highwater::sql {
@@ -41,6 +41,7 @@ struct ExecutionContext {
   RegistryPtr registry;
   ProcessingLog log = [](const ProcessingError&) {};
   std::string sink_topic = {};  // instead of the target's, whose subjects still apply
+  OnRoundedTime on_rounded_time = {};
 };
 
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context);

@@ -54,13 +54,6 @@ NodePtr captured_value_node(const NodePtr& node, const Type& to) {
                          [to](const Value& value) { return captured_value(value, to); });
 }
 
-std::optional<Type> captured_cast_target(std::string_view name) {
-  if (name == "JSON") return json_text_type();
-  if (name == "JSONB") return jsonb_type();
-  if (name == "UUID") return uuid_type();
-  return name == "SMALLINT" ? std::optional(smallint_type()) : std::nullopt;
-}
-
 // The boolean or the number in a jsonb.
 NodePtr jsonb_scalar_node(const NodePtr& jsonb, const Type& to) {
   const bool is_boolean = to.is(TypeKind::boolean);
@@ -87,6 +80,13 @@ void note_enum_order(const Type& type, const ExpressionRules& rules) {
 
 }  // namespace
 
+std::optional<Type> captured_type_named(std::string_view name) {
+  if (name == "JSON") return json_text_type();
+  if (name == "JSONB") return jsonb_type();
+  if (name == "UUID") return uuid_type();
+  return name == "SMALLINT" ? std::optional(smallint_type()) : std::nullopt;
+}
+
 SqlResult<NodePtr> captured_conversion(const NodePtr& node, const Type& to) {
   NodePtr converted = to.is(TypeKind::array)
                           ? convert_elements(split_array(node),
@@ -102,7 +102,7 @@ SqlResult<NodePtr> bind_captured_cast(const Expr& cast, const NodePtr& operand, 
   const std::string& name = cast.type->name;
   const TimeZone& zone = scope.rules.zone;
   const SqlResult<Type> defined = resolve_type(*cast.type, scope.types);
-  std::optional<Type> target = defined ? std::nullopt : captured_cast_target(name);
+  std::optional<Type> target = defined ? std::nullopt : captured_type_named(name);
   if (defined && is_enum(*defined)) target = *defined;
   if (is_jsonb(operand->type()) && (!target || is_smallint(*target))) {
     HW_ASSIGN(const NodePtr of_null, bind_postgres_cast(cast, make_constant({}, {}), scope));

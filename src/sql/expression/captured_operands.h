@@ -19,6 +19,8 @@ std::string_view json_function_for(const Expr& expr, const Nodes& operands);
 SqlResult<std::size_t> count_jsonb_parts(const Expr& call, const Nodes& operands);
 
 // captured_casts.cc
+// JSON, JSONB, UUID or SMALLINT.
+std::optional<Type> captured_type_named(std::string_view name);
 // To one of these types, from text or from an integer. A constant that fails is an error.
 SqlResult<NodePtr> captured_conversion(const NodePtr& node, const Type& to);
 // A cast to one of these types, or from a jsonb to a number or a boolean. Null for any other.

@@ -120,6 +120,16 @@ bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
          std::string_view::npos;
 }
 
+// JSON without schemas has an instant as a text.
+bool loses_digits(const cdc::Member& member, const serde::Schema& target) {
+  if (member.value.type() == serde::Type::array && target.type() == serde::Type::array)
+    return std::ranges::any_of(member.value.items(), [&](const Value& item) {
+      return loses_digits({member.name, item, cdc::item_schema(member.schema, 0)}, target.element());
+    });
+  const bool is_text = target.type() == serde::Type::timestamp && member.value.type() == serde::Type::string;
+  return (is_text && microseconds_in(member.value.as_string()) != 0) || would_be_rounded(member, target);
+}
+
 serde::Result<Value> convert_precise(const cdc::Member& member, const Type& type) {
   if (member.value.is_null()) return Value();
   std::optional<PreciseTime> time;
@@ -216,8 +226,15 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
 
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
-  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
-      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
+  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry,
+                   OnRoundedTime on_rounded)
+      : reader_(source, part, registry),
+        part_(part),
+        unwraps_(source.has_envelope),
+        was_present_(columns.size()),
+        topic_(source.topic),
+        on_rounded_(std::move(on_rounded)) {
+    for (const Column& column : columns) is_watched_.push_back(on_rounded_ && may_round_times(column));
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
     for (const Column& column : columns) types_.push_back(column.type);
@@ -338,6 +355,11 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       if (!value) problem_ = fmt::format("column {}: {}", fields[i].name, value.error().text);
       row[i] = std::move(value).value_or(Value());
       if (unwraps_) remove_padding(i, row[i]);
+      if (unwraps_ && is_watched_[i] && !row[i].is_null() && !is_unavailable(row[i]) &&
+          loses_digits(member, fields[i].schema)) {
+        is_watched_[i] = false;
+        on_rounded_(topic_, fields[i].name);
+      }
     }
     return row;
   }
@@ -377,10 +399,13 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   bool unwraps_;
   std::vector<serde::Field> fields_;
   std::vector<bool> was_present_;      // for each of them
+  std::vector<bool> is_watched_;       // the same: on_rounded_ has not been called yet
   std::vector<Type> types_;            // the same
   std::vector<Padding> paddings_;      // the same
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
+  std::string topic_;
+  OnRoundedTime on_rounded_;
   cdc::Placeholders placeholders_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   std::string problem_;                           // of that record
@@ -388,9 +413,15 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
 
 }  // namespace
 
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded) {
+bool may_round_times(const Column& column) {
+  const Type& type = column.type.is(TypeKind::array) ? column.type.element() : column.type;
+  return column.role == ColumnRole::value && (type.is(TypeKind::timestamp) || type.is(TypeKind::time));
+}
+
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
+                                    const OnRoundedTime& on_rounded) {
   const auto codec = [&](RecordPart part, const Columns& columns) {
-    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry);
+    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry, on_rounded);
   };
   return {source.has_envelope ? codec(RecordPart::key, source.columns_of(RecordPart::key))
                               : topic_format(source, registry).key,
@@ -434,10 +465,7 @@ std::string column_that_rounds(const Source& source, const RegistryPtr& registry
     const std::optional<std::size_t> index = captured_member(*written, column.name);
     if (!index) continue;
     const cdc::Member member = cdc::member_of(written->value, written->schema, *index);
-    // JSON without schemas has an instant as a text.
-    const bool is_precise_text = column.type.is(TypeKind::timestamp) && member.value.type() == serde::Type::string &&
-                                 microseconds_in(member.value.as_string()) != 0;
-    if (is_precise_text || would_be_rounded(member, to_schema(column.type))) return column.name;
+    if (loses_digits(member, to_schema(column.type))) return column.name;
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // Decodes change events in Debezium's format: with a registry, as JSON with Connect's schemas, or as plain JSON.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -9,9 +10,15 @@
 
 namespace highwater::sql {
 
+// Whether the column of a table with ENVELOPE drops the digits after a time's milliseconds.
+bool may_round_times(const Column& column);
+// Each copy of a codec calls it once for each such column, at the first value that has those digits. May be empty.
+using OnRoundedTime = std::function<void(const std::string& topic, const std::string& column)>;
+
 // A value is a Row of `decoded`, followed by its ChangeFacts. The columns are those of the new row if the source
 // has_envelope, and otherwise those of the event. It cannot encode.
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
+                                    const OnRoundedTime& on_rounded = {});
 
 // The source's columns with the database types that the event shows. Nothing if it is no change event.
 std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,

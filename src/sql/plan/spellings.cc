@@ -169,6 +169,20 @@ ExprPtr without_calendar_interval(const Expr& expr, const Catalog& catalog) {
   return make_expr(std::move(call));
 }
 
+// PostgreSQL finds the distinct values by sorting them. Null for other expressions.
+ExprPtr with_distinct_order(const ExprPtr& expr, const Catalog& catalog) {
+  if (expr->kind != ExprKind::aggregate_call || catalog.functions.contains(expr->text)) return nullptr;
+  AggregateCall parts = split_aggregate(expr);
+  Expr call = *parts.call;
+  const bool is_unordered =
+      (call.text == "ARRAY_AGG" && call.args.size() == 1) ||
+      (call.text == "STRING_AGG" && call.args.size() == 2 && call.args[1]->kind != ExprKind::make_struct);
+  if (!parts.is_distinct || !is_unordered) return nullptr;
+  call.args.push_back(make_expr({.kind = ExprKind::make_struct, .args = {call.args[0]}, .names = {"1 ASC LAST"}}));
+  parts.call = make_expr(std::move(call));
+  return make_aggregate(parts);
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
@@ -191,6 +205,8 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
       return respelled(call, names, context);
     if (const ExprPtr call =
             context.rules.expressions.captured_types ? without_json_call(node, context.catalog) : nullptr)
+      return respelled(call, names, context);
+    if (const ExprPtr call = context.rules.aggregates_in_order ? with_distinct_order(node, context.catalog) : nullptr)
       return respelled(call, names, context);
     if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {

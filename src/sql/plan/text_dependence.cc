@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string_view>
 
 #include "common/foundation/base/whole_number.h"
+#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -28,6 +31,11 @@ constexpr auto editing_functions = std::to_array<std::string_view>(
 constexpr auto json_part_functions = std::to_array<std::string_view>(
     {"JSONB_ARRAY_ELEMENTS", "JSONB_EXTRACT_PATH", "JSON_ARRAY_ELEMENTS", "JSON_ELEMENT_LIST", "JSON_EXTRACT_PATH",
      "JSON_GET", "JSON_GET_PATH", "JSON_VALUE_LIST"});
+// The result is the same for all times within a millisecond.
+constexpr auto coarse_functions = std::to_array<std::string_view>(
+    {"ARRAY_LENGTH", "CARDINALITY", "COUNT", "DATE", "DATE_BIN", "FORMAT_DATE", "UNIX_DATE", "UNIX_TIMESTAMP"});
+constexpr auto clock_names = std::to_array<std::string_view>(
+    {"CLOCK_TIMESTAMP", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP", "NOW", "STATEMENT_TIMESTAMP", "TRANSACTION_TIMESTAMP"});
 constexpr auto text_type_names = std::to_array<std::string_view>({"BPCHAR", "CHAR", "STRING", "TEXT", "VARCHAR"});
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
@@ -38,14 +46,100 @@ bool extracts_json_text(std::string_view name) {
   return name.starts_with("JSON") && (name.contains("_TEXT") || name.contains("_KEY"));
 }
 
+// Whether it stays with a value through every function and operator.
+bool is_carried(const TextColumn& column) { return column.rule >= TextRule::microseconds; }
+
+void drop_text(TextValue& value) { std::erase_if(value.copied, std::not_fn(is_carried)); }
+
+void drop_microseconds(TextValue& value) {
+  std::erase_if(value.copied, [](const TextColumn& it) { return it.rule == TextRule::microseconds; });
+}
+
+const Expr& without_casts(const Expr& expr) {
+  return expr.kind == ExprKind::cast ? without_casts(*expr.args[0]) : expr;
+}
+
+// The unit or the pattern in a call, in upper case.
+std::optional<std::string> constant_option(const Expr& call, std::size_t index) {
+  if (index >= call.args.size()) return std::nullopt;
+  const Expr& option = without_casts(*call.args[index]);
+  return option.kind == ExprKind::string_literal ? std::optional(upper_case(option.text)) : std::nullopt;
+}
+
+bool is_part_of_column(const Expr& expr) {
+  return expr.kind == ExprKind::call && expr.text == "DATE_PART" && expr.args.size() == 2 &&
+         expr.args[1]->kind == ExprKind::column && !constant_option(expr, 0).value_or("MI").starts_with("MI");
+}
+
+bool ignores_microseconds(const Expr& expr) {
+  const std::string& name = expr.text;
+  if (expr.kind == ExprKind::cast) {
+    const std::string& type = expr.type->name;
+    return type == "DATE" || ((type.starts_with("INT") || type == "BIGINT") && is_part_of_column(*expr.args[0]));
+  }
+  if (expr.kind != ExprKind::call) return expr.kind == ExprKind::is_null;
+  const auto lacks = [&](std::size_t index, std::initializer_list<std::string_view> parts) {
+    const std::optional<std::string> option = constant_option(expr, index);
+    return option && std::ranges::none_of(parts, [&](std::string_view it) { return option->contains(it); });
+  };
+  if (name == "DATE_TRUNC") return lacks(0, {"MICRO", "US"});
+  if (name == "DATE_PART") return lacks(0, {"EPOCH", "JULIAN", "SEC", "MS", "US"}) && constant_option(expr, 0) != "S";
+  if (name == "TO_CHAR") return lacks(1, {"US", "FF4", "FF5", "FF6"});
+  if (name == "FORMAT_TIMESTAMP" || name == "FORMAT_TIME") return lacks(1, {"SSSS"});
+  if (name == "FLOOR") return expr.args.size() == 1 && is_part_of_column(*expr.args[0]);
+  return is_among(coarse_functions, name);
+}
+
+// A time that was rounded down is before a whole millisecond just if the exact one is. A bound that follows the clock
+// moves by more than the lost digits while the query runs.
+bool is_bound_without_microseconds(const Expr& expr) {
+  using enum ExprKind;
+  const auto is_clock = [](const Expr& it) {
+    return (it.kind == call || it.kind == column) && is_among(clock_names, it.text);
+  };
+  if (!find_all(expr.args, is_clock).empty()) return true;
+  if (expr.kind != comparison) return false;
+  const std::size_t time = expr.text == "<" || expr.text == ">=" ? 0 : 1;
+  const auto may_have_digits = [](const Expr& it) {
+    return it.query || (it.kind == column && it.text != "CURRENT_DATE") ||
+           (it.kind == string_literal && microseconds_in(it.text) != 0);
+  };
+  return expr.args[time]->kind == column && find_all({expr.args[1 - time]}, may_have_digits).empty();
+}
+
+// Also the elements of an array, unless they have quotes.
+void add_literals(const Expr& expr, std::set<std::string>& literals) {
+  using enum ExprKind;
+  const std::string& text = expr.text;
+  // An optional filter: $1 = '' OR status = $1::state.
+  if (expr.kind == cast && without_casts(expr).text.empty() && is_literal(without_casts(expr))) return;
+  if (expr.kind == cast || expr.kind == make_array || (expr.kind == call && (text == "ANY" || text == "ALL")))
+    for (const ExprPtr& arg : expr.args) add_literals(*arg, literals);
+  if (expr.kind != string_literal) return;
+  if (!text.starts_with('{') || !text.ends_with('}')) return void(literals.insert(text));
+  if (text.find_first_of("\" \\") != std::string::npos || text.contains("NULL")) return;
+  for (const auto element : std::views::split(std::string_view(text).substr(1, text.size() - 2), ','))
+    literals.emplace(element.begin(), element.end());
+}
+
+void note_labels(TextValue& value, std::span<const ExprPtr> operands) {
+  for (const TextColumn& column : value.copied) {
+    if (column.rule != TextRule::enum_label) continue;
+    std::set<std::string> literals;
+    for (const ExprPtr& operand : operands) add_literals(*operand, literals);
+    for (const std::string& literal : literals)
+      value.compared.insert({column.table, column.topic, column.name, column.rule, literal});
+  }
+}
+
 void note_order(TextValue& value) {
   for (const TextColumn& column : value.copied)
-    if (column.rule != TextRule::document) value.compared.insert(column);
+    if (column.rule != TextRule::document && column.rule != TextRule::enum_label) value.compared.insert(column);
 }
 
 void note_equality(TextValue& value) {
   for (const TextColumn& column : value.copied)
-    if (column.rule == TextRule::own_equality) value.compared.insert(column);
+    if (column.rule == TextRule::own_equality || is_carried(column)) value.compared.insert(column);
 }
 
 template <class Test>
@@ -60,6 +154,7 @@ void change_rules(TextValue& value, TextRule to, const Test& is_changed) {
 
 // The result is plain text, which has the collation's order. An edited citext still ignores case.
 void make_plain(TextValue& value, TextRule up_to) {
+  std::erase_if(value.copied, [](const TextColumn& it) { return it.rule == TextRule::enum_label; });
   change_rules(value, TextRule::collation, [&](TextRule rule) { return rule <= up_to || rule == TextRule::document; });
 }
 
@@ -80,6 +175,7 @@ class TextFollower {
     Scope scope{outer};
     const auto decides_rows = [&](const TextValue& value) {
       result.of_rows.insert(value.compared.begin(), value.compared.end());
+      std::ranges::copy_if(value.copied, std::inserter(result.of_rows, result.of_rows.end()), is_carried);
     };
     if (query.has_from()) add_input(query.from, scope, result);
     for (const Join& join : query.joins) {
@@ -164,9 +260,20 @@ class TextFollower {
       for (const auto& [alias, input] : scope->inputs)
         if (table.empty() || alias == table)
           is_found = add_named(input.get(), name, value) || alias == table || is_found;
-      if (!is_found && table.empty()) is_found = add_named(scope->selected, name, value);
+      if (!is_found && table.empty())
+        is_found = add_whole_row(*scope, name, value) || add_named(scope->selected, name, value);
     }
     return value;
+  }
+
+  static bool add_whole_row(const Scope& scope, const std::string& name, TextValue& value) {
+    for (const auto& [alias, input] : scope.inputs) {
+      if (!input || alias != name) continue;
+      for (const TextDependence::Output& output : input->columns) value += output.value;
+      drop_text(value);
+      return true;
+    }
+    return false;
   }
 
   // Of GROUP BY or ORDER BY, which may name a selected column or its position.
@@ -202,27 +309,35 @@ class TextFollower {
         for (const TextDependence::Output& output : inner.columns) value += output.value;
     }
     const bool has_operator = expr->kind == comparison || expr->kind == in_query;
-    if (expr->kind == between || (has_operator && expr->text != "<>" && expr->text.find_first_of("<>") == 0))
-      return ordered(std::move(value));
+    const bool needs_order =
+        expr->kind == between || (has_operator && expr->text != "<>" && expr->text.find_first_of("<>") == 0);
+    if (needs_order ? is_bound_without_microseconds(*expr) : ignores_microseconds(*expr)) drop_microseconds(value);
+    if (needs_order) return ordered(std::move(value));
+    if (expr->kind == comparison || expr->kind == in_list || expr->kind == is_distinct) note_labels(value, expr->args);
     if (has_operator || expr->kind == in_list || expr->kind == is_distinct || expr->kind == like)
       return equated(std::move(value));
     if (expr->kind == cast && is_among(text_type_names, expr->type->name)) {
       make_plain(value, TextRule::own_equality);
     } else if (expr->kind == cast && (expr->type->name == "JSON" || expr->type->name == "JSONB")) {
-      change_rules(value, TextRule::document, [](TextRule /*rule*/) { return true; });
+      change_rules(value, TextRule::document, [](TextRule rule) { return rule < TextRule::microseconds; });
     } else if (expr->kind != searched_case && expr->kind != scalar_query && expr->kind != subscript &&
                expr->kind != make_array) {
-      value.copied.clear();
+      drop_text(value);
     }
     return value;
   }
 
   TextValue case_value(const Expr& expr, const Scope& scope) {
     TextValue value;
+    std::vector<ExprPtr> tests;
     for (std::size_t i = 0; i < expr.args.size(); ++i) {
       const bool is_result = i > 0 && (i % 2 == 0 || i + 1 == expr.args.size());
-      value += is_result ? value_of(expr.args[i], scope) : equated(value_of(expr.args[i], scope));
+      if (!is_result) tests.push_back(expr.args[i]);
+      if (is_result) value += value_of(expr.args[i], scope);
     }
+    TextValue tested = value_of(tests, scope);
+    note_labels(tested, tests);
+    value += equated(std::move(tested));
     return value;
   }
 
@@ -236,13 +351,17 @@ class TextFollower {
       arguments = arguments.first(arguments.size() - 1);
     }
     value += value_of(arguments, scope);
-    if (parts.is_distinct) note_equality(value);
+    if (parts.is_distinct) name.ends_with("_AGG") ? note_order(value) : note_equality(value);
+    if (ignores_microseconds(*parts.call)) drop_microseconds(value);
     if (is_among(ordering_functions, name)) {
-      note_order(value);
+      // Rounding keeps the order, so the greatest time is right but for its own digits.
+      TextValue candidates{value.copied, {}};
+      drop_microseconds(candidates);
+      value += ordered(std::move(candidates));
     } else if (is_among(case_functions, name) || is_among(editing_functions, name) || extracts_json_text(name)) {
       make_plain(value, is_among(case_functions, name) ? TextRule::own_equality : TextRule::own_order);
     } else if (!is_among(choosing_functions, name) && !is_among(json_part_functions, name)) {
-      value.copied.clear();
+      drop_text(value);
     }
     return value;
   }
@@ -263,6 +382,7 @@ std::optional<TextRule> text_rule_of(const Type& type) {
   if (!type.contains(TypeKind::string)) return std::nullopt;
   if (kind == caseless || kind == mysql_text) return TextRule::own_equality;
   if (kind == json || kind == jsonb) return TextRule::document;
+  if (kind == ordered_enum && type.is(TypeKind::string)) return TextRule::enum_label;
   if (kind == enumeration || kind == opaque) return TextRule::own_order;
   if (kind == none || kind == unknown || kind == padded) return TextRule::collation;
   return std::nullopt;
@@ -277,7 +397,10 @@ void TextDependence::OfValue::operator+=(const OfValue& other) {
 
 TextColumns TextDependence::all_compared() const {
   TextColumns all = of_rows;
-  for (const Output& column : columns) all.insert(column.value.compared.begin(), column.value.compared.end());
+  for (const Output& column : columns) {
+    all.insert(column.value.compared.begin(), column.value.compared.end());
+    std::ranges::copy_if(column.value.copied, std::inserter(all, all.end()), is_carried);
+  }
   return all;
 }
 
@@ -285,7 +408,10 @@ TextDependence text_dependence(const Source& table) {
   TextDependence result;
   for (const Column& column : table.columns) {
     TextValue value;
-    if (const auto rule = text_rule_of(column.type)) value.copied = {{table.name, table.topic, column.name, *rule}};
+    const auto add = [&](TextRule rule) { value.copied.insert({table.name, table.topic, column.name, rule}); };
+    if (const auto rule = text_rule_of(column.type)) add(*rule);
+    if (column.type.contains(TypeKind::timestamp) || column.type.contains(TypeKind::time)) add(TextRule::microseconds);
+    add(TextRule::any_use);
     result.columns.push_back({upper_case(column.name), std::move(value)});
   }
   return result;

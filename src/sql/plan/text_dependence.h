@@ -1,5 +1,6 @@
 // Finds the captured columns whose order or equality decides a query's result, where the database may compare them
-// differently. It follows names through the syntax tree, so it works for queries of every dialect and plan version.
+// differently, and those whose values reach the result. It follows names through the syntax tree, so it works for
+// queries of every dialect and plan version.
 #pragma once
 
 #include <compare>
@@ -16,12 +17,21 @@ namespace highwater::sql {
 
 struct TextColumn {
   // How the database compares it. This server compares a `document` alike, but the text in it has the collation.
-  enum class Rule : std::uint8_t { collation, own_order, own_equality, document };
+  enum class Rule : std::uint8_t {
+    collation,
+    own_order,
+    own_equality,
+    document,
+    enum_label,    // counts where it is compared with a literal
+    microseconds,  // counts wherever the digits after a time's milliseconds can change the result
+    any_use        // every column has it, and it counts wherever the value can change the result
+  };
 
   std::string table;
   std::string topic;
   std::string name;
   Rule rule = Rule::collation;
+  std::string literal = {};  // with which an enum is compared
 
   auto operator<=>(const TextColumn&) const = default;
 };
@@ -29,7 +39,7 @@ using TextColumns = std::set<TextColumn>;
 
 struct TextDependence {
   struct OfValue {
-    TextColumns copied;    // the value is, or is made of, their text
+    TextColumns copied;    // the value is, or is made of, theirs
     TextColumns compared;  // their comparison has decided it
 
     void operator+=(const OfValue& other);
@@ -42,6 +52,7 @@ struct TextDependence {
   std::vector<Output> columns;
   TextColumns of_rows;  // their comparison has decided which rows there are, or their order
 
+  // Also those of the last two rules whose values are in the result.
   TextColumns all_compared() const;
 };
 using TextDependencePtr = std::shared_ptr<const TextDependence>;

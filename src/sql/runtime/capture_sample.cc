@@ -129,4 +129,14 @@ std::string lost_fraction_warning(Clients& clients, const Source& source, const 
   return warning;
 }
 
+void sample_rounded_times(Clients& clients, const Source& source, const TopicExtent& extent,
+                          const RegistryPtr& registry, const OnRoundedTime& on_rounded) {
+  Columns times = source.columns;
+  std::erase_if(times, std::not_fn(may_round_times));
+  const auto codec = change_event_format(source, registry, times, on_rounded).value->clone();
+  Row row;
+  const auto decode = [&](const kafka::Received& record) { std::ignore = codec->decode(*record.value, &row); };
+  std::ignore = visit_last_events(clients, source, extent, warning_limit, decode);
+}
+
 }  // namespace highwater::sql

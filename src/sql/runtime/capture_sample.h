@@ -1,6 +1,7 @@
 // Finds out from the last events of a captured table which types its columns have in the database.
 #pragma once
 
+#include "sql/formats/change_event_format.h"
 #include "sql/runtime/cluster.h"
 
 namespace highwater::sql {
@@ -18,5 +19,8 @@ std::string absent_columns_warning(Clients& clients, const Source& source, const
 // The same if one of them has a fraction in an integer column.
 std::string lost_fraction_warning(Clients& clients, const Source& source, const TopicExtent& extent,
                                   const RegistryPtr& registry);
+// Reports the columns in which one of the last events has microseconds. Blocks briefly.
+void sample_rounded_times(Clients& clients, const Source& source, const TopicExtent& extent,
+                          const RegistryPtr& registry, const OnRoundedTime& on_rounded);
 
 }  // namespace highwater::sql

@@ -33,6 +33,7 @@ Json to_json(const Submission& submission, const std::string& request) {
   if (!submission.note.is_null()) json.add("table", submission.note);
   if (!submission.record_errors.is_null()) json.add("recordErrors", submission.record_errors);
   if (!submission.open_errors.is_null()) json.add("openErrors", submission.open_errors);
+  if (!submission.rounded_columns.is_null()) json.add("roundedColumns", submission.rounded_columns);
   return json;
 }
 
@@ -168,6 +169,7 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
     apply_note(json["table"]);
     apply_record_errors(json["recordErrors"]);
     apply_open_errors(json["openErrors"]);
+    apply_rounded_columns(json["roundedColumns"]);
     if (is_own) own_outcome_.emplace();
     return;
   }
@@ -253,6 +255,20 @@ SqlResult<void> CommandLog::note_open_errors(const std::string& group, const std
       .id = std::string(seal_id),
       .open_errors =
           Json::object({{"group", group}, {"run", run}, {"count", errors.count}, {"changing", errors.is_changing}})};
+  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
+  return {};
+}
+
+void CommandLog::apply_rounded_columns(const Json& note) {
+  if (note.is_null()) return;
+  for (const Json& item : note.items()) state_.rounded_columns.emplace(item["topic"].text(), item["column"].text());
+  snapshot_.reset();
+}
+
+SqlResult<void> CommandLog::note_rounded_columns(const RoundedColumns& columns) {
+  Submission submission{.id = std::string(seal_id), .rounded_columns = Json::array()};
+  for (const auto& [topic, column] : columns)
+    submission.rounded_columns.push(Json::object({{"topic", topic}, {"column", column}}));
   HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
   return {};
 }

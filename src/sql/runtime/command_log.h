@@ -49,6 +49,7 @@ struct LogState {
   std::map<std::string, RecordErrors> record_errors;
   // By a query's group, and by the id of a server's run.
   std::map<std::string, std::map<std::string, OpenErrors>> open_errors;
+  RoundedColumns rounded_columns;
 
   std::size_t count_writers(const std::string& topic) const;
 };
@@ -61,6 +62,7 @@ struct Submission {
   Json note;                    // see CommandLog::note_table()
   Json record_errors;           // see CommandLog::note_record_errors()
   Json open_errors;
+  Json rounded_columns;
 };
 
 struct CommandOutcome {
@@ -96,6 +98,7 @@ class CommandLog {
   // Records that the state of this group's query lacks records or values, for all servers and later starts.
   SqlResult<void> note_record_errors(const std::string& group, const RecordErrors& errors);
   SqlResult<void> note_open_errors(const std::string& group, const std::string& run, OpenErrors errors);
+  SqlResult<void> note_rounded_columns(const RoundedColumns& columns);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
   std::uint64_t stray_records() const { return strays_.count(); }
@@ -120,6 +123,7 @@ class CommandLog {
   void apply_note(const Json& note);
   void apply_record_errors(const Json& note);
   void apply_open_errors(const Json& note);
+  void apply_rounded_columns(const Json& note);
   std::optional<CommandOutcome> own_outcome() const;
 
   const ServerSettings& settings_;

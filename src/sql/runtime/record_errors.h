@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,9 @@ struct RecordErrors {
   std::string last_text;
   std::int64_t last_time_ms = 0;
 };
+
+// The topics and names of captured columns in which a time has lost its microseconds.
+using RoundedColumns = std::set<std::pair<std::string, std::string>>;
 
 // Thread-safe.
 class RecordErrorCounter {
@@ -40,6 +44,15 @@ class RecordErrorCounter {
     shared_->errors.last_text = text;
     shared_->errors.last_time_ms = io::read_wall().ms;
     return !shared_->has_any.exchange(true);
+  }
+  // That is no error. Returns whether it is new.
+  bool add_rounded(const std::string& topic, const std::string& column) const {
+    const MutexLock lock(shared_->mutex);
+    return shared_->rounded.emplace(topic, column).second;
+  }
+  RoundedColumns rounded() const {
+    const MutexLock lock(shared_->mutex);
+    return shared_->rounded;
   }
   RecordErrors get() const { return shared_->get(); }
   // Of those that last.
@@ -85,6 +98,7 @@ class RecordErrorCounter {
     std::atomic<std::int64_t> open_errors = 0;
     Mutex mutex;
     RecordErrors errors HW_GUARDED_BY(mutex);
+    RoundedColumns rounded HW_GUARDED_BY(mutex);
     bool explains_drop HW_GUARDED_BY(mutex) = false;  // the last entry says why the key is NULL
   };
 

@@ -49,8 +49,10 @@ struct PostgresReply final : ResultEncoder {
     HW_TRY(remember(describe(out)));
     HW_TRY(remember(check_interval_style()));
     append_zone_warning(out);
-    for (const auto& [name, value] : headers)
+    for (const auto& [name, value] : headers) {
       if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
+      if (name == "Highwater-Remark") pg::append_report(out, pg::Severity::notice, {pg::sqlstate::success, value});
+    }
     return {};
   }
 

@@ -293,9 +293,14 @@ class QueryRequest {
     if (std::ranges::any_of(stores, forgets_windows))
       add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
           "them longer.");
-    if (const std::string order = backend_.text_warnings.of(session_, *statement_.query); !order.empty()) add(order);
+    const auto [difference, rounding] = backend_.text_warnings.of(session_, *statement_.query);
+    if (!difference.empty()) add(difference);
     std::ranges::for_each(warnings, add);
-    return text.empty() ? http::Headers() : http::Headers{{"Highwater-Notice", text}};
+    if (!rounding.empty() && !format_.encoder) add(rounding);
+    http::Headers headers;
+    if (!text.empty()) headers.push_back({"Highwater-Notice", text});
+    if (!rounding.empty() && format_.encoder) headers.push_back({"Highwater-Remark", rounding});
+    return headers;
   }
 
   // A connector may have begun to replace a table while it was read.

@@ -7,6 +7,7 @@
 #include "sql/runtime/persistent_queries.h"
 #include "sql/runtime/push_query.h"
 #include "sql/runtime/replacements.h"
+#include "sql/runtime/rounding_watch.h"
 #include "sql/runtime/row_deletion.h"
 #include "sql/runtime/server_group.h"
 #include "sql/server/open_queries.h"
@@ -44,6 +45,7 @@ struct Backend {
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
   CaptureWatch captures{settings, commands, queries, own_clients,
                         [this](const std::string& topic) { answers.refill(topic); }};
+  RoundingWatch rounding{settings, commands, queries, own_clients};
   TextWarnings text_warnings;
   Stalls stalls;
   OpenQueries open_queries;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sql/server/conditions.h"
+#include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
 namespace {
@@ -14,7 +15,7 @@ namespace {
 constexpr int max_view_depth = 100;
 constexpr std::size_t max_named_text_columns = 5;
 
-// As TextColumn::Rule, without the last.
+// As the first values of TextColumn::Rule.
 constexpr std::array<std::string_view, 3> text_differences = {
     "The answer depends on the order of {}. The database orders that text by its collation, but this server by "
     "character codes, so 'B' comes before 'a'.",
@@ -33,6 +34,44 @@ TextDependencePtr of_captured_table(const LogState& state, const std::string& na
 
 TextDependencePtr as_plain_text(const TextDependence& source) {
   return std::make_shared<TextDependence>(with_documents_as_text(source));
+}
+
+using TextRule = TextColumn::Rule;
+
+bool may_name(const Session& session, const TextColumn& column) {
+  return require(*session.user, api::AclOperation::read, column.topic).has_value();
+}
+
+// The names of the columns with that rule that pass the test.
+std::string listed_columns(const Session& session, const TextColumns& columns, TextRule rule,
+                           const std::function<bool(const TextColumn&)>& test) {
+  std::vector<std::string> names;
+  std::string list;
+  for (const TextColumn& column : columns) {
+    if (column.rule != rule || !test(column)) continue;
+    const std::string name = may_name(session, column)
+                                 ? notice_name(quote_identifier(column.table) + "." + quote_identifier(column.name))
+                                 : "an upstream column";
+    if (std::ranges::count(names, name) > 0) continue;
+    if (names.size() == max_named_text_columns) return list + " and more";
+    list += (list.empty() ? "" : ", ") + names.emplace_back(name);
+  }
+  return list;
+}
+
+// This is no error, because the events show a new label only once a row has it.
+std::string unknown_label_warning(const Session& session, const TextColumns& columns) {
+  for (const TextColumn& column : columns) {
+    if (column.rule != TextRule::enum_label) continue;
+    const Column* declared = session.engine().latest_source(column.table)->find(column.name);
+    if (declared == nullptr || !is_enum(declared->type) || sort_key_of(Value::string(column.literal), declared->type))
+      continue;
+    return fmt::format(
+        "No change event has shown {} as a label of {}. PostgreSQL rejects it, unless ALTER TYPE has added it since.",
+        may_name(session, column) ? notice_name(quote_string(column.literal)) : "a literal",
+        listed_columns(session, {column}, column.rule, [](const TextColumn&) { return true; }));
+  }
+  return {};
 }
 
 }  // namespace
@@ -61,7 +100,7 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
              text_dependence(query, [&](const std::string& input) { return inputs[input]; }));
 }
 
-std::string TextWarnings::of(const Session& session, const Query& query) {
+TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query) {
   if (!session.backend.captures.is_loaded()) return {};
   std::map<std::string, TextDependencePtr> inputs;
   const std::vector<Relation> named = named_sources(query);
@@ -73,25 +112,22 @@ std::string TextWarnings::of(const Session& session, const Query& query) {
         inputs[from.name] = query.session_zone.empty() ? as_plain_text(*input) : input;
   }
   if (inputs.empty()) return {};
-  std::array<std::vector<std::string>, text_differences.size()> names;
-  const TextDependence dependence = text_dependence(query, [&](const std::string& input) { return inputs[input]; });
-  for (const TextColumn& column : dependence.all_compared()) {
-    std::vector<std::string>& list = names.at(std::to_underlying(column.rule));
-    if (list.size() >= max_named_text_columns || (column.rule == TextColumn::Rule::collation &&
-                                                  !session.backend.captures.is_linguistic(column.topic, column.name)))
-      continue;
-    const std::string name = require(*session.user, api::AclOperation::read, column.topic)
-                                 ? notice_name(quote_identifier(column.table) + "." + quote_identifier(column.name))
-                                 : "an upstream column";
-    if (std::ranges::count(list, name) == 0) list.push_back(name);
-  }
-  std::string text;
-  for (std::size_t rule = 0; rule < names.size(); ++rule) {
-    std::string list;
-    for (const std::string& name : names.at(rule)) list += (list.empty() ? "" : ", ") + name;
-    if (!list.empty()) text += (text.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
-  }
-  return text;
+  const TextColumns columns =
+      text_dependence(query, [&](const std::string& input) { return inputs[input]; }).all_compared();
+  Texts texts{unknown_label_warning(session, columns)};
+  const auto differs = [&](const TextColumn& it) {
+    return it.rule != TextRule::collation || session.backend.captures.is_linguistic(it.topic, it.name);
+  };
+  for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
+    if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())
+      texts.warning += (texts.warning.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
+  const auto is_rounded = [&](const TextColumn& it) {
+    return session.backend.rounding.is_rounded(it.topic, it.name, *session.state);
+  };
+  if (const std::string list = listed_columns(session, columns, TextRule::microseconds, is_rounded); !list.empty())
+    texts.rounding =
+        fmt::format("The answer depends on {}, whose microseconds this server has rounded down to milliseconds.", list);
+  return texts;
 }
 
 }  // namespace highwater::sql

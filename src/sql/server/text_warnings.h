@@ -1,4 +1,5 @@
-// Tells the reader of a query that its answer depends on text that the database compares differently. Thread-safe.
+// Tells the reader of a query that its answer depends on text that the database compares differently, on an
+// unknown label of an enum, or on lost microseconds. Thread-safe.
 #pragma once
 
 #include <map>
@@ -14,8 +15,12 @@ struct Session;
 
 class TextWarnings {
  public:
-  // Sentences in ASCII, or nothing.
-  std::string of(const Session& session, const Query& query);
+  // Each has sentences in ASCII, or nothing.
+  struct Texts {
+    std::string warning;
+    std::string rounding;  // most applications have such times, so it is no warning
+  };
+  Texts of(const Session& session, const Query& query);
 
  private:
   TextDependencePtr of_source(const LogState& state, const std::string& name, int depth) HW_REQUIRES(mutex_);

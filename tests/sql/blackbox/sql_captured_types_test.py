@@ -34,6 +34,7 @@ ORDERED = [
     "SELECT n FROM tickets WHERE rank > 'low' AND rank BETWEEN 'normal' AND 'high' ORDER BY COALESCE(rank, 'low'), n LIMIT 3",
     "SELECT MIN(rank), MAX(rank), string_agg(n::text, '' ORDER BY rank, n), percentile_disc(0.5) WITHIN GROUP (ORDER BY rank) FROM tickets",
     "SELECT rank, COUNT(*) FROM tickets GROUP BY rank ORDER BY 1",
+    "SELECT array_agg(DISTINCT rank)::text, array_agg(DISTINCT -seats), array_agg(DISTINCT n) FILTER (WHERE n > 9) FROM tickets",
     "SELECT n, RANK() OVER (ORDER BY rank), GREATEST(rank, 'normal'), MAX(rank) OVER (ORDER BY n) FROM tickets ORDER BY n",
     "SELECT n, 'high'::priority > 'low'::priority, rank::text::priority < 'high' FROM tickets WHERE rank = ANY('{low,high}'::priority[]) ORDER BY n",
     "SELECT rank FROM tickets UNION ALL SELECT 'normal' ORDER BY 1",

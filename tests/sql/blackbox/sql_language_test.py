@@ -82,7 +82,7 @@ class SqlLanguage(DocTest):
 
     def test_an_error_explains_a_habit_from_other_databases(self):
         create = "CREATE STREAM s (a {}) WITH ({}='s', value_format='{}');".format
-        for statement, hint in ((create("TEXT", "kafka_topic", "JSON"), "Did you mean STRING"),
+        for statement, hint in ((create("CHAR", "kafka_topic", "JSON"), "Did you mean STRING"),
                                 (create("INT", "topic", "JSON"), "Did you mean KAFKA_TOPIC"),
                                 (create("INT", "kafka_topic", "CSV"), "The formats are .*DELIMITED"),
                                 ('CREATE STREAM s AS SELECT * FROM orders WHERE customer = "bob";', "single quotes")):

@@ -1,0 +1,85 @@
+"""An answer says so if it depends on lost microseconds or on an unknown label of an enum, and only then."""
+
+import unittest
+
+from tests.harness.connect.connect_api import cluster_settings, create
+from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.sql.support.postgres_client import Client
+from tests.sql.support.postgres_port import PostgresTest
+from tests.sql.support.server import eventually
+from tests.sql.support.topics import TopicsTest
+
+SCHEMA = """CREATE TYPE state AS ENUM ('new', 'paid');
+CREATE TABLE t (id uuid PRIMARY KEY, n smallint, status state, doc jsonb, placed timestamptz, seen timestamp, exact timestamptz(3), tag text);
+INSERT INTO t SELECT md5(n::text)::uuid, n, 'paid', '{"a": 1}', '2026-01-31 10:00:00.123Z', '2026-01-31 10:00:00.5', now(), (n % 3)::text FROM generate_series(1, 40) n ORDER BY n"""
+CHANGES = """UPDATE t SET placed = '2026-01-31 10:00:00.123456Z' WHERE n = 1;
+UPDATE t SET status = 'new' WHERE n > 10"""
+DECLARE = """CREATE SOURCE TABLE t (id uuid PRIMARY KEY, n smallint, status text, doc jsonb, placed timestamptz, seen timestamp, exact timestamptz, tag text)
+WITH (kafka_topic='shop.public.t', format='JSON', envelope='DEBEZIUM')"""
+ROUNDED = [
+    "SELECT * FROM t", "SELECT MAX(placed) FROM t", "SELECT placed::text FROM t", "SELECT placed - exact FROM t", "SELECT json_agg(t) FROM t",
+    "SELECT COUNT(DISTINCT placed) FROM t", "SELECT COUNT(*) FROM t GROUP BY placed", "SELECT n FROM t ORDER BY placed",
+    "SELECT n FROM t WHERE placed = '2026-01-31 10:00:00.123Z'", "SELECT n FROM t WHERE placed > '2026-01-31 10:00:00.123Z'",
+    "SELECT n FROM t WHERE placed < '2026-01-31 10:00:00.1235Z'", "SELECT EXTRACT(epoch FROM placed) FROM t",
+    "SELECT to_char(placed, 'SS.US') FROM t", "SELECT last FROM latest", "SELECT times FROM latest"]
+EXACT = [
+    "SELECT n FROM t WHERE '' = '' OR status = ''::state",
+    "SELECT n, seen, exact FROM t", "SELECT date_trunc('second', placed), placed::date, EXTRACT(hour FROM placed), to_char(placed, 'HH24:MI') FROM t",
+    "SELECT COUNT(placed) FROM t WHERE placed IS NOT NULL", "SELECT n FROM t WHERE placed >= '2026-01-31' AND placed < '2026-02-01'",
+    "SELECT n FROM t WHERE placed > now() - interval '1 day'", "SELECT n FROM (SELECT * FROM t) s", "SELECT total, last::date FROM latest",
+    "SELECT n FROM t WHERE status = 'paid' OR status::text = 'payed' OR status LIKE 'p%' OR status = ANY('{new,paid}')"]
+MISSPELLED = ["status = 'payed'", "status <> 'payed'", "status IN ('new', 'payed')", "status = ANY('{new,payed}')", "CASE status WHEN 'payed' THEN true END"]
+
+
+@unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
+class Notices(PostgresTest, TopicsTest):
+    def notices(self, query):
+        self.client.query(query)
+        return self.client.notices
+
+    def test_an_answer_names_what_it_depends_on(self):
+        database = self.enterContext(Postgres())
+        database.run(SCHEMA)
+        self.start()
+        worker = self.platform.start("connect", cluster_settings("shop"))
+        self.addCleanup(worker.kill)
+        converters = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")}
+        create(worker, "shop", database.source("shop", "public.t") | converters | {"highwater.copy": "true"})
+        eventually("the topic", lambda: "shop.public.t" in self.topics())
+        self.platform.tool("console-consumer", "--topic", "shop.public.t", "--from-beginning", "--max-messages", "40")
+        self.client = Client(self, self.port)
+        self.client.query(DECLARE)
+        self.client.query("CREATE MATERIALIZED VIEW latest AS SELECT MAX(placed) AS last, COUNT(DISTINCT placed) AS times, COUNT(*) AS total FROM t")
+        eventually("the rows", lambda: self.client.query("SELECT total FROM latest") == [["40"]] and not self.client.notices)
+        eventually("no notice for whole milliseconds", lambda: not self.notices("SELECT * FROM t"))
+        self.assertEqual(self.client.types[:4], [2950, 21, 25, 3802])
+        self.assertEqual(self.client.query("SELECT string_agg(DISTINCT (40 - n % 3)::text, ',') FROM t"), [["38,39,40"]])
+
+        database.run(CHANGES)
+        eventually("the notice", lambda: self.notices("SELECT placed FROM t"))
+        for query in ROUNDED:
+            with self.subTest(query):
+                self.assertRegex(*self.notices(query), "^SNOTICE .* depends on T.PLACED, whose microseconds")
+        for query in EXACT:
+            with self.subTest(query):
+                self.assertEqual(self.notices(query), [])
+        self.assertIn("T.PLACED, whose", self.sql.post("/query", {"ksql": "SELECT last FROM latest;"}).headers["Highwater-Notice"])
+        for condition in MISSPELLED:
+            with self.subTest(condition):
+                self.assertRegex(*self.notices(f"SELECT COUNT(*) FROM t WHERE {condition}"), "^SWARNING .*'payed' as a label of T.STATUS")
+
+        database.run("ALTER TYPE state ADD VALUE 'sent'")
+        sent = "SELECT COUNT(*) FROM t WHERE status = 'sent'"
+        self.assertEqual(self.client.query(sent), [["0"]])
+        database.run("UPDATE t SET status = 'sent' WHERE n = 2")
+        eventually("the new label", lambda: self.client.query(sent) == [["1"]] and not self.client.notices)
+
+        # The topic's last events have no microseconds, so only the command log has kept the column.
+        self.assertEqual(self.sql.stop(), 0)
+        self.sql = self.start()
+        self.client = Client(self, self.port)
+        eventually("the notice", lambda: self.client.exchange(b"Q", "SELECT last FROM latest\0") and "T.PLACED" in str(self.client.notices))
+
+
+if __name__ == "__main__":
+    unittest.main()
