@@ -72,8 +72,8 @@ class Copies:
 
     def test_the_sink_extends_its_own_primary_key(self):
         numbered = INT | {"default": 1}
-        self.copy("extended", [event(1, n=0), event(1, n=1, tenant="a"), tenant_event(1, "b", n=2), tenant_event(1, "a", n=3)])
-        self.expect("SELECT tenant, id, n FROM extended ORDER BY n", [("b", 1, 2), ("a", 1, 3)])
+        self.copy("rekeyed", [event(1, n=0), event(1, n=1, tenant="a"), tenant_event(1, "b", n=2), tenant_event(1, "a", n=3)])
+        self.expect("SELECT tenant, id, n FROM rekeyed ORDER BY n", [("b", 1, 2), ("a", 1, 3)])
         self.copy("defaulted", [event(1, n=0), tenant_event(1, 2, numbered, n=1)])
         self.expect("SELECT tenant, id, n FROM defaulted ORDER BY n", [(1, 1, 0), (2, 1, 1)])
 
