@@ -12,7 +12,7 @@ from tests.harness.wire.keyed_records import Record, batch_of
 from tests.sql.support.results import ResultsTest
 from tests.sql.support.server import eventually
 
-INFERRED, DECLARED = re.findall(r"(?s)```sql\n(.*?)```", (DOCS / "sql/sql-capture.md").read_text())
+DECLARED, SPENT, INFERRED = re.findall(r"(?ms)^CREATE .*?;\n", (DOCS / "sql/sql-capture.md").read_text())
 LARGE = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)"
 ROWS = "INSERT INTO orders SELECT n, 'c' || n % 3, n * 0.25, '2024-02-29 13:25:00.123', {} FROM generate_series({}, {}) n"
 
@@ -44,7 +44,7 @@ class Capture(ResultsTest):
         self.start({"ksql.schema.registry.url": registry.url})
         eventually("the topics", lambda: {"shop.public.orders", "json.public.orders"} <= set(self.topics()))
         eventually("the schemas", lambda: {"shop.public.orders-key", "shop.public.orders-value"} <= set(registry.get("/subjects").json()))
-        self.ksql(INFERRED + DECLARED.replace("TABLE orders", "TABLE json_orders").replace("shop.", "json.") + """
+        self.ksql(INFERRED + SPENT + DECLARED.replace("TABLE orders", "TABLE json_orders").replace("shop.", "json.") + """
             CREATE TABLE events WITH (kafka_topic='shop.public.orders', format='AVRO');
             CREATE MATERIALIZED VIEW raw_sizes AS SELECT COUNT(*) AS n, SUM(LEN(after->note)) AS size FROM events;
             CREATE MATERIALIZED VIEW long_avro AS SELECT id, amount, placed FROM orders WHERE LEN(note) > 6000;
