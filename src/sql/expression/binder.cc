@@ -174,12 +174,39 @@ void adapt_literals(const Expr& expr, Nodes& operands) {
   }
 }
 
+// Refuses what the parser has read otherwise than PostgreSQL would. It marks such an expression with a type.
+SqlResult<void> check_postgres_reading(const Expr& expr) {
+  if (expr.kind == ExprKind::call)
+    return unsupported(
+        "An expression after -> or ->> is not supported without parentheses. Write doc -> (2 - 1), or (doc -> 2) - 1.",
+        expr.position);
+  if (expr.type->name != "INTERVAL" || expr.type->field_names.empty()) return {};
+  return unsupported(fmt::format("The type INTERVAL {} is not supported. Use DATE_TRUNC, or write AS before an alias.",
+                                 expr.type->field_names[0]),
+                     expr.position);
+}
+
+// NULLIF of two jsonb values, of which 1.0 equals 1. Null for other calls.
+NodePtr jsonb_nullif_node(const Expr& call, const Nodes& operands) {
+  if (call.text != "NULLIF" || operands.size() != 2 || !std::ranges::all_of(operands, is_jsonb, &ExprNode::type))
+    return nullptr;
+  return make_node(operands[0]->type(), [operands](EvalFrame& frame) {
+    Value value = operands[0]->evaluate(frame);
+    const Result<Value> key = sort_key_of(value, operands[0]->type());
+    const Result<Value> other = sort_key_of(operands[1]->evaluate(frame), operands[1]->type());
+    if (!key || !other) return frame.fail("NULLIF cannot compare text that is not JSON");
+    if (*key == *other) value = {};
+    return value;
+  });
+}
+
 class Binder {
  public:
   explicit Binder(const Scope& scope) : scope_(scope), rules_(scope.rules) {}
 
   SqlResult<NodePtr> bind(const Expr& expr) {
     ++own_terms_;
+    if (expr.type && rules_.captured_types) HW_TRY(check_postgres_reading(expr));
     if (expr.kind == ExprKind::outer_value)
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
@@ -225,6 +252,7 @@ class Binder {
     adapt_database_operands(call, operands);
     if (call.text.starts_with("JSONB_CONTAIN") || call.text == "ARRAYS_OVERLAP") read_quoted_array(call, operands);
     HW_ASSIGN(const Type adapted, adapt_captured_operands(call, operands, rules_));
+    if (NodePtr node = jsonb_nullif_node(call, operands)) return fold(node, operands);
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
     if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
@@ -265,6 +293,10 @@ class Binder {
 
  private:
   SqlResult<NodePtr> call_json_function(std::string_view name, const Expr& written, const Nodes& operands) {
+    const Expr& last = *written.args.back();
+    if (name == "JSONB_DELETE" && last.kind == ExprKind::call && last.text.starts_with("JSON_GET") &&
+        is_literal(*last.args[0]))
+      return unsupported("After - on a jsonb, -> and ->> need parentheses: (doc - 'a') -> 'b'.", last.position);
     return apply_function(*make_call(std::string(name), written.args, written.position), operands);
   }
 

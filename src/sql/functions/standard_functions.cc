@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cmath>
 #include <optional>
+#include <utility>
 
 #include "serde/datetime/calendar.h"
 #include "serde/plain/conversion.h"
@@ -185,10 +186,11 @@ Value json_member(const Call& call) {
 }
 
 // Each match gives its groups, or itself if the pattern has none.
-Value groups_of_matches(const Call& call, bool finds_all) {
-  std::vector<Value> items;
+Value groups_of_matches(const Call& call, bool finds_all, bool is_nested = false) {
+  std::vector<Value> matches, items;
   std::size_t bytes = 0;
-  for (Regex::Scanner scanner(std::get<Regex>(call.compiled[1]), call.text(0)); finds_all || items.empty();) {
+  for (Regex::Scanner scanner(std::get<Regex>(call.compiled[1]), call.text(0));
+       finds_all || (items.empty() && matches.empty());) {
     const auto found = scanner.next();
     if (!found) return call.fail(found.error().text);
     if (!*found) break;
@@ -197,8 +199,9 @@ Value groups_of_matches(const Call& call, bool finds_all) {
       bytes += items.emplace_back(group ? Value::string(*group) : Value()).memory_bytes();
       if (bytes > max_result_bytes) return call.too_large();
     }
+    if (is_nested) matches.push_back(Value::array(std::exchange(items, {})));
   }
-  return Value::array(std::move(items));
+  return Value::array(std::move(is_nested ? matches : items));
 }
 
 Value groups_of_first_match(const Call& call) {
@@ -206,9 +209,10 @@ Value groups_of_first_match(const Call& call) {
   return groups.size() > 0 ? std::move(groups) : Value();
 }
 
+template <bool is_nested>
 Value groups_by_flags(const Call& call) {
   const std::string_view flags = call.has(2) ? call.text(2) : "";
-  if (flags.empty() || flags == "g") return groups_of_matches(call, flags == "g");
+  if (flags.empty() || flags == "g") return groups_of_matches(call, flags == "g", is_nested);
   return call.fail("Only the flag g is supported. Put other flags into the pattern, as in (?i)");
 }
 
@@ -409,7 +413,9 @@ constexpr auto time_override_table = std::to_array<ScalarFunction>({
 
 constexpr auto match_override_table = std::to_array<ScalarFunction>({
     {"REGEXP_MATCH(STRING, POSIX_REGEX) ARRAY<STRING>", groups_of_first_match},
-    {"REGEXP_MATCHES(STRING, POSIX_REGEX, [STRING]) ARRAY<STRING>", groups_by_flags},
+    {"REGEXP_MATCHES(STRING, POSIX_REGEX, [STRING]) ARRAY<STRING>", groups_by_flags<false>},
+    // The planner writes this for the rows of REGEXP_MATCHES.
+    {"REGEXP_MATCH_LIST(STRING, POSIX_REGEX, [STRING]) ARRAY<ARRAY<STRING>>", groups_by_flags<true>},
 });
 
 template <TimePart last>
@@ -448,7 +454,7 @@ constexpr auto standard_json_table = std::to_array<ScalarFunction>({
 
 constexpr auto standard_regex_table = std::to_array<ScalarFunction>({
     {"REGEXP_MATCH(STRING, REGEX) ARRAY<STRING>", groups_of_first_match},
-    {"REGEXP_MATCHES(STRING, REGEX, [STRING]) ARRAY<STRING>", groups_by_flags},
+    {"REGEXP_MATCHES(STRING, REGEX, [STRING]) ARRAY<STRING>", groups_by_flags<false>},
 });
 
 constexpr auto standard_string_table = std::to_array<ScalarFunction>({

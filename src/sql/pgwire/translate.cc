@@ -340,7 +340,8 @@ class Translator {
 
   PgResult<std::string> interval_parameter() {
     const std::size_t index = in_.take().parameter_index();
-    in_.accept_all({"::", "interval"});
+    if (in_.accept_all({"::", "interval"}) && in_.peek().is_any({"year", "month", "day", "hour", "minute", "second"}))
+      return pg_error(sqlstate::not_supported, "A parameter of a type such as INTERVAL DAY is not supported.");
     if (!inferred_.empty()) inferred_[index] = oids::interval;
     if (index < values_.size() && !values_[index].bytes) return " CAST(NULL AS INTERVAL)";
     HW_ASSIGN(const std::string text, interval_text(index < values_.size() ? values_[index] : Parameter{"1 ms"}));

@@ -13,6 +13,16 @@ namespace {
 
 constexpr std::size_t max_over_windows = 8;
 
+SqlResult<void> check_single_value(const ExprPtr& key, std::string_view clause) {
+  const Exprs calls = calls_in({key}, FunctionKind::table);
+  if (calls.empty()) return {};
+  return unsupported(
+      fmt::format(
+          "A function that returns rows, such as GENERATE_SERIES, is not supported in {}. Call it in a subquery.",
+          clause),
+      calls[0]->position);
+}
+
 class SelectResolver {
  public:
   // `outer` is null for the outermost SELECT.
@@ -144,7 +154,9 @@ class SelectResolver {
     const Exprs results = selected();
     for (ExprPtr& key : query_.group_by) {
       const ExprPtr named = context_.rules.groups_by_position ? selected_as(*key) : nullptr;
-      if (!named || (key->kind == ExprKind::column && names_.count(key->text) == 1)) continue;
+      const bool is_written = !named || (key->kind == ExprKind::column && names_.count(key->text) == 1);
+      if (context_.rules.expressions.captured_types) HW_TRY(check_single_value(is_written ? key : named, "GROUP BY"));
+      if (is_written) continue;
       const auto is_named = [&](const ExprPtr& other) {
         return same_expr(*names_.resolve(other, "").value_or(other), *named);
       };
@@ -389,8 +401,7 @@ class SelectResolver {
           fmt::format("A constant in {} must be the position of a column, from 1 to {}.", clause, columns_.size()),
           written->position);
     HW_ASSIGN(ExprPtr resolved, names_.resolve(written, clause));
-    if (const Exprs calls = calls_in({resolved}, FunctionKind::table); !calls.empty())
-      return unsupported(fmt::format("{} cannot use the function {}.", clause, calls[0]->text), calls[0]->position);
+    HW_TRY(check_single_value(resolved, clause));
     return resolved;
   }
 

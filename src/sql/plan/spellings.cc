@@ -82,8 +82,27 @@ ExprPtr as_interval_literal(const Expr& expr) {
   const SqlResult<ExprPtr> parsed = parse_expression("INTERVAL " + quote_string(expr.args[0]->text));
   if (!parsed || (*parsed)->kind != ExprKind::interval_literal) return nullptr;
   Expr interval = **parsed;
+  if (!expr.type->field_names.empty()) interval.type = expr.type;
   interval.position = expr.position;
   return make_expr(std::move(interval));
+}
+
+// The text of INTERVAL '1.5' DAY is that of PostgreSQL's one day, while the literal has 36 hours. Null if the two
+// agree.
+ExprPtr with_length_of_text(const Expr& expr) {
+  if (expr.kind != ExprKind::interval_literal || !expr.interval_text.contains('.')) return nullptr;
+  const ExprPtr parsed = parse_expression("INTERVAL " + quote_string(expr.interval_text)).value_or(nullptr);
+  return parsed && parsed->kind == expr.kind && parsed->text != expr.text ? parsed : nullptr;
+}
+
+// `doc -> 0::int` casts the key. See json_member() in the parser. Null for other expressions.
+ExprPtr with_cast_of_key(const Expr& expr) {
+  if (expr.kind != ExprKind::cast || expr.args[0]->kind != ExprKind::call || expr.args[0]->type != expr.type)
+    return nullptr;
+  const Expr& member = *expr.args[0];
+  Expr key = expr;
+  key.args = {member.args[1]};
+  return make_call(member.text, {member.args[0], make_expr(std::move(key))}, member.position);
 }
 
 // `x = ANY (array)`, and the functions that return rows. Null for other expressions.
@@ -125,6 +144,16 @@ ExprPtr with_series_as_rows(const ExprPtr& expr, const Catalog& catalog) {
     const bool takes_scalars = node->kind == arithmetic || node->kind == sign || node->kind == comparison ||
                                (node->kind == cast && node->type->arguments.empty());
     return takes_scalars ? nullptr : node;
+  });
+}
+
+// In SELECT, REGEXP_MATCHES gives a row for each match. UNNEST has the same result with the array of all groups.
+ExprPtr with_matches_as_rows(const ExprPtr& expr, const Catalog& catalog) {
+  return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
+    if (node->kind != ExprKind::call || catalog.functions.contains(node->text)) return nullptr;
+    if (node->text == "UNNEST" || node->text == "EXPLODE") return node;
+    if (node->text != "REGEXP_MATCHES") return nullptr;
+    return make_call("EXPLODE", {make_call("REGEXP_MATCH_LIST", node->args, node->position)}, node->position);
   });
 }
 
@@ -190,6 +219,10 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
       return respelled(without_time_unit(*node), names, context);
     if (!context.rules.takes_other_spellings) return nullptr;
     if (node->kind == ExprKind::column) return respelled_column(node, names, context);
+    if (const ExprPtr member = context.rules.expressions.captured_types ? with_cast_of_key(*node) : nullptr)
+      return respelled(member, names, context);
+    if (const ExprPtr interval = context.rules.expressions.calendar_intervals ? with_length_of_text(*node) : nullptr)
+      return respelled(interval, names, context);
     if (const ExprPtr interval = context.rules.expressions.postgres_types ? as_interval_literal(*node) : nullptr)
       return respelled(interval, names, context);
     if (const ExprPtr operation =
@@ -247,14 +280,19 @@ ExprPtr respell(const ExprPtr& expr, const NameScope& names, const RelationConte
 
 void respell(Query& query, const NameScope& names, const RelationContext& context) {
   const auto replace = [&](ExprPtr& expr) { expr = respelled(expr, names, context); };
+  const auto with_rows = [&](const ExprPtr& expr) {
+    if (!context.rules.expressions.captured_types) return expr;
+    return with_matches_as_rows(with_series_as_rows(expr, context.catalog), context.catalog);
+  };
   // These clauses may also use the names of SELECT.
   const auto replace_unless_alias = [&](ExprPtr& expr) {
+    expr = with_rows(expr);
     if (expr->kind != ExprKind::column || std::ranges::count(query.select, expr->text, &SelectItem::alias) == 0)
       replace(expr);
   };
   for (SelectItem& item : query.select) {
     const ExprPtr written = item.expr;
-    if (written && context.rules.expressions.captured_types) item.expr = with_series_as_rows(written, context.catalog);
+    item.expr = with_rows(written);
     replace(item.expr);
     if (is_postgres_pull(context) && item.kind == SelectItem::Kind::expression && item.alias.empty() &&
         item.expr->kind != ExprKind::column && !is_system_column(implicit_name(written)))

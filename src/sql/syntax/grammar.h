@@ -53,6 +53,8 @@ TypeName read_declared_type(TokenCursor& in);
 // The parentheses after VARCHAR.
 std::int64_t read_text_length(TokenCursor& in);
 bool at_interval(const TokenCursor& in);
+// At a word such as DAY. After a whole interval or its type, it is an alias, but in PostgreSQL a part of the type.
+bool at_interval_field(const TokenCursor& in);
 ExprPtr read_interval(TokenCursor& in);
 // An INTERVAL without months, in milliseconds.
 std::int64_t read_fixed_interval(TokenCursor& in);

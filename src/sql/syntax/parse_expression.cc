@@ -17,6 +17,14 @@ bool takes_interval_unit(std::string_view function) {
 
 bool is_number(const Token& token) { return token.kind >= TokenKind::integer && token.kind <= TokenKind::floating; }
 
+// Whether PostgreSQL would take `key::type` for the key of an arrow, and not refuse it.
+bool is_key_cast(const Expr& key, std::string_view type) {
+  constexpr std::string_view integers[] = {"INT", "INTEGER", "INT4", "SMALLINT", "INT2"};
+  if (type == "TEXT" || type == "VARCHAR") return true;
+  return std::ranges::count(integers, type) > 0 &&
+         (key.kind != ExprKind::string_literal || whole_number<int>(key.text).has_value());
+}
+
 // Recursive descent, with one function per level of precedence.
 class ExpressionParser {
  public:
@@ -295,7 +303,8 @@ class ExpressionParser {
 
   // A cast to VARCHAR(n) keeps the first n characters.
   ExprPtr with_cast_type(Expr cast) {
-    const TypeName type = read_cast_type(in_);
+    TypeName type = read_cast_type(in_);
+    if (type.name == "INTERVAL" && at_interval_field(in_)) type.field_names = {upper_case(in_.peek().text)};
     if (type.name == "[]" && type.arguments[0].parameters.size() == 1) return cut_elements(std::move(cast), type);
     if (std::ranges::any_of(type.arguments, has_text_length))
       in_.unsupported("A cast to VARCHAR(n) inside another type is not supported. Leave out the length.",
@@ -344,6 +353,26 @@ class ExpressionParser {
     return in_.peek().is("-") && is_number(in_.peek(1)) && in_.accept("-") ? number("-", at) : primary();
   }
 
+  // With the casts that follow. Those and arithmetic apply to the member, but in PostgreSQL to the key. Where that
+  // matters, the call gets a type: that of a single cast, which respell() moves to the key, or else one without a name,
+  // which the binder refuses under PostgreSQL's rules.
+  ExprPtr json_member(const ExprPtr& document, Position at) {
+    const bool as_text = in_.take().is("->>");
+    const ExprPtr key = json_key();
+    const ExprPtr member = node(ExprKind::call, at, as_text ? "JSON_GET_TEXT" : "JSON_GET", {document, key});
+    ExprPtr result = casts(member);
+    const bool is_cast = result != member && result->kind == ExprKind::cast;
+    const std::string type = is_cast ? result->type->name : "TEXT";
+    const bool is_same = as_text && key->kind == ExprKind::string_literal && (type == "TEXT" || type == "VARCHAR");
+    Expr marked = *member;
+    if (in_.peek().text.size() == 1 && std::string_view("+-*/%").contains(in_.peek().text) && is_key_cast(*key, "INT"))
+      marked.type = std::make_shared<TypeName>();
+    else if (result != member && is_key_cast(*key, type) && !(is_same && is_cast && result->args[0] == member))
+      marked.type = is_cast && result->args[0] == member ? result->type : std::make_shared<TypeName>();
+    if (!marked.type || in_.error()) return result;
+    return rewrite(result, [&](const ExprPtr& it) { return it == member ? make_expr(marked) : nullptr; });
+  }
+
   ExprPtr postfix() {
     const bool is_parenthesized = in_.peek().is("(");
     ExprPtr base = primary();
@@ -354,8 +383,7 @@ class ExpressionParser {
         const Token& key = in_.peek(1);
         if (key.is("-") || (in_.peek().is("->") && key.kind != TokenKind::string && key.kind != TokenKind::integer))
           in_.note_new_syntax();
-        const std::string_view function = in_.take().is("->") ? "JSON_GET" : "JSON_GET_TEXT";
-        base = node(ExprKind::call, at, function, {base, json_key()});
+        base = json_member(base, at);
       } else if (in_.peek().is("#>") || in_.peek().is("#>>")) {
         const bool as_text = in_.take().is("#>>");
         in_.note_new_syntax();

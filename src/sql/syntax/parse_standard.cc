@@ -77,6 +77,17 @@ std::optional<IntervalSum> parse_interval(std::string_view text) {
   return sum;
 }
 
+// PostgreSQL's reading of INTERVAL 'number' field, which drops the fraction or rounds the seconds to `digits`.
+std::string interval_of_field(const std::string& number, std::string_view field, std::int64_t digits) {
+  const std::size_t point = number.find('.');
+  const std::optional<IntervalSum> sum = parse_interval(number + "S");
+  if (point == std::string::npos || !sum) return number + std::string(field);
+  if (upper_case(field) != "SECOND") return std::to_string(std::trunc(sum->milliseconds / 1000)) + std::string(field);
+  if (digits < 0 || digits >= 6) return number + std::string(field);
+  const double scale = std::pow(10, digits);
+  return std::to_string(std::round(sum->milliseconds * scale / 1000) / scale) + std::string(field);
+}
+
 // Nothing stands for UNBOUNDED, which must be followed by `side`.
 std::optional<std::int64_t> read_frame_bound(TokenCursor& in, bool is_range, std::string_view side) {
   if (in.accept("UNBOUNDED", side)) return std::nullopt;
@@ -180,17 +191,31 @@ bool at_interval(const TokenCursor& in) {
   return in.peek().is("INTERVAL") && (next == TokenKind::string || next == TokenKind::integer);
 }
 
+bool at_interval_field(const TokenCursor& in) {
+  constexpr std::string_view fields[] = {"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"};
+  return std::ranges::any_of(fields, [&](std::string_view field) { return in.peek().is(field); });
+}
+
 ExprPtr read_interval(TokenCursor& in) {
   const Position at = in.take().position;
   std::string text = in.peek().kind == TokenKind::string ? in.string() : std::string(in.take().text);
+  std::string postgres_text = text;
+  TypeName type{.name = "INTERVAL"};
+  const bool has_field = at_interval_field(in);
   if (text.find_first_not_of(" +-.0123456789") == std::string::npos) {
     if (find_interval_unit(in.peek().text) == nullptr) in.unexpected("a unit of time, such as MINUTE");
-    text += in.take().text;
+    const std::string unit(in.take().text);
+    std::int64_t digits = -1;
     if (in.peek().is("(") && in.accept("(")) {  // the number of digits, as in DAY (3)
-      in.integer();
+      digits = in.integer();
       in.expect(")");
     }
+    postgres_text = has_field ? interval_of_field(text, unit, digits) : text + unit;
+    text += unit;
+  } else if (has_field) {
+    type.field_names = {upper_case(in.peek().text)};
   }
+  const auto restricted = type.field_names.empty() ? nullptr : std::make_shared<TypeName>(type);
   const std::optional<IntervalSum> sum = parse_interval(text);
   const auto fits = [](double number) { return std::abs(number) <= static_cast<double>(max_interval); };
   const bool is_mixed = sum && sum->months != 0 && (sum->milliseconds != 0 || sum->months != std::floor(sum->months));
@@ -198,10 +223,10 @@ ExprPtr read_interval(TokenCursor& in) {
   if ((!sum || is_mixed) && read_interval_text(text)) {
     in.note_new_syntax();
     return make_expr({.kind = ExprKind::cast,
-                      .args = {make_literal(ExprKind::string_literal, text)},
-                      .type = std::make_shared<TypeName>(TypeName{.name = "INTERVAL"}),
+                      .args = {make_literal(ExprKind::string_literal, postgres_text)},
+                      .type = std::make_shared<TypeName>(type),
                       .position = at,
-                      .interval_text = text});
+                      .interval_text = postgres_text});
   }
   if (!sum || is_mixed) {
     in.unsupported(
@@ -213,14 +238,16 @@ ExprPtr read_interval(TokenCursor& in) {
   } else if (sum->months == 0) {
     Expr interval = *make_interval(std::llround(sum->milliseconds), at);
     if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
-    interval.interval_text = text;
+    interval.interval_text = postgres_text;
+    interval.type = restricted;
     return make_expr(std::move(interval));
   } else {
     return make_expr({.kind = ExprKind::interval_literal,
                       .text = std::to_string(std::llround(sum->months)),
                       .names = {"MONTH"},
+                      .type = restricted,
                       .position = at,
-                      .interval_text = text});
+                      .interval_text = postgres_text});
   }
   return make_interval(0, at);
 }

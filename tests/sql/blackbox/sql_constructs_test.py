@@ -47,6 +47,14 @@ VIEWS = [
     "SELECT id AS a, n AS b, x, y FROM u, unnest(tags, ARRAY[name]) WITH ORDINALITY z (x, y, n)",
     "SELECT u.id AS a, p.id AS b FROM u LEFT JOIN p ON p.author = u.id AND p.id = (SELECT max(id) FROM p q WHERE q.author = u.id)",
     "SELECT u.id AS a, p.id AS b FROM u FULL JOIN p ON p.author = u.id AND u.id < (SELECT count(*) FROM p q WHERE q.score = p.score)",
+    SPELLED[0] + "SELECT id AS a, nullif(x, '1') AS b, nullif('2.00', x) AS c, nullif(x, NULL) AS d FROM s",
+    "SELECT id AS a, d -> 0::int AS b, d ->> 1::text AS c, d -> 1 -> 'k'::text -> '0'::int AS e, (d -> 0)::int AS f, d -> (2 - 1) AS g, (d -> 1) - 'k' AS h "
+    """FROM (SELECT id, concat('[', id, '.0, {"k": ["x"]}]')::jsonb AS d FROM u) x""",
+    "SELECT id AS a, id * INTERVAL '1.5' DAY AS b, INTERVAL '1.5 day' AS c, INTERVAL '-2.9' HOUR AS d, INTERVAL '1.5' YEAR AS e, INTERVAL '1.5' MONTH AS f, "
+    "INTERVAL '1.5' SECOND AS g, INTERVAL '1.55' SECOND(1) AS h, TIMESTAMP '2024-01-31' + INTERVAL '.5' MINUTE + INTERVAL '1.5' YEAR AS i FROM u",
+    "SELECT id AS a, regexp_matches(name, '([a-n])(n)?', 'g')::text AS b FROM u",
+    "SELECT id AS a, (regexp_matches(name, '[bn]', 'g'))[1] AS b FROM u",
+    "SELECT id AS a, unnest(regexp_matches(name, '(.)(.)', 'g')) AS b FROM u",
     *(rows + query for rows in SPELLED for query in EQUATING)]
 PULLS = [
     "SELECT u.id, x.* FROM u LEFT JOIN LATERAL (SELECT count(*), sum(score) FROM (SELECT * FROM p WHERE author = u.id ORDER BY id LIMIT 2) p) x ON true ORDER BY 1",
@@ -71,6 +79,8 @@ PULLS = [
     "SELECT u.id, p IS DISTINCT FROM NULL, EXISTS (SELECT FROM p q WHERE q.author = u.id) FROM u LEFT JOIN p ON p.id = u.id * 4 ORDER BY 1",
     "SELECT (SELECT array_to_json(array_agg(x ORDER BY id)) FROM (SELECT id, weight FROM p WHERE author = u.id) x) FROM u ORDER BY id",
     "SELECT generate_series(1, 9, 4), generate_series(1, 2)::text, ARRAY(SELECT generate_series(3, 1))",
+    "SELECT * FROM (SELECT id, regexp_matches(team, 'a') FROM u) q ORDER BY 1",
+    "SELECT regexp_matches('a1 b2', '(.)([0-9])', 'g'), '[5, 6]'::jsonb -> 0::int, INTERVAL '1.5' DAY",
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
 REFUSED = {
@@ -84,6 +94,13 @@ REFUSED = {
     "TABLESAMPLE": ["SELECT * FROM u TABLESAMPLE SYSTEM (10)", "SELECT * FROM u a TABLESAMPLE BERNOULLI (10)"],
     "FOR UPDATE": ["SELECT * FROM users FOR UPDATE", "SELECT * FROM users WHERE id = 1 LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED"],
     "Call it in FROM": ["SELECT DISTINCT ON (team) unnest(tags) FROM u ORDER BY team, id"],
+    "GENERATE_SERIES": ["SELECT count(*) FROM u GROUP BY generate_series(1, 2)", "SELECT generate_series(1, 2), count(*) FROM u GROUP BY 1",
+                        "SELECT id FROM u ORDER BY generate_series(1, 2)"],
+    "after ->": ["SELECT '[[1], [2], [3]]'::jsonb -> 2 - 1", "SELECT '[1]'::jsonb -> 0::bigint::int",
+                 "CREATE MATERIALIZED VIEW v AS SELECT id, to_jsonb(tags) -> 2 - 1 AS x FROM u"],
+    "After - ": ["""SELECT '{"b": 1}'::jsonb - 'a' -> 'b'"""],
+    "INTERVAL DAY": ["SELECT '1.5'::interval day", "SELECT INTERVAL '1 day 2 hours' DAY", "SELECT (id || ' hours')::interval day FROM u",
+                     "CREATE MATERIALIZED VIEW v AS SELECT id, '36 hours'::interval day FROM u"],
     "WITH TIES": ["SELECT * FROM u ORDER BY team FETCH FIRST 1 ROW WITH TIES"],
     "SELECT INTO": ["SELECT id INTO other FROM u"],
     "without columns": ["SELECT FROM u"],
