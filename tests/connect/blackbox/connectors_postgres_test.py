@@ -136,13 +136,13 @@ class Tables(unittest.TestCase):
         end = self.database.run("INSERT INTO busy VALUES (1); SELECT pg_current_wal_lsn()")
         self.wait_for_rows(f"SELECT slot_name FROM pg_replication_slots WHERE slot_name = 'quiet' AND confirmed_flush_lsn >= '{end}'", [{"slot_name": "quiet"}])
 
-    def test_a_slot_in_use_is_awaited(self):
+    def test_a_slot_that_another_connector_reads_is_refused(self):
         self.database.run("CREATE TABLE shared (id int PRIMARY KEY); INSERT INTO shared VALUES (1)")
         self.capture("shared")
         self.wait_for_rows("SELECT active FROM pg_replication_slots WHERE slot_name = 'shared' AND confirmed_flush_lsn IS NOT NULL", [{"active": True}])
         self.lab.wait("the stream", lambda: "Reading the replication slot shared" in self.lab.worker.output)
         self.lab.create("second", self.database.source("shared", "public.shared") | SHORT | {"snapshot.mode": "no_data"})
-        self.lab.wait_for_trouble("second", "is active")
+        self.assertIn("belongs to another connector", self.lab.wait_for_failure("second"))
 
     def test_a_slot_that_lost_changes_fails_the_task_unless_a_snapshot_is_allowed(self):
         self.database.run("CREATE TABLE gap (id int PRIMARY KEY); INSERT INTO gap VALUES (1)")
