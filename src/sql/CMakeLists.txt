@@ -17,8 +17,8 @@ highwater_module(sql/execution
   DEPS client/internal common/foundation/crypto common/foundation/json serde/cdc serde/datetime sql/catalog sql/expression sql/formats
     sql/plan sql/syntax streams/operators
   LIBRARIES PkgConfig::XXHASH)
-highwater_module(sql/engine COLD DEPS common/foundation/crypto sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax
-  sql/types)
+highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/catalog sql/execution sql/expression sql/formats sql/plan
+  sql/syntax sql/types)
 highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
 highwater_module(sql/pgwire COLD PARSER

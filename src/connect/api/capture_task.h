@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,11 +22,22 @@ inline constexpr std::string_view running_member = "running";
 // In place of a table's name, for a gap that can concern any.
 inline constexpr char any_table[] = "*";
 
+// Another pointer whenever the names change.
+using TableNames = std::shared_ptr<const std::set<std::string>>;
+
+struct CaptureGap {
+  TableGap gap;
+  std::string column = {};  // if all other columns, and the key, are right
+
+  bool operator==(const CaptureGap&) const = default;
+};
+
 // How far the polled events are from the database's rows.
 struct CaptureProgress {
   bool is_in_snapshot = false;
   std::optional<std::int64_t> current_ms;  // the last monotonic_ms() at which the database had no further change
   std::vector<std::string> unread_tables;  // whose rows must be sent again
+  TableNames tables = {};                  // whose changes it follows; null if that is unknown
 };
 
 class CaptureTask : public SourceTask {
@@ -35,6 +48,7 @@ class CaptureTask : public SourceTask {
 
   // These must not ask the database. While that is quiet, the task gets an answer from it every few seconds.
   virtual CaptureProgress progress() const = 0;
+  virtual std::vector<CaptureGap> gaps() const = 0;
   virtual std::string topic_of(const std::string& table) const = 0;
   virtual cdc::Collations collations() const { return {}; }
 };

@@ -44,7 +44,8 @@ std::string CaptureStatus::to_text() const {
                        {"since", since_ms},
                        {"started", started_ms},
                        {"rereads", status_object(rereads)},
-                       {"gaps", status_object(gaps)}})
+                       {"gaps", status_object(gaps)},
+                       {"columnGaps", status_object(column_gaps)}})
       .dump();
 }
 
@@ -58,7 +59,8 @@ std::optional<CaptureStatus> CaptureStatus::parse(std::string_view text) {
       status_time(json["since"]),
       status_time(json["started"]),
       status_topics(json["rereads"]),
-      status_topics(json["gaps"])};
+      status_topics(json["gaps"]),
+      status_topics(json["columnGaps"])};
 }
 
 // SQL finds a field whatever its case.
@@ -73,12 +75,24 @@ bool Collations::is_linguistic(std::string_view topic, std::string_view column) 
   return own == columns.end() ? by_default : own->second;
 }
 
+bool CaptureOutputs::may_capture(const std::string& topic) const {
+  if (!captured || captured->contains(topic)) return true;
+  for (std::size_t size = 0; size <= topic.size(); ++size)
+    if (captured->contains(topic.substr(0, size) + every_topic)) return true;
+  return false;
+}
+
 std::string CaptureOutputs::to_text() const {
   Json json = Json::object({{"prefix", prefix},
                             {"linguistic", collations.by_default},
                             {"linguisticColumns", status_object(collations.columns)}});
   Json& list = json.add("topics", Json::array());
   for (const std::string& topic : topics | std::views::take(max_status_items)) list.push(topic);
+  if (captured && captured->size() <= max_status_items) {
+    Json& present = json.add("captured", Json::array());
+    for (const std::string& topic : *captured) present.push(topic);
+    json.add("ended", status_object(ended));
+  }
   return json.dump();
 }
 
@@ -91,6 +105,11 @@ std::optional<CaptureOutputs> CaptureOutputs::parse(std::string_view text) {
   outputs.collations.by_default = json["linguistic"].as_bool().value_or(false);
   for (const auto& [key, value] : json["linguisticColumns"].members() | std::views::take(max_status_items))
     outputs.collations.columns[key] = value.as_bool().value_or(false);
+  if (json.contains("captured") && json["captured"].items().size() <= max_status_items) {
+    std::set<std::string>& present = outputs.captured.emplace();
+    for (const Json& topic : json["captured"].items()) present.insert(topic.text());
+    outputs.ended = status_topics(json["ended"]);
+  }
   return outputs;
 }
 

@@ -20,10 +20,17 @@ inline bool is_status_topic(std::string_view topic) { return topic.ends_with(cap
 // Each is followed by the connector's id.
 inline constexpr std::string_view state_key_prefix = "state:";
 inline constexpr std::string_view outputs_key_prefix = "outputs:";
+// Is followed by a topic. The value is the id of the connector that has last begun to capture a table into it.
+inline constexpr std::string_view writer_key_prefix = "writer:";
 
 inline constexpr std::int64_t status_interval_ms = 2000;
 inline constexpr std::size_t max_status_items = 1000;  // of each list, so that a record stays below 1 MiB
 inline constexpr char every_topic[] = "*";
+
+// On a running connector, the setting would leave the earlier events, and change the type of the field.
+inline constexpr std::string_view exact_intervals_remedy =
+    "To keep them, create a copy of the connector with interval.handling.mode=string and its own name, topic.prefix, "
+    "slot.name and publication.name, and create the tables and views again on its topics";
 
 enum class CaptureState : std::uint8_t {
   current,   // it has read all changes until a few seconds ago
@@ -46,6 +53,7 @@ struct CaptureStatus {
   std::int64_t started_ms = 0;  // when this worker began to report on it
   Topics rereads = {};          // whose tables' rows are being sent, or wait for that
   Topics gaps = {};
+  Topics column_gaps = {};  // that concern only a column, by Collations::column_key()
 
   std::string to_text() const;
   // A state of a later release counts as `behind`.
@@ -68,7 +76,12 @@ struct CaptureOutputs {
   std::string prefix;  // topic.prefix
   std::set<std::string> topics = {};
   Collations collations = {};
+  // The topics of the tables that it captures now, once it knows them. A final `*` stands for any text.
+  std::optional<std::set<std::string>> captured = {};
+  CaptureStatus::Topics ended = {};  // that it has written or captured, and no longer does
 
+  // Also true while it does not know its tables.
+  bool may_capture(const std::string& topic) const;
   std::string to_text() const;
   static std::optional<CaptureOutputs> parse(std::string_view text);
   bool operator==(const CaptureOutputs&) const = default;

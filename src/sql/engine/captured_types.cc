@@ -7,6 +7,7 @@
 #include <map>
 #include <ranges>
 
+#include "serde/cdc/capture_status.h"
 #include "sql/engine/compatibility.h"
 #include "sql/expression/captured_operands.h"
 #include "sql/plan/change_events.h"
@@ -53,10 +54,14 @@ std::string_view difference_of(DatabaseType::Kind kind) {
     case money:
       return "the database rounds products and quotients of money to cents, but this server does not. To get the same "
              "results, use ROUND().";
-    case interval:
-      return "the source sends only the length of an interval, so 36 hours are read as 1 day 12 hours, and months as a "
-             "fixed number of days. To keep the parts, set its interval.handling.mode=string. Except in materialized "
-             "views and in queries over PostgreSQL's protocol, an interval is a number of microseconds or a string.";
+    case interval: {
+      static const std::string text = fmt::format(
+          "the source sends only the length of an interval, without its months and days, so 36 hours are read as 1 day "
+          "12 hours, and months as a fixed number of days. {}. Except in materialized views and in queries over "
+          "PostgreSQL's protocol, an interval is a number of microseconds or a string.",
+          cdc::exact_intervals_remedy);
+      return text;
+    }
     case opaque:
       return "the database compares these values by the rules of their data type, but this server compares them as "
              "text.";

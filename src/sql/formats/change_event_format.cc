@@ -21,6 +21,7 @@ namespace highwater::sql {
 namespace {
 
 constexpr std::string_view unavailable_mark = "\xffhighwater.unavailable";
+constexpr std::string_view absent_column = "the event lacks it", padded_column = "the database type is now char(n)";
 // For a number without a declared scale.
 constexpr int variable_precision = 64, variable_scale = 20;
 
@@ -288,9 +289,9 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       value = std::move(unpadded);
     } else if (part_ == RecordPart::value && unpadded != value) {
       problem_ = fmt::format(
-          "column {}: the database type is now char(n), but trailing spaces still count in comparisons. To ignore "
+          "column {}: {}, but trailing spaces still count in comparisons. To ignore "
           "them, run CREATE OR REPLACE for the table and its views",
-          fields_[column].name);
+          fields_[column].name, padded_column);
     }
   }
 
@@ -369,9 +370,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
     if (is_present) {
       was_present_[column] = true;
     } else if (was_present_[column] || has_undeclared_field(written)) {
-      problem_ =
-          fmt::format("column {}: the event lacks it. If it was renamed or dropped, replace the table and its views",
-                      fields_[column].name);
+      problem_ = fmt::format("column {}: {}. If it was renamed or dropped, replace the table and its views",
+                             fields_[column].name, absent_column);
     }
   }
 
@@ -487,6 +487,24 @@ ChangeFacts ChangeFacts::of(const void* value) {
   if (value == nullptr) return {};
   const std::span<const Value> facts = std::span(row_at(value)).last(3);
   return {static_cast<cdc::Operation>(facts[0].as_int()), facts[1], facts[2]};
+}
+
+std::optional<ColumnProblem> column_problem(std::string_view error) {
+  constexpr std::string_view prefix = "column ";
+  const std::size_t end = error.find(": ");
+  if (!error.starts_with(prefix) || end == std::string_view::npos) return std::nullopt;
+  const std::string column(error.substr(prefix.size(), end - prefix.size()));
+  error.remove_prefix(end + 2);
+  if (error.starts_with(padded_column))
+    return ColumnProblem{column, "is now a char(n): run CREATE OR REPLACE for the table and its views."};
+  if (error.starts_with(absent_column))
+    return ColumnProblem{column,
+                         "is missing from the events, and is NULL. If it was renamed, add the new name with CREATE OR "
+                         "REPLACE TABLE, and use it in CREATE OR REPLACE for the views."};
+  return ColumnProblem{column,
+                       "has a value that does not fit its declared type, and is NULL there. If the database has "
+                       "widened the number, do the same with CREATE OR REPLACE TABLE. For any other new type, create "
+                       "the table and its views again."};
 }
 
 bool is_unavailable(const Value& value) {

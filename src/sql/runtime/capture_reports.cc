@@ -39,6 +39,10 @@ std::optional<std::int64_t> listed_since(const cdc::CaptureStatus::Topics& topic
   return found == topics.end() ? std::nullopt : std::optional(found->second);
 }
 
+bool is_captured_into(const cdc::CaptureOutputs& outputs, const std::string& topic) {
+  return outputs.captured && outputs.captured->contains(topic);
+}
+
 }  // namespace
 
 std::string CaptureTrouble::predicate(std::string_view table) const {
@@ -46,11 +50,15 @@ std::string CaptureTrouble::predicate(std::string_view table) const {
   if (cause == Cause::silent) text = "has lost its worker, which has been silent";
   if (cause == Cause::reread) text = fmt::format("has been reading {} again", table);
   if (cause == Cause::gap) text = fmt::format("has missed changes of {}, and has listed a gap", table);
-  return fmt::format("{} since {}Z", text, datetime::format_iso_timestamp(since_ms).substr(0, 19));
+  if (cause == Cause::uncaptured) text = fmt::format("has not captured {}", table);
+  text += fmt::format(" since {}Z", datetime::format_iso_timestamp(since_ms).substr(0, 19));
+  if (cause == Cause::uncaptured) text += ". The table was dropped, renamed or excluded, or has another topic";
+  return text;
 }
 
 bool CaptureReports::add(std::string_view key, std::optional<std::string_view> value, std::int64_t timestamp_ms,
                          Instant heard) {
+  if (key.starts_with(cdc::writer_key_prefix)) return add_writer(key.substr(cdc::writer_key_prefix.size()), value);
   const bool is_state = key.starts_with(cdc::state_key_prefix);
   if (!is_state && !key.starts_with(cdc::outputs_key_prefix)) return false;
   const std::string id(key.substr(key.find(':') + 1));
@@ -82,23 +90,63 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   return std::exchange(connector.status, status) != status;
 }
 
+// It is never news, since the connector's outputs precede it.
+bool CaptureReports::add_writer(std::string_view topic, std::optional<std::string_view> id) {
+  constexpr std::size_t entry_bytes = 100;
+  if (const auto known = writers_.find(topic); known != writers_.end()) {
+    bytes_ -= entry_bytes + topic.size() + known->second.size();
+    writers_.erase(known);
+  }
+  if (id && bytes_ + entry_bytes + topic.size() + id->size() <= max_bytes) {
+    bytes_ += entry_bytes + topic.size() + id->size();
+    writers_.emplace(topic, *id);
+  }
+  return false;
+}
+
+const CaptureReports::Connector* CaptureReports::last_writer(const std::string& topic) const {
+  const auto id = writers_.find(topic);
+  const auto found = id == writers_.end() ? connectors_.end() : connectors_.find(id->second);
+  return found == connectors_.end() ? nullptr : &found->second;
+}
+
 std::vector<const CaptureReports::Connector*> CaptureReports::writers_of(const std::string& topic) const {
+  const Connector* last = last_writer(topic);
   std::vector<const Connector*> writers;
   for (const auto& [id, connector] : connectors_)
-    if (connector.status &&
-        (connector.outputs.topics.contains(topic) || topic.starts_with(connector.outputs.prefix + ".")))
+    if (connector.status && (connector.outputs.topics.contains(topic) || is_captured_into(connector.outputs, topic) ||
+                             &connector == last || topic.starts_with(connector.outputs.prefix + ".")))
       writers.push_back(&connector);
   return writers;
 }
 
 bool CaptureReports::is_attended(const std::string& topic, Instant now) const {
-  return std::ranges::any_of(writers_of(topic), [&](const Connector* it) { return it->is_attended(now); });
+  return std::ranges::any_of(
+      writers_of(topic), [&](const Connector* it) { return it->is_attended(now) && it->outputs.may_capture(topic); });
 }
 
 std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topic, Instant now) const {
   using Cause = CaptureTrouble::Cause;
   std::vector<const Connector*> writers = writers_of(topic);
-  const auto has_written = [&](const Connector* it) { return it->outputs.topics.contains(topic); };
+  const auto has_left = [&](const Connector* it) { return !it->outputs.may_capture(topic); };
+  const auto has_written = [&](const Connector* it) {
+    return it->outputs.topics.contains(topic) || it->outputs.ended.contains(topic) ||
+           is_captured_into(it->outputs, topic) || it == last_writer(topic);
+  };
+  const auto left_ms = [&](const Connector* it) {
+    return listed_since(it->outputs.ended, topic).value_or(it->status->started_ms);
+  };
+  // The last one to leave the topic speaks for it, unless another still has it. Those that ended earlier do not.
+  const Connector* leaver = nullptr;
+  for (const Connector* it : writers)
+    if (has_left(it) && (leaver == nullptr ||
+                         std::pair(has_written(it), left_ms(it)) > std::pair(has_written(leaver), left_ms(leaver))))
+      leaver = it;
+  std::erase_if(writers, [&](const Connector* it) {
+    return has_left(it) ||
+           (leaver != nullptr && has_written(leaver) && !it->is_attended(now) && it->timestamp_ms < left_ms(leaver));
+  });
+  if (writers.empty() && leaver != nullptr) writers.push_back(leaver);
   // A successor that has not written the topic yet must have begun after the other's end. An older one with the same
   // prefix has other tables.
   const auto is_succeeded = [&, all = writers](const Connector* it) {
@@ -116,10 +164,24 @@ std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topi
       return CaptureTrouble{status.connector, Cause::silent, status.state, writer->timestamp_ms};
     if (status.state != CaptureState::current)
       return CaptureTrouble{status.connector, Cause::state, status.state, status.since_ms};
+    if (writer == leaver)
+      return CaptureTrouble{status.connector, Cause::uncaptured, status.state, left_ms(writer),
+                            writers_.contains(topic)};
     if (const auto since = listed_since(status.rereads, topic))
       return CaptureTrouble{status.connector, Cause::reread, status.state, *since};
     if (const auto since = listed_since(status.gaps, topic))
       return CaptureTrouble{status.connector, Cause::gap, status.state, *since};
+  }
+  return std::nullopt;
+}
+
+std::optional<CaptureTrouble> CaptureReports::column_gap(const std::string& topic, std::string_view column) const {
+  const std::string key = cdc::Collations::column_key(topic, column);
+  for (const Connector* writer : writers_of(topic)) {
+    const cdc::CaptureStatus& status = *writer->status;
+    const auto found = status.column_gaps.lower_bound(key);
+    if (found != status.column_gaps.end() && (column.empty() ? found->first.starts_with(key) : found->first == key))
+      return CaptureTrouble{status.connector, CaptureTrouble::Cause::gap, status.state, found->second};
   }
   return std::nullopt;
 }

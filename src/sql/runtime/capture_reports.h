@@ -14,15 +14,18 @@
 namespace highwater::sql {
 
 struct CaptureTrouble {
-  enum class Cause : std::uint8_t { state, silent, reread, gap };
+  enum class Cause : std::uint8_t { state, silent, reread, gap, uncaptured };
 
   std::string connector;
   Cause cause = Cause::state;
   cdc::CaptureState state = cdc::CaptureState::current;
   std::int64_t since_ms = 0;
+  bool was_table = false;  // for `uncaptured`: the topic is known to have had a table
 
-  // Whether no worker reports on the connector, so that another writer may have taken its topic.
-  bool is_unattended() const { return cause == Cause::silent || state == cdc::CaptureState::deleted; }
+  // Whether the connector has left the topic or no worker reports on it, so that another writer may have taken over.
+  bool is_unattended() const {
+    return cause == Cause::silent || cause == Cause::uncaptured || state == cdc::CaptureState::deleted;
+  }
   // Follows the connector's name.
   std::string predicate(std::string_view table) const;
 };
@@ -39,6 +42,8 @@ class CaptureReports {
 
   bool covers(const std::string& topic) const { return !writers_of(topic).empty(); }
   std::optional<CaptureTrouble> trouble_of(const std::string& topic, Instant now) const;
+  // The gaps that trouble_of() leaves out: of that column, or of any if it is empty.
+  std::optional<CaptureTrouble> column_gap(const std::string& topic, std::string_view column) const;
   // Whether a worker still reports on one of the topic's connectors.
   bool is_attended(const std::string& topic, Instant now) const;
   bool is_linguistic(const std::string& topic, std::string_view column) const;
@@ -56,10 +61,13 @@ class CaptureReports {
     bool is_attended(Instant now) const { return !is_deleted() && now - heard < silence_limit; }
   };
 
-  // Those that have written the topic, or will by their prefix. Each has a status.
+  bool add_writer(std::string_view topic, std::optional<std::string_view> id);
+  const Connector* last_writer(const std::string& topic) const;
+  // Those that capture into the topic, have written it, or have its prefix. Each has a status.
   std::vector<const Connector*> writers_of(const std::string& topic) const;
 
   std::map<std::string, Connector, std::less<>> connectors_;  // by id
+  std::map<std::string, std::string, std::less<>> writers_;   // the last connector's id, by topic
   std::size_t bytes_ = 0;
 };
 

@@ -47,6 +47,44 @@ TEST_CASE_FIXTURE(ReportingWorkers, "a successor ends the trouble of a connector
   CHECK(trouble("p.one", 60) == "");
 }
 
+cdc::CaptureOutputs capturing(std::set<std::string> topics, cdc::CaptureStatus::Topics ended = {}) {
+  return {.prefix = "p", .captured = std::move(topics), .ended = std::move(ended)};
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a topic that no connector captures is in trouble until one does") {
+  report({"earlier", cdc::CaptureState::deleted}, capturing({"p.one"}), 1);
+  report({"a"}, capturing({"p.two", "daily-*"}, {{"p.one", 3000}}), 5);
+  CHECK(trouble("p.one", 5).starts_with("a has not captured T since 1970-01-01T00:00:03Z"));
+  CHECK_FALSE(reports.is_attended("p.one", at(5)));
+  CHECK(trouble("p.two", 5) == "");
+  reports.add("writer:daily-1", "g/a", 0, at(5));
+  CHECK(trouble("daily-1", 5) == "");
+  report({"b"}, capturing({"p.one"}), 6);
+  CHECK(trouble("p.one", 6) == "");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a topic keeps its writer when that forgets it") {
+  reports.add("writer:old.t", "g/a", 0, at(1));
+  report({"a"}, capturing({"p.t"}), 1);
+  CHECK(trouble("old.t", 1).starts_with("a has not captured T"));
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a restart of a connector with the same prefix does not hide a deletion") {
+  report({"old", cdc::CaptureState::deleted}, capturing({"p.one"}), 50);
+  report({.connector = "other", .started_ms = 60'000}, capturing({"p.two"}), 60);
+  CHECK(trouble("p.one", 60).starts_with("old was deleted"));
+  CHECK(trouble("p.two", 60) == "");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "the gap of a column concerns no other") {
+  report({.connector = "a", .column_gaps = {{"p.t/period", 1000}}}, {"p"}, 5);
+  CHECK(trouble("p.t", 5) == "");
+  CHECK(reports.column_gap("p.t", "PERIOD"));
+  CHECK(reports.column_gap("p.t", ""));
+  CHECK_FALSE(reports.column_gap("p.t", "PER"));
+  CHECK_FALSE(reports.column_gap("p.", ""));
+}
+
 TEST_CASE_FIXTURE(ReportingWorkers, "each connector of a merged topic counts") {
   report({"east"}, {"east", {"all"}}, 1);
   report({"west", cdc::CaptureState::stopped}, {"west", {"all"}}, 1);

@@ -93,6 +93,12 @@ std::optional<CaptureTrouble> CaptureWatch::trouble_of(const std::string& topic)
   return ending == troubles_.end() ? std::nullopt : std::optional(ending->second);
 }
 
+std::optional<CaptureTrouble> CaptureWatch::column_gap(const std::string& topic, std::string_view column) const {
+  const MutexLock lock(mutex_);
+  const CaptureReports* reports = reports_on(topic);
+  return reports != nullptr ? reports->column_gap(topic, column) : std::nullopt;
+}
+
 bool CaptureWatch::is_linguistic(const std::string& topic, std::string_view column) const {
   const MutexLock lock(mutex_);
   const CaptureReports* reports = reports_on(topic);

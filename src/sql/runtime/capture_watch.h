@@ -30,6 +30,8 @@ class CaptureWatch {
   bool is_loaded() const;
   void await_loaded(Instant deadline) const;
   std::optional<CaptureTrouble> trouble_of(const std::string& topic) const;
+  // As in CaptureReports.
+  std::optional<CaptureTrouble> column_gap(const std::string& topic, std::string_view column) const;
   // Whether the database is known to order the column's text by a language's rules.
   bool is_linguistic(const std::string& topic, std::string_view column) const;
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/io/linux/wait.h"
+#include "sql/formats/change_event_format.h"
 
 namespace highwater::sql {
 namespace {
@@ -21,6 +22,16 @@ struct AnswerCondition {
   std::string predicate;         // follows the query's name; for an input, a whole sentence
   std::string detail = {};       // only for users who may see the query
 };
+
+// Only the server that has met an error knows its text.
+std::string record_error_detail(const Session& session, const PersistentQuery& query) {
+  const std::optional<RecordErrorCounter> counter = session.backend.queries.record_errors(query);
+  const std::string error = counter ? counter->get().last_text : "";
+  const std::optional<ColumnProblem> problem = column_problem(error);
+  return (problem ? fmt::format("Column {} {} ", notice_name(quote_identifier(problem->column)), problem->advice)
+                  : "") +
+         "SHOW QUERIES shows the most recent error.";
+}
 
 void add_own_conditions(const Session& session, const PersistentQuery& query, std::vector<AnswerCondition>& found) {
   using enum AnswerCondition::Kind;
@@ -37,11 +48,10 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
   }
   const auto& noted = session.state->record_errors;
   if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query)))) {
-    found.push_back({incomplete, &query, "has skipped records or values, or lost digits",
-                     "SHOW QUERIES shows the most recent error."});
-  } else if (backend.answers.has_failed_rows(query, health, *session.state)) {
     found.push_back(
-        {incomplete, &query, "has rows in which a value has failed", "SHOW QUERIES shows the most recent error."});
+        {incomplete, &query, "has skipped records or values, or lost digits", record_error_detail(session, query)});
+  } else if (backend.answers.has_failed_rows(query, health, *session.state)) {
+    found.push_back({incomplete, &query, "has rows in which a value has failed", record_error_detail(session, query)});
   }
   if (!query.expired.empty())
     found.push_back({incomplete, &query, "lacks input that had expired when it started",
@@ -52,6 +62,7 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
 struct Upstream {
   std::vector<const PersistentQuery*> queries;
   std::vector<const Source*> inputs;  // that no query writes, one for each topic
+  bool follows_columns = true;        // TextWarnings can tell which of their columns an answer uses
 };
 
 // Follows topics, because INSERT INTO and a second declaration also connect queries.
@@ -75,6 +86,7 @@ Upstream upstream_of(const Session& session, std::span<const PersistentQuery* co
     bool has_writer = false;
     for (const auto& [id, writer] : session.engine().queries()) {
       if (writer.kind == PersistentQuery::Kind::source_table || writer.target->topic != source.topic) continue;
+      if (has_writer || !source.derived) found.follows_columns = false;
       has_writer = true;
       visit(writer);
     }
@@ -83,15 +95,26 @@ Upstream upstream_of(const Session& session, std::span<const PersistentQuery* co
   return found;
 }
 
+std::optional<CaptureTrouble> trouble_of_input(const CaptureWatch& captures, const Source& input,
+                                               const Upstream& upstream) {
+  std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic);
+  // A connector also writes topics that belong to no table.
+  if (trouble && trouble->cause == CaptureTrouble::Cause::uncaptured && !is_captured(input) && !trouble->was_table)
+    return std::nullopt;
+  if (trouble || (input.has_envelope && upstream.follows_columns)) return trouble;
+  return captures.column_gap(input.topic, "");
+}
+
 // The tables of one connector mostly have the same condition, which is shown once.
-void add_input_condition(const Session& session, const Source& input, std::vector<AnswerCondition>& found) {
+void add_input_condition(const Session& session, const Source& input, const Upstream& upstream,
+                         std::vector<AnswerCondition>& found) {
   using enum AnswerCondition::Kind;
   if (input.derived) return found.push_back({stopped, nullptr, "An upstream query was terminated."});
   const CaptureWatch& captures = session.backend.captures;
   std::string text;
   if (is_captured(input) && !captures.is_loaded()) {
     text = "The state of the connectors is not known yet.";
-  } else if (const std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic)) {
+  } else if (const std::optional<CaptureTrouble> trouble = trouble_of_input(captures, input, upstream)) {
     const bool is_named = require(*session.user, api::AclOperation::read, input.topic).has_value();
     text = is_named ? "Connector " + notice_name(trouble->connector) : "An upstream connector";
     text += fmt::format(" {}.", trouble->predicate(is_named ? notice_name(quote_identifier(input.name)) : "a table"));
@@ -103,7 +126,7 @@ void add_input_condition(const Session& session, const Source& input, std::vecto
 // Connectors come first, because their trouble ends only after their readers have begun to fill again.
 std::vector<AnswerCondition> conditions_of(const Session& session, const Upstream& upstream) {
   std::vector<AnswerCondition> found;
-  for (const Source* input : upstream.inputs) add_input_condition(session, *input, found);
+  for (const Source* input : upstream.inputs) add_input_condition(session, *input, upstream, found);
   for (const PersistentQuery* query : upstream.queries) add_own_conditions(session, *query, found);
   return found;
 }

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "serde/cdc/capture_status.h"
 #include "sql/server/conditions.h"
 #include "sql/types/sort_keys.h"
 
@@ -74,6 +75,31 @@ std::string unknown_label_warning(const Session& session, const TextColumns& col
   return {};
 }
 
+// For the columns whose events lack something. Each sentence begins with a space.
+std::string loss_warnings(const Session& session, const TextColumns& columns) {
+  const auto lacks_months = [&](const TextColumn& it) {
+    const SourcePtr table = session.engine().catalog().find_source(it.table);
+    const Column* declared = table ? table->find(it.name) : nullptr;
+    return declared != nullptr && declared->type.database_type().kind == DatabaseType::Kind::interval &&
+           !declared->type.contains(TypeKind::string);
+  };
+  const auto has_gap = [&](const TextColumn& it) {
+    return session.backend.captures.column_gap(it.topic, it.name) && !lacks_months(it);
+  };
+  std::string text;
+  if (const std::string list = listed_columns(session, columns, TextRule::any_use, has_gap); !list.empty())
+    text += fmt::format(
+        " The answer may be wrong. A connector has not sent all values exactly, and has listed a gap for {}. Its "
+        "status "
+        "has the remedy.",
+        list);
+  if (const std::string list = listed_columns(session, columns, TextRule::any_use, lacks_months); !list.empty())
+    text +=
+        fmt::format(" The answer depends on {}, whose intervals the connector sends without their months and days. {}.",
+                    list, cdc::exact_intervals_remedy);
+  return text;
+}
+
 }  // namespace
 
 TextDependencePtr TextWarnings::of_source(const LogState& state, const std::string& name, int depth) {
@@ -121,6 +147,8 @@ TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query)
   for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
     if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())
       texts.warning += (texts.warning.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
+  if (const std::string losses = loss_warnings(session, columns); !losses.empty())
+    texts.warning += losses.substr(texts.warning.empty() ? 1 : 0);
   const auto is_rounded = [&](const TextColumn& it) {
     return session.backend.rounding.is_rounded(it.topic, it.name, *session.state);
   };

@@ -1,5 +1,5 @@
 // Tells the reader of a query that its answer depends on text that the database compares differently, on an
-// unknown label of an enum, or on lost microseconds. Thread-safe.
+// unknown label of an enum, on lost microseconds, or on a column whose events lack something. Thread-safe.
 #pragma once
 
 #include <map>

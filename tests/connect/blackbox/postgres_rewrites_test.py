@@ -142,7 +142,7 @@ class Rewrites(CaptureTest):
         self.wait_for_gap("packed", "public.packed", "rejects truncate events")
         self.wait_for_gap("flat", "public.packed", "A transform has dropped a truncate event")
         self.wait_for_gap("skipped", "public.odd", "has skipped a row")
-        self.wait_for_gap("lossy", "public.odd", "list interval in highwater.text.types")
+        self.wait_for_gap("lossy", "public.odd", "with interval.handling.mode=string")
 
 
 if __name__ == "__main__":

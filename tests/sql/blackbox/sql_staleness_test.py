@@ -125,6 +125,41 @@ class Connectors(StalenessTest):
             os.kill(sender, signal.SIGCONT)
         self.await_answer("SELECT v FROM hung", ["1"])
 
+    def test_a_topic_that_no_connector_writes_any_more_warns_and_a_quiet_one_does_not(self):
+        database = self.enterContext(Postgres())
+        names = "quiet", "excluded", "dropped", "renamed"
+        for name in names:
+            database.run(f"CREATE TABLE {name} (id int PRIMARY KEY, v int); INSERT INTO {name} VALUES (1, 1)")
+        self.start()
+        self.capture(database, "left", "public.*", JSON | {"status.update.interval.ms": 200})
+        for name in names:
+            self.declare(name, "v INT", f"left.public.{name}", "SOURCE")
+            self.await_answer(f"SELECT v FROM {name}", ["1"])
+
+        def await_left(name):
+            self.assertRegex(self.await_warning_of(f"SELECT v FROM {name}", "has not captured"), f"Connector left has not captured {name.upper()}{SINCE}")
+
+        database.run("DROP TABLE dropped; ALTER TABLE renamed RENAME TO other")
+        create(self.worker, "left", self.config | {"table.include.list": "public.(quiet|dropped|renamed)"})
+        for name in names[1:]:
+            await_left(name)
+        self.await_answer("SELECT v FROM quiet", ["1"])
+        database.run("UPDATE excluded SET v = 2")
+        create(self.worker, "left", self.config)
+        self.await_answer("SELECT v FROM excluded", ["2"])
+        route = {"transforms": "r", "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter",
+                 "transforms.r.regex": "left.public.excluded", "transforms.r.replacement": "routed"}
+        create(self.worker, "left", self.config | route)
+        await_left("excluded")
+        database.run("UPDATE excluded SET v = 3")
+        self.declare("routed", "v INT", "routed", "SOURCE")
+        self.await_answer("SELECT v FROM routed", ["3"])
+        self.await_answer("SELECT v FROM quiet", ["1"])
+        create(self.worker, "left", self.config | {"topic.prefix": "right"})
+        await_left("quiet")
+        self.restart()
+        await_left("routed")
+
     def test_a_table_that_is_read_again_keeps_its_rows(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 3000), 1")
@@ -157,10 +192,59 @@ class Connectors(StalenessTest):
         database.run("DELETE FROM t WHERE id = 2")
         self.await_answer("SELECT n FROM days", ["1"])
         database.run("ALTER TABLE t RENAME old TO new")
-        self.await_warning_of("SELECT n FROM olds", "a value has failed")
+        self.await_warning_of("SELECT n FROM olds", "a value has failed. Column OLD is missing")
         self.declare("later", "new INT, day DATE", "renamed.public.t")
         self.ksql("CREATE MATERIALIZED VIEW news AS SELECT SUM(new) AS n FROM later;")
         self.await_answer("SELECT n FROM news", ["1"])
+
+    def infer(self, name, topic):
+        eventually(topic, lambda: topic in self.topics())
+        return str(self.ksql(f"CREATE OR REPLACE TABLE {name} WITH (kafka_topic='{topic}', format='AVRO', envelope='DEBEZIUM');")[0]["warnings"])
+
+    def test_a_changed_column_is_named_with_a_remedy_that_works(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, amount numeric(10, 2)); INSERT INTO t VALUES (1, 1.25)")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+        self.capture(database, "wide", "public.t", avro_converters(registry) | {"highwater.copy": "true", "status.update.interval.ms": 200})
+        self.infer("t", "wide.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW amounts AS SELECT SUM(amount) AS n FROM t;")
+        view = "SELECT n FROM amounts"
+        self.await_answer(view, ["1.25"])
+        database.run("ALTER TABLE t ALTER amount TYPE numeric(12, 4); UPDATE t SET amount = 1.2345")
+        self.assertIn("CREATE OR REPLACE TABLE", self.await_warning_of(view, "Column AMOUNT has a value that does not fit"))
+        self.infer("t", "wide.public.t")
+        self.await_answer(view, ["1.2345"])
+        database.run("ALTER TABLE t RENAME amount TO price; UPDATE t SET price = 2")
+        self.assertIn("CREATE OR REPLACE TABLE", self.await_warning_of(view, "Column AMOUNT is missing"))
+        self.infer("t", "wide.public.t")
+        self.ksql("CREATE OR REPLACE MATERIALIZED VIEW amounts AS SELECT SUM(price) AS n FROM t;")
+        self.await_answer(view, ["2.0000"])
+
+    def test_what_a_column_has_lost_reaches_only_its_readers(self):
+        database = self.enterContext(Postgres())
+        database.run("""CREATE TABLE t (id int PRIMARY KEY, placed timestamp, period interval, at timetz);
+            INSERT INTO t VALUES (1, '2023-01-31', '1 mon', '10:00+02')""")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+
+        def capture(name, settings):
+            self.capture(database, name, "public.t", avro_converters(registry) | {"publication.name": name} | settings)
+            warnings = self.infer(name, f"{name}.public.t")
+            self.ksql(f"CREATE MATERIALIZED VIEW {name}_due AS SELECT id, CAST(placed + period AS DATE) AS due, at FROM {name};")
+            self.await_answer(f"SELECT id FROM {name}_due", ["1"])
+            return warnings
+
+        advice = "create a copy of the connector with interval.handling.mode=string and its own name, topic.prefix, slot.name and publication.name"
+        for name, is_copy in ("plain", "false"), ("copied", "true"):
+            self.assertIn(advice, capture(name, {"highwater.copy": is_copy}))
+            for query in f"SELECT due FROM {name}_due", f"SELECT id FROM {name}_due WHERE due IS NULL":
+                self.assertEqual(self.await_warning_of(query, f"{name.upper()}.PERIOD").count(advice), 1)
+        self.await_warning_of("SELECT at FROM copied_due", "has listed a gap for COPIED.AT")
+        self.assertEqual(self.read("SELECT id FROM copied_due")[1], "")
+        self.assertIn(advice, str(self.worker.get(path_of("copied", "status"))))
+        self.assertNotIn(advice, capture("exact", {"highwater.copy": "true", "interval.handling.mode": "string"}))
+        self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
 
     def test_another_order_of_text_reaches_the_readers_who_depend_on_it(self):
         database = self.enterContext(Postgres())
@@ -207,10 +291,12 @@ class OtherSources(StalenessTest):
         database = self.enterContext(MySql())
         database.sql("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
         self.start()
-        self.capture(database, "my", ".*[.]t")
+        self.capture(database, "my", ".*[.]t", JSON | {"highwater.copy": "false"})
         topic = eventually("the topic", lambda: next((it for it in self.topics() if it.startswith("my.") and it.endswith(".t")), None))
         self.assertNotIn("will not warn", self.declare("t", "v INT", topic, "SOURCE"))
         self.await_answer("SELECT v FROM t", ["1"])
+        database.sql("RENAME TABLE t TO u")
+        self.await_warning_of("SELECT v FROM t", "has not captured T")
         database.stop()
         self.await_warning_of("SELECT v FROM t", "cannot reach its database")
 

@@ -20,6 +20,13 @@ std::unexpected<TaskError> stop_for(const std::string& table, const std::string&
                   problem, table));
 }
 
+bool is_plain_field(std::string_view name, std::string_view mode) {
+  const auto is_digit = [](char letter) { return letter >= '0' && letter <= '9'; };
+  return !name.empty() && !is_digit(name.front()) && std::ranges::all_of(name, [&](char letter) {
+    return is_digit(letter) || ((letter | ' ') >= 'a' && (letter | ' ') <= 'z') || (letter == '_' && mode == "avro");
+  });
+}
+
 // At the start of a character.
 std::string shortened_reason(const std::string& reason) {
   if (reason.size() <= Gaps::max_reason_bytes) return reason;
@@ -36,7 +43,8 @@ Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context) : o
     if (entries_.size() < max_gaps && (item.at(0).text() == all_tables || options.tables.admits(item.at(0).text())))
       entries_.push_back({{item.at(0).text(), item.at(2).text()},
                           static_cast<TableEvent>(item.at(1).as_int().value_or(0)),
-                          item.at(3).as_bool().value_or(false)});
+                          item.at(3).as_bool().value_or(false),
+                          item.at(4).text()});
   publish();
 }
 
@@ -61,9 +69,10 @@ TaskResult<Decision> Gaps::on_event(const std::string& table, TableEvent event, 
   return decision;
 }
 
-TaskResult<> Gaps::report(const std::string& table, const std::string& problem, TableEvent left_by) {
+TaskResult<> Gaps::report(const std::string& table, const std::string& problem, TableEvent left_by,
+                          const std::string& column) {
   if (decide(TableEvent::unrecoverable, HasKey::yes, options_.policy_for(table)).stops) return stop_for(table, problem);
-  add(table, left_by, problem);
+  add(table, left_by, problem, column);
   return {};
 }
 
@@ -71,6 +80,10 @@ void Gaps::on_unsent(const std::string& table, const std::string& problem, std::
   add(table, TableEvent::unsent, problem);
   for (SourceOffset& one : offsets)
     if (one.partition.contains("server")) one.offset.set("gaps", stored_);
+}
+
+void Gaps::on_losses(const std::string& table, const std::map<std::string, std::string>& losses) {
+  for (const auto& [column, problem] : losses) add(table, TableEvent::unsent, problem, column);
 }
 
 TaskResult<bool> Gaps::on_lost_log(const std::string& table, InSnapshot read) {
@@ -119,6 +132,25 @@ void Gaps::set_lasting(TableEvent cause, std::vector<TableGap> gaps) {
   publish();
 }
 
+void Gaps::set_left_out(std::vector<CaptureGap> gaps) {
+  if (left_out_ == gaps) return;
+  left_out_ = std::move(gaps);
+  publish();
+}
+
+std::vector<CaptureGap> Gaps::listed() const {
+  std::vector<CaptureGap> all;
+  all.reserve(entries_.size());
+  for (const Entry& entry : entries_) all.push_back({entry.gap, entry.column});
+  for (const auto& [cause, gaps] : lasting_)
+    for (const TableGap& gap : gaps) all.push_back({gap});
+  all.insert(all.end(), left_out_.begin(), left_out_.end());
+  // Consumers would not find a column whose field has another name.
+  for (CaptureGap& one : all)
+    if (options_.field_name_mode != "none" && !is_plain_field(one.column, options_.field_name_mode)) one.column.clear();
+  return all;
+}
+
 void Gaps::add_to(Json& offset) const {
   if (!entries_.empty()) offset.add("gaps", stored_);
   // For connect/runtime/config/merged_tables.h.
@@ -126,9 +158,9 @@ void Gaps::add_to(Json& offset) const {
 }
 
 // The first reason stays, since it tells from when on a copy is incomplete.
-void Gaps::add(const std::string& table, TableEvent event, const std::string& problem) {
-  const auto known =
-      std::ranges::find_if(entries_, [&](const Entry& one) { return one.event == event && one.gap.table == table; });
+void Gaps::add(const std::string& table, TableEvent event, const std::string& problem, const std::string& column) {
+  const auto known = std::ranges::find_if(
+      entries_, [&](const Entry& one) { return one.event == event && one.gap.table == table && one.column == column; });
   const bool is_after_read_start = table == reading_ && closes_gap(Reread::replace, event);
   if (!recurs(event)) log().warn("{}", problem);
   if (known != entries_.end()) {
@@ -140,13 +172,25 @@ void Gaps::add(const std::string& table, TableEvent event, const std::string& pr
     // Gaps that recur would displace each other at every event.
     const auto oldest =
         std::ranges::find_if(entries_, [&](const Entry& one) { return !recurs(event) || !recurs(one.event); });
-    if (oldest == entries_.end()) return;
+    if (oldest == entries_.end()) return widen(table);
     entries_.erase(oldest);
   }
   if (recurs(event)) log().warn("{}", problem);
-  entries_.push_back({{table, shortened_reason(problem)}, event, is_after_read_start});
+  entries_.push_back({{table, shortened_reason(problem)}, event, is_after_read_start, column});
   has_changed_ = true;
   publish();
+}
+
+// Without room for another gap, those of the table must stand for it.
+void Gaps::widen(const std::string& table) {
+  bool has_widened = false;
+  for (Entry& entry : entries_)
+    if (entry.gap.table == table && !entry.column.empty()) {
+      entry.column.clear();
+      entry.gap.reason += ". The table has further gaps";
+      has_changed_ = has_widened = true;
+    }
+  if (has_widened) publish();
 }
 
 void Gaps::remove(const std::function<bool(const Entry&)>& is_closed) {
@@ -157,14 +201,14 @@ void Gaps::remove(const std::function<bool(const Entry&)>& is_closed) {
 
 void Gaps::publish() {
   Json stored = Json::array();
-  std::vector<TableGap> shown;
   for (const Entry& entry : entries_) {
     Json item = Json::array({entry.gap.table, static_cast<std::int64_t>(entry.event), entry.gap.reason});
-    if (entry.is_after_read_start) item.push(true);
+    if (entry.is_after_read_start || !entry.column.empty()) item.push(entry.is_after_read_start);
+    if (!entry.column.empty()) item.push(entry.column);
     stored.push(std::move(item));
-    shown.push_back(entry.gap);
   }
-  for (const auto& [cause, gaps] : lasting_) shown.insert(shown.end(), gaps.begin(), gaps.end());
+  std::vector<TableGap> shown;
+  for (CaptureGap& one : listed()) shown.push_back(std::move(one.gap));
   stored_ = stored.dump();
   context_.report_gaps(shown);
 }

@@ -30,11 +30,13 @@ class Gaps {
   TaskResult<Decision> on_event(const std::string& table, TableEvent event, HasKey key, const std::string& problem);
   // For what the source cannot heal: a failure or a gap. `left_by` tells which read would close that gap.
   TaskResult<> report(const std::string& table, const std::string& problem,
-                      TableEvent left_by = TableEvent::unrecoverable);
-  // A gap that stops no connector.
-  void add(const std::string& table, TableEvent event, const std::string& problem);
+                      TableEvent left_by = TableEvent::unrecoverable, const std::string& column = {});
+  // A gap that stops no connector. `column` is as in CaptureGap.
+  void add(const std::string& table, TableEvent event, const std::string& problem, const std::string& column = {});
   // As CaptureTask::on_unsent().
   void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets = {});
+  // The same with a problem for each column, or for the empty name.
+  void on_losses(const std::string& table, const std::map<std::string, std::string>& losses);
   // Before a snapshot that replaces a lost part of the log: whether to send a truncate event. `read` is no if the
   // snapshot leaves out a table that exists.
   TaskResult<bool> on_lost_log(const std::string& table, InSnapshot read);
@@ -50,7 +52,10 @@ class Gaps {
   // Replaces the gaps that last as long as their cause, such as a foreign key. They are shown, but not stored. `cause`
   // tells the callers apart.
   void set_lasting(TableEvent cause, std::vector<TableGap> gaps);
+  // The same for the columns that events lack.
+  void set_left_out(std::vector<CaptureGap> gaps);
 
+  std::vector<CaptureGap> listed() const;
   const Options& options() const { return options_; }
   const Logger& log() const { return context_.log(); }
   // Whether the offset's part has changed since the last call.
@@ -62,16 +67,19 @@ class Gaps {
     TableGap gap;
     TableEvent event = TableEvent::unrecoverable;
     bool is_after_read_start = false;
+    std::string column = {};
   };
 
   void remove(const std::function<bool(const Entry&)>& is_closed);
+  void widen(const std::string& table);
   void publish();
 
   const Options& options_;
   TaskContext& context_;
-  std::vector<Entry> entries_;  // oldest first; at most one for a table and an event
+  std::vector<Entry> entries_;  // oldest first; at most one for a table, an event and a column
   std::string stored_;          // their text in the offset
   std::map<TableEvent, std::vector<TableGap>> lasting_;
+  std::vector<CaptureGap> left_out_;
   std::string reading_;  // the table of on_reading()
   bool has_changed_ = false;
 };

@@ -66,6 +66,7 @@ class Table {
 
   const std::string& full_name() const { return name_; }
   const std::string& topic() const { return topic_; }
+  std::span<const Column> value_columns() const { return value_columns_; }
   std::span<const Column> key_columns() const { return key_columns_; }
   const Schema& key_schema() const { return key_schema_; }
   // Whether events need this cell of a row.

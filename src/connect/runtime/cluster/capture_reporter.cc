@@ -38,6 +38,22 @@ cdc::CaptureStatus::Topics with_times(const std::set<std::string>& topics, const
   return result;
 }
 
+// `outputs` has the written topics, and `before` is the last report.
+void add_captured(cdc::CaptureOutputs& outputs, const cdc::CaptureOutputs& before, const CaptureJob& job) {
+  outputs.captured = job.facts.captured ? std::optional(*job.facts.captured) : before.captured;
+  if (outputs.captured == before.captured && outputs.topics == before.topics) {
+    outputs.ended = before.ended;
+    return;
+  }
+  const auto check = [&](const std::string& topic, std::int64_t since_ms) {
+    if (outputs.ended.size() < cdc::max_status_items && !outputs.may_capture(topic))
+      outputs.ended.emplace(topic, since_ms);
+  };
+  for (const auto& [topic, since_ms] : before.ended) check(topic, since_ms);
+  for (const std::string& topic : before.captured.value_or(std::set<std::string>())) check(topic, wall_clock_ms());
+  for (const std::string& topic : outputs.topics) check(topic, wall_clock_ms());
+}
+
 cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job,
                                const std::set<std::string>& written) {
   const std::int64_t now = wall_clock_ms();
@@ -47,6 +63,8 @@ cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJo
                             before.started_ms == 0 ? now : before.started_ms,
                             with_times(job.facts.rereads, before.rereads, job, written),
                             with_times(job.facts.gaps, before.gaps, job, written)};
+  for (const std::string& key : job.facts.column_gaps)
+    status.column_gaps.emplace(key, before.column_gaps.contains(key) ? before.column_gaps.at(key) : now);
   const auto is_late = [](CaptureState state) {
     return state == CaptureState::behind || state == CaptureState::retrying;
   };
@@ -86,7 +104,7 @@ void CaptureReporter::report_deletions() {
       continue;
     }
     const cdc::CaptureStatus deleted{entry->first, CaptureState::deleted, wall_clock_ms()};
-    send(entry->second, cdc::state_key_prefix, deleted.to_text());
+    send(entry->second, cdc::state_key_prefix, id_of(entry->first), deleted.to_text());
     entry = reported_.erase(entry);
   }
 }
@@ -98,9 +116,13 @@ void CaptureReporter::report(const CaptureJob& job) {
                               job.facts.collations.value_or(reported.outputs.collations)};
   // A deletion resets the topics first.
   outputs.topics.insert(reported.outputs.topics.begin(), reported.outputs.topics.end());
+  add_captured(outputs, reported.outputs, job);
   cdc::CaptureStatus status = next_status(reported.status, job, outputs.topics);
   std::set<std::string> destinations = find_destinations(outputs);
-  if (destinations != reported.destinations) reported.status_due_ms = reported.outputs_due_ms = 0;
+  if (destinations != reported.destinations) {
+    reported.status_due_ms = reported.outputs_due_ms = 0;
+    reported.claimed.clear();
+  }
   if (status != reported.status) reported.status_due_ms = 0;
   if (outputs != reported.outputs) reported.outputs_due_ms = 0;
   reported.destinations = std::move(destinations);
@@ -108,13 +130,27 @@ void CaptureReporter::report(const CaptureJob& job) {
   reported.outputs = std::move(outputs);
   const std::int64_t now = monotonic_ms();
   if (now >= reported.outputs_due_ms) {
-    send(reported, cdc::outputs_key_prefix, reported.outputs.to_text());
+    send(reported, cdc::outputs_key_prefix, id_of(job.connector), reported.outputs.to_text());
+    claim_topics(reported);
     reported.outputs_due_ms = now + outputs_interval_ms;
   }
   if (now >= reported.status_due_ms) {
-    send(reported, cdc::state_key_prefix, reported.status.to_text());
+    send(reported, cdc::state_key_prefix, id_of(job.connector), reported.status.to_text());
     reported.status_due_ms = now + cdc::status_interval_ms;
   }
+}
+
+// These records outlast a change of the connector's topics, even if the next worker knows nothing of the old ones.
+void CaptureReporter::claim_topics(Reported& reported) {
+  if (!reported.outputs.captured) return;
+  for (const std::string& topic : *reported.outputs.captured)
+    if (!topic.ends_with(cdc::every_topic) && !reported.claimed.contains(topic))
+      send(reported, cdc::writer_key_prefix, topic, id_of(reported.status.connector));
+  reported.claimed = *reported.outputs.captured;
+}
+
+std::string CaptureReporter::id_of(const std::string& connector) const {
+  return fmt::format("{}/{}", environment_.worker.group, connector);
 }
 
 std::set<std::string> CaptureReporter::find_destinations(const cdc::CaptureOutputs& outputs) {
@@ -145,7 +181,8 @@ bool CaptureReporter::exists(const std::string& topic) {
 }
 
 // A record that is lost is soon repeated, and one that comes late would be wrong.
-void CaptureReporter::send(const Reported& reported, std::string_view key_prefix, const std::string& value) {
+void CaptureReporter::send(const Reported& reported, std::string_view key_prefix, const std::string& name,
+                           const std::string& value) {
   if (!producer_ && !reported.destinations.empty()) {
     kafka::Config settings = environment_.worker.producer;
     settings.erase("transactional.id");
@@ -159,7 +196,7 @@ void CaptureReporter::send(const Reported& reported, std::string_view key_prefix
     if (!opened) return log_.debug("Cannot report the state of change capture: {}", opened.error().text);
     producer_.emplace(std::move(*opened));
   }
-  const std::string key = fmt::format("{}{}/{}", key_prefix, environment_.worker.group, reported.status.connector);
+  const std::string key = std::string(key_prefix) + name;
   for (const std::string& topic : reported.destinations)
     if (const auto sent = producer_->send({.topic = topic, .key = key, .value = value, .partition = 0}); !sent)
       log_.debug("Cannot report the state of change capture to topic {}: {}", topic, sent.error().text);

@@ -27,6 +27,7 @@ class CaptureReporter {
     cdc::CaptureStatus status;
     cdc::CaptureOutputs outputs;
     std::set<std::string> destinations;  // that have both
+    std::set<std::string> claimed;       // the topics whose writer they know it to be
     std::int64_t status_due_ms = 0;
     std::int64_t outputs_due_ms = 0;
   };
@@ -38,9 +39,11 @@ class CaptureReporter {
   Milliseconds step();
   void report_deletions();
   void report(const CaptureJob& job);
+  void claim_topics(Reported& reported);
   std::set<std::string> find_destinations(const cdc::CaptureOutputs& outputs);
   bool exists(const std::string& topic);
-  void send(const Reported& reported, std::string_view key_prefix, const std::string& value);
+  std::string id_of(const std::string& connector) const;
+  void send(const Reported& reported, std::string_view key_prefix, const std::string& name, const std::string& value);
 
   const TaskEnvironment& environment_;
   const LocalJobs& jobs_;

@@ -138,6 +138,10 @@ TopicSets data_topics(const ConnectorConfig& config) {
   if (sets.empty()) sets.insert(all_topics());
   if (config.type->other_topics != nullptr)
     for (const std::string& topic : config.type->other_topics(config.own).written) sets.insert({topic});
+  return routed_topics(config, std::move(sets));
+}
+
+TopicSets routed_topics(const ConnectorConfig& config, TopicSets sets) {
   for (const TransformConfig& step : config.transforms) sets = route(step, sets);
   return sets;
 }

@@ -23,5 +23,7 @@ using TopicSets = std::set<TopicSet>;
 TopicSets topics_matching(std::string_view pattern);
 // What a sink reads, or a source writes after its transforms. `config` is valid.
 TopicSets data_topics(const ConnectorConfig& config);
+// Where its transforms may send the records of these topics.
+TopicSets routed_topics(const ConnectorConfig& config, TopicSets sets);
 
 }  // namespace highwater::connect

@@ -2,10 +2,35 @@
 
 #include <algorithm>
 
+#include "connect/runtime/config/topic_sets.h"
+
 namespace highwater::connect {
 namespace {
 
 constexpr std::int64_t read_linger_ms = 1000;  // the last rows of a read are still on their way to Kafka
+
+std::set<std::string> captured_topics(const CaptureTask& task, const ConnectorConfig& config,
+                                      const std::set<std::string>& tables) {
+  TopicSets sets;
+  for (const std::string& table : tables) sets.insert({task.topic_of(table)});
+  sets = routed_topics(config, std::move(sets));
+  if (sets.size() > cdc::max_status_items) sets = data_topics(config);
+  std::set<std::string> topics;
+  for (const auto& [name, is_prefix] : sets) topics.insert(is_prefix ? name + cdc::every_topic : name);
+  return topics;
+}
+
+// Empty if the gap concerns the whole table, or if a transform may give the column another name or topic.
+std::string column_key_of(const CaptureGap& gap, const CaptureTask& task, const ConnectorConfig& config) {
+  const auto only_routes = [](const TransformConfig& step) {
+    return step.transform.type->name.ends_with(".RegexRouter") ||
+           step.transform.type->name.ends_with(".ByLogicalTableRouter");
+  };
+  if (gap.column.empty() || !std::ranges::all_of(config.transforms, only_routes)) return {};
+  const TopicSets topics = routed_topics(config, {{task.topic_of(gap.gap.table)}});
+  if (topics.size() != 1 || topics.begin()->is_prefix) return {};
+  return cdc::Collations::column_key(topics.begin()->name, gap.column);
+}
 
 }  // namespace
 
@@ -14,7 +39,7 @@ void CaptureFacts::on_started(const CaptureTask& task) {
   facts_.collations = task.collations();
 }
 
-bool CaptureFacts::on_polled(const CaptureTask& task, const GapList& gaps) {
+bool CaptureFacts::on_polled(const CaptureTask& task, const ConnectorConfig& config, const GapList& gaps) {
   const CaptureProgress progress = task.progress();
   const std::int64_t now = monotonic_ms();
   const MutexLock lock(mutex_);
@@ -22,9 +47,19 @@ bool CaptureFacts::on_polled(const CaptureTask& task, const GapList& gaps) {
   if (gaps != gaps_) {
     gaps_ = gaps;
     facts_.gaps.clear();
-    for (const TableGap& gap : gaps.listed())
-      facts_.gaps.insert(gap.table == any_table ? cdc::every_topic : task.topic_of(gap.table));
-    if (gaps.count() > std::ssize(gaps.listed())) facts_.gaps.insert(cdc::every_topic);
+    facts_.column_gaps.clear();
+    for (const CaptureGap& one : task.gaps()) {
+      std::string key = facts_.column_gaps.size() < cdc::max_status_items ? column_key_of(one, task, config) : "";
+      if (key.empty()) {
+        facts_.gaps.insert(one.gap.table == any_table ? cdc::every_topic : task.topic_of(one.gap.table));
+      } else {
+        facts_.column_gaps.insert(std::move(key));
+      }
+    }
+  }
+  if (progress.tables && progress.tables != tables_) {
+    tables_ = progress.tables;
+    facts_.captured = std::make_shared<const std::set<std::string>>(captured_topics(task, config, *tables_));
   }
   std::erase_if(reads_, [&](const auto& read) { return read.second <= now; });
   const std::size_t known = reads_.size();

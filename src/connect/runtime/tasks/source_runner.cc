@@ -159,7 +159,8 @@ class SourceRunner final : public WorkerSourceContext {
   Done work() {
     if (commits_.may_poll()) {
       HW_TRY(writer_->poll());
-      if (const CaptureTask* capture = writer_->capture_task(); capture && capture_facts_.on_polled(*capture, gaps()))
+      if (const CaptureTask* capture = writer_->capture_task();
+          capture && capture_facts_.on_polled(*capture, config(), gaps()))
         environment_.on_table_read();
       if (const auto lag_bytes = writer_->batch().lag_bytes) set_lag({}, lag_bytes);
       if (writer_->producer().waiting() == 0) progress_ms_ = monotonic_ms();

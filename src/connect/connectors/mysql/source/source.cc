@@ -92,11 +92,22 @@ class BinlogSource final : public CaptureTask {
   CaptureProgress progress() const override {
     if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
     return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
-            capture::tables_without_rows(incremental_->queue())};
+            capture::tables_without_rows(incremental_->queue()), captured_names()};
   }
+  std::vector<CaptureGap> gaps() const override { return gaps_.listed(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
 
  private:
+  // Each change of the definitions goes to the history.
+  const TableNames& captured_names() const {
+    if (std::string head = schemas_->history_head(); !names_ || head != names_head_) {
+      const auto names = map_items(schemas_->captured_tables(), &TableId::to_string);
+      names_ = std::make_shared<const std::set<std::string>>(names.begin(), names.end());
+      names_head_ = std::move(head);
+    }
+    return names_;
+  }
+
   capture::InSnapshot is_in_snapshot(const std::string& table) const {
     return capture::InSnapshot{reads_rows() &&
                                (options_.snapshot_tables.empty() || options_.snapshot_tables.matches(table))};
@@ -356,6 +367,8 @@ class BinlogSource final : public CaptureTask {
   capture::Gaps gaps_;
   Server server_;
   std::optional<Schemas> schemas_;
+  mutable TableNames names_;
+  mutable std::string names_head_;  // of the history that they follow from
   std::optional<IncrementalReader> incremental_;
   capture::EarlierRows earlier_;
   Offset offset_;  // where the stream starts

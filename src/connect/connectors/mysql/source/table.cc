@@ -169,17 +169,24 @@ Result<Value> Table::substitute(const capture::Column& column, std::optional<std
                                 : is_null ? "null"
                                           : "the type's zero",
                                 printable(column.name), error.text),
-                    capture::TableEvent::unlogged_write);
+                    capture::TableEvent::unlogged_write, column_of_gap(column.cell));
   if (!reported) return in_column(column.name, error);
   if (wraps) return Value::int64(static_cast<std::int64_t>(*number));
   return is_null ? Value() : types_[column.cell]->zero();
 }
 
 void Table::report_adjusted_year(std::size_t cell) const {
-  gaps_->on_unsent(full_name(),
-                   fmt::format("Events of {} have a year from 1970 to 2069 where the database has a two-digit year (0 "
-                               "to 99) in the column {}; to send such years unchanged, set enable.time.adjuster=false",
-                               full_name(), printable(definition_->columns[cell].name)));
+  gaps_->add(full_name(), capture::TableEvent::unsent,
+             fmt::format("Events of {} have a year from 1970 to 2069 where the database has a two-digit year (0 "
+                         "to 99) in the column {}; to send such years unchanged, set enable.time.adjuster=false",
+                         full_name(), printable(definition_->columns[cell].name)),
+             column_of_gap(cell));
+}
+
+// A wrong key may replace another row.
+std::string Table::column_of_gap(std::size_t cell) const {
+  return std::ranges::count(events_.key_columns(), cell, &capture::Column::cell) > 0 ? ""
+                                                                                     : definition_->columns[cell].name;
 }
 
 Result<capture::Row> Table::read_row(Cells cells) const {

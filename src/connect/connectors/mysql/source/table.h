@@ -83,6 +83,7 @@ class Table {
   Result<Value> substitute(const capture::Column& column, std::optional<std::uint64_t> number,
                            const Failure& error) const;
   void report_adjusted_year(std::size_t cell) const;
+  std::string column_of_gap(std::size_t cell) const;
   bool is_history_row(Cells cells) const;
 
   const Options* options_;

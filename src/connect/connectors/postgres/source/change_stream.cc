@@ -253,9 +253,9 @@ TaskResult<> ChangeStream::handle_captured(StreamTable& table, char operation, s
                                                                 capture::HasKey::no, capture::Repeats::describe(name)));
     HW_TRY(incremental_->machine().require(name, decision.reread));
   }
-  if (table.events->has_loss() && origin_.now_us >= table.next_loss_report_us) {
+  if (table.events->has_loss() && (origin_.now_us >= table.next_loss_report_us || table.events->has_new_loss())) {
     table.next_loss_report_us = origin_.now_us + loss_report_interval_us;
-    gaps_->on_unsent(name, table.events->take_loss());
+    gaps_->on_losses(name, table.events->take_losses());
   }
   if (operation == 't')
     HW_TRY(gaps_->on_event(name, capture::TableEvent::truncated, capture::HasKey::yes, name + " was truncated"));

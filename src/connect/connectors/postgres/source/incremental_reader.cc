@@ -102,10 +102,10 @@ TaskResult<ReadResult> IncrementalReader::start(const capture::ReadOrder& order)
   const capture::SnapshotRequest& request = order.request;
   if (whole_) points_.add(request.table, whole_->point());
   if (!std::holds_alternative<capture::Chunk>(*result)) return result;
-  if (const std::string loss = scan_->table().take_loss(); !loss.empty()) {
+  if (const Table::Losses losses = scan_->table().take_losses(); !losses.empty()) {
     // A repair must not replace a value with null.
-    if (!request.repair.empty() && options_.substitutes_values) return classify({.text = loss});
-    gaps_.on_unsent(request.table, loss);
+    if (!request.repair.empty() && options_.substitutes_values) return classify({.text = losses.begin()->second});
+    gaps_.on_losses(request.table, losses);
   }
   return result;
 }
@@ -183,7 +183,7 @@ TaskResult<ReadResult> IncrementalReader::begin_whole_read() {
 
 TaskResult<bool> IncrementalReader::read_rows(std::vector<Record>& records, std::vector<std::string>& bad_rows) {
   HW_ASSIGN(const bool is_complete, whole_->read(records, bad_rows));
-  if (whole_->table().has_loss()) gaps_.on_unsent(whole_->table().full_name(), whole_->take_loss());
+  gaps_.on_losses(whole_->table().full_name(), whole_->take_losses());
   return is_complete;
 }
 

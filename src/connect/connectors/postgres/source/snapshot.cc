@@ -125,7 +125,7 @@ TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
     if (table_) {
       HW_ASSIGN(const auto data, connection_.read_copy(Milliseconds(100)));
       if (data.is_end) {
-        if (table_->has_loss()) gaps_->on_unsent(table_->full_name(), table_->take_loss());
+        gaps_->on_losses(table_->full_name(), table_->take_losses());
         marker_.end_table(records);
         if (marker_.is_table_empty() && options_->is_copy && options_->has_copy_setting) {
           table_->append_truncate(origin_, records);

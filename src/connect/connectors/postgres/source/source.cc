@@ -145,8 +145,9 @@ class ChangeSource final : public CaptureTask {
   CaptureProgress progress() const override {
     if (!options_.streams()) return {snapshot_.has_value(), monotonic_ms()};
     return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
-            capture::tables_without_rows(incremental_.queue())};
+            capture::tables_without_rows(incremental_.queue()), watch_.tables()};
   }
+  std::vector<CaptureGap> gaps() const override { return gaps_.listed(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
   cdc::Collations collations() const override { return collations_; }
 

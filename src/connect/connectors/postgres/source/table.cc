@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "serde/cdc/capture_status.h"
 #include "serde/cdc/placeholder.h"
 
 namespace highwater::connect::postgres_source {
@@ -76,6 +77,17 @@ std::string padded_to(std::string text, std::size_t length) {
   return text;
 }
 
+std::string describe_loss(const std::string& table, const std::string& column, const std::string& type) {
+  if (type == "interval" || type == "_interval")
+    return fmt::format("Events of {} lack the months of the intervals in the column {}. {}", table, printable(column),
+                       cdc::exact_intervals_remedy);
+  return fmt::format(
+      "Events of {} lack part of the values in the column {} (depending on its type: the months of an interval, "
+      "the time zone of a time, or the leading zeros of a bit string); to send the exact values as text, list {} "
+      "in highwater.text.types",
+      table, printable(column), type);
+}
+
 // An unchanged value is in the old row, if that is complete.
 const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t cell) {
   const bool takes_previous =
@@ -92,7 +104,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
   std::vector<capture::ColumnInfo> fields;
   for (const ColumnInfo& info : columns) {
     const auto type = find_type(info, format, options);
-    cells.push_back({type, info.type.full_name(), info.is_identity, padded_length_of(info.type)});
+    cells.push_back({type, info.type.full_name(), info.is_identity, padded_length_of(info.type), info.name});
     fields.push_back({.name = info.name,
                       .type_name = info.type.name,
                       .key_position = info.key_position,
@@ -106,6 +118,7 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
   source.mutable_items()[schema_field] = Value::string(schema);
   source.mutable_items()[table_field] = Value::string(name);
   Table table(std::move(events), std::move(cells), std::move(source), options);
+  for (const capture::Column& key : table.events_.key_columns()) table.cells_[key.cell].column.clear();
   for (std::size_t cell = 0; options.is_copy && cell < columns.size(); ++cell)
     if (const auto& type = table.cells_[cell].type; type && type->may_lose() && table.uses(cell))
       table.lossy_columns_.emplace_back(cell, columns[cell].name);
@@ -243,23 +256,35 @@ Result<void> Table::append_events(const Change& change, const Origin& origin, st
   if (is_skipped(change)) return {};
   Result<void> converted = convert(change, origin, records);
   for (const auto& [cell, column] : lossy_columns_)
-    if (converted && loss_.empty() && change.after != nullptr && (*change.after)[cell].kind == Cell::Kind::text &&
-        cells_[cell].type->loses((*change.after)[cell].text))
-      loss_ = fmt::format(
-          "Events of {} lack part of the values in the column {} (depending on its type: the months of an interval, "
-          "the time zone of a time, or the leading zeros of a bit string); to send the exact values as text, list {} "
-          "in highwater.text.types",
-          full_name(), printable(column), cells_[cell].name);
+    if (converted && !losses_.contains(cells_[cell].column) && change.after != nullptr &&
+        (*change.after)[cell].kind == Cell::Kind::text && cells_[cell].type->loses((*change.after)[cell].text))
+      losses_[cells_[cell].column] = describe_loss(full_name(), column, cells_[cell].name);
   if (converted || !options_->substitutes_values) return converted;
   const Tuple before = without_bad_values(change.before);
   const Tuple after = without_bad_values(change.after);
   const Result<void> repeated = convert({change.operation, change.before == nullptr ? nullptr : &before,
                                          change.after == nullptr ? nullptr : &after, change.is_before_partial},
                                         origin, records);
-  loss_ = repeated ? fmt::format("An event of {} has null in place of a value, because {}", full_name(),
-                                 converted.error().text)
-                   : fmt::format("No event was sent for a row of {}, because {}", full_name(), repeated.error().text);
+  if (!repeated) {
+    losses_[""] = fmt::format("No event was sent for a row of {}, because {}", full_name(), repeated.error().text);
+    return {};
+  }
+  for (const auto& [given, sent] : {std::pair(change.before, &before), std::pair(change.after, &after)})
+    for (const capture::Column& column : events_.value_columns())
+      if (given != nullptr && (*given)[column.cell].kind != (*sent)[column.cell].kind)
+        if (const Result<Value> value = read_cell(column, (*given)[column.cell]); !value)
+          losses_[cells_[column.cell].column] =
+              fmt::format("An event of {} has null in place of a value, because {}", full_name(), value.error().text);
   return {};
+}
+
+Table::Losses Table::take_losses() {
+  for (const auto& [column, problem] : losses_) taken_losses_.insert(column);
+  return std::exchange(losses_, {});
+}
+
+bool Table::has_new_loss() const {
+  return std::ranges::any_of(losses_, [&](const auto& loss) { return !taken_losses_.contains(loss.first); });
 }
 
 Result<void> Table::convert(const Change& change, const Origin& origin, std::vector<Record>& records) {

@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -61,9 +63,13 @@ class Table {
   bool uses(std::size_t cell) const { return events_.uses(cell); }
   // Appends the records of the change. Applies skipped.operations. An error appends none.
   Result<void> append_events(const Change& change, const Origin& origin, std::vector<Record>& records);
-  // Why append_events() has last left out a value, a part of one or a row; empty if it has not since the last call.
-  std::string take_loss() { return std::exchange(loss_, {}); }
-  bool has_loss() const { return !loss_.empty(); }
+  // Why append_events() has left out a value or a part of one since the last call, by column. The empty name is for
+  // a row or a key.
+  using Losses = std::map<std::string, std::string>;
+  Losses take_losses();
+  bool has_loss() const { return !losses_.empty(); }
+  // Of a column for which take_losses() has never had one.
+  bool has_new_loss() const;
   void append_truncate(const Origin& origin, std::vector<Record>& records) const;
   // A delete for each of the keys that is not exactly one of `existing`, which are in the order of the key's columns.
   Result<void> append_deletes(const capture::KeyList& keys, const postgres::Rows& existing, const Origin& origin,
@@ -76,6 +82,7 @@ class Table {
     std::string name;
     bool is_identity = false;
     std::size_t padded_length = 0;  // of a char(N)
+    std::string column = {};        // as in Losses
   };
 
   Table(capture::Table events, std::vector<CellType> cells, Value source, const Options& options)
@@ -96,7 +103,8 @@ class Table {
   std::vector<std::pair<std::size_t, std::string>> enum_labels_;
   Value source_;                                                    // with the fields that never change
   std::vector<std::pair<std::size_t, std::string>> lossy_columns_;  // of a declared copy: cell and name
-  std::string loss_;
+  Losses losses_;
+  std::set<std::string> taken_losses_;
 };
 
 }  // namespace highwater::connect::postgres_source

@@ -203,6 +203,11 @@ void TableWatch::on_streamed(const StreamedTables::Entries& tables) {
     const auto found = known_.find(table.name);
     const bool is_same = found != known_.end() && found->second.id == table.id;
     if (table.partition == StreamedTable::under_other_name && !is_same) continue;
+    if (tables_ && !tables_->contains(table.name) && is_captured(table.name, options_)) {
+      auto more = std::make_shared<std::set<std::string>>(*tables_);
+      more->insert(table.name);
+      tables_ = std::move(more);
+    }
     const bool is_known =
         is_same && (table.partition == 0 || std::ranges::count(found->second.partitions, table.partition) > 0);
     const std::uint32_t heap = table.partition != 0 ? table.partition : table.id;
@@ -251,7 +256,7 @@ TaskResult<> TableWatch::run(Check check) {
   find_blank(check, tables);
   capture::TopicOwners topics;
   std::set<std::uint32_t> ids;
-  std::set<std::string> names;
+  std::set<std::string> names, followed;
   for (CapturedTable& table : tables) {
     const std::string name = full_name(table.relation);
     const std::uint32_t id = *ids.insert(table.relation.id).first;
@@ -261,6 +266,7 @@ TaskResult<> TableWatch::run(Check check) {
     if (is_abandoned(table)) continue;
     names.insert(name);
     HW_TRY(check_table(check, table, std::move(columns[id])));
+    if (table.is_published || is_expected_in_publication(table, options_)) followed.insert(name);
   }
   HW_TRY(check_operations(check, tables));
   HW_TRY(check_settings(check, tables));
@@ -274,7 +280,8 @@ TaskResult<> TableWatch::run(Check check) {
   ids_ = std::move(ids);
   newest_id_ = newest;
   unpublished_ = std::move(check.unpublished);
-  show(std::move(check.lasting_gaps));
+  if (!tables_ || *tables_ != followed) tables_ = std::make_shared<const std::set<std::string>>(std::move(followed));
+  show(check);
   return {};
 }
 
@@ -312,12 +319,16 @@ TaskResult<> TableWatch::check_settings(Check& check, std::span<const CapturedTa
   return {};
 }
 
-void TableWatch::show(std::vector<TableGap> lasting_gaps) {
+void TableWatch::show(Check& check) {
   std::set<std::string> reasons;
-  for (const TableGap& gap : lasting_gaps)
+  const auto log = [&](const TableGap& gap) {
     if (reasons.insert(gap.reason).second && !logged_.contains(gap.reason)) context_.log().warn("{}", gap.reason);
+  };
+  for (const TableGap& gap : check.lasting_gaps) log(gap);
+  for (const CaptureGap& one : check.left_out) log(one.gap);
   logged_ = std::move(reasons);
-  gaps_.set_lasting(TableEvent::gained_rows, std::move(lasting_gaps));
+  gaps_.set_lasting(TableEvent::gained_rows, std::move(check.lasting_gaps));
+  gaps_.set_left_out(std::move(check.left_out));
 }
 
 // A table that the publication does not choose has taken a known name. For consumers, the known table is gone.
@@ -382,7 +393,7 @@ TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table
     known = {xmin_hash, table.published_columns, std::move(columns)};
   }
   for (const LeftOutColumn& column : known.columns)
-    if (!column.problem.empty()) check.lasting_gaps.push_back({full_name(table.relation), column.problem});
+    if (!column.problem.empty()) check.left_out.push_back({{full_name(table.relation), column.problem}, column.name});
   return {};
 }
 

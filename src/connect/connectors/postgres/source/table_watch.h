@@ -40,6 +40,8 @@ class TableWatch {
   void on_streamed(const StreamedTables::Entries& tables);
   // Between transactions, when those before `lsn` are delivered. Appends truncate events.
   TaskResult<> advance(Lsn lsn, std::vector<Record>& records);
+  // Those whose changes the stream has. Null before start().
+  const TableNames& tables() const { return tables_; }
   Clock::time_point due() const { return due_; }
   // The next advance() checks the catalog. If that check waits for the stream, one more is owed.
   void request_check();
@@ -73,6 +75,7 @@ class TableWatch {
     std::optional<Lsn> streamed;  // nothing while the task starts
     std::vector<Record>& records;
     std::vector<TableGap> lasting_gaps = {};
+    std::vector<CaptureGap> left_out = {};
     std::map<std::uint32_t, int> unpublished = {};
     std::size_t described_tables = 0;
     StreamedTables::Entries changes = {};
@@ -105,7 +108,7 @@ class TableWatch {
   TaskResult<> on_altered(postgres::Connection& connection, const CapturedTable& table, ColumnChange change);
   TaskResult<> append_truncate(postgres::Connection& connection, const CapturedTable& table, Lsn lsn,
                                std::vector<Record>& records);
-  void show(std::vector<TableGap> lasting_gaps);
+  void show(Check& check);
   Json partition_of(std::size_t part) const;
   void remember();
 
@@ -117,6 +120,7 @@ class TableWatch {
   std::set<std::uint32_t> ids_;         // of the captured tables at the last check
   std::uint32_t newest_id_ = 0;         // of any relation at the last check; 0 if that is unknown
   std::string missing_operations_;      // that the publication has left out since the tables were last complete
+  TableNames tables_;
   std::string publication_version_;
   // Every transaction below it had ended before the files in known_ were read; 0 if that is unknown.
   std::uint32_t horizon_ = 0;

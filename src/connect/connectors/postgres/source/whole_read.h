@@ -18,7 +18,7 @@ class WholeRead {
                                                     const std::string& query);
 
   const Table& table() const { return table_; }
-  std::string take_loss() { return table_.take_loss(); }
+  Table::Losses take_losses() { return table_.take_losses(); }
   const ReadPoint& point() const { return point_; }
   // Appends some rows. True after the last.
   TaskResult<bool> read(std::vector<Record>& records, std::vector<std::string>& bad_rows);
