@@ -187,6 +187,7 @@ bool combines_rows(const Query& query) {
 std::string_view extension_in(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
                               PlanVersion version) {
   if ((use == QueryUse::pull || !query.session_zone.empty()) && combines_rows(query)) return "it combines rows";
+  if (use == QueryUse::pull && expands_table_rows(query, catalog)) return "it calls a function that returns rows";
   const auto is_system = [&](const Relation& relation) {
     const SourcePtr source = catalog.find_source(relation.name);
     return source && source->is_system;
@@ -203,6 +204,16 @@ std::string_view extension_in(const Query& query, const Catalog& catalog, const 
 }
 
 }  // namespace
+
+bool expands_table_rows(const Query& query, const Catalog& catalog) {
+  if (query.session_zone.empty() || is_stream(query.from, catalog)) return false;
+  const Exprs expressions = expressions_of(query);
+  const auto returns_rows = [](const ExprPtr& it) {
+    return it->kind == ExprKind::call &&
+           (it->text == "GENERATE_SERIES" || it->text == "REGEXP_MATCHES" || it->text == "UNNEST");
+  };
+  return has_term(expressions, returns_rows) || !calls_in(expressions, FunctionKind::table).empty();
+}
 
 std::string Rules::text() const {
   return fmt::format("{}, because {} (plan version {})", name, cause, std::to_underlying(version));

@@ -84,6 +84,8 @@ Rules choose_rules(const Query& query, const Catalog& catalog, const Properties&
                    const Source* sink = nullptr, PlanVersion version = PlanVersion::current);
 // For a query that `first` has refused: other rules, if ksqlDB does not know one of its parts.
 std::optional<Rules> second_choice(const Rules& first, const Query& query, const Catalog& catalog);
+// Whether a PostgreSQL client's query of a table calls a function that returns rows, which a plain scan cannot do.
+bool expands_table_rows(const Query& query, const Catalog& catalog);
 // For a query that only stores a table.
 Rules source_table_rules(PlanVersion version);
 // Those of a client of PostgreSQL in UTC.

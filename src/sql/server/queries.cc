@@ -11,6 +11,7 @@
 #include "common/foundation/crypto/secrets.h"
 #include "sql/pgwire/catalog/system_catalog.h"
 #include "sql/plan/join_order.h"
+#include "sql/plan/rules.h"
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
 #include "sql/runtime/query_properties.h"
@@ -117,6 +118,7 @@ class QueryRequest {
     HW_TRY(require(*session_.user, Operation::read, source->topic));
     const bool sorts_stream = source->kind == SourceKind::stream && !query.order_by.empty() && !query.limit;
     if (open_->is_pull && sorts_stream && !query.session_zone.empty()) return pull_combined(query);
+    if (open_->is_pull && !is_forwarded() && expands_table_rows(query_, catalog())) return pull_combined(query);
     if (open_->is_pull) HW_TRY(check_pull(source->kind));
     if (open_->is_pull && !query.order_by.empty()) {
       HW_ASSIGN(sort_, plan_sort(query_, catalog()));

@@ -80,6 +80,11 @@ PULLS = [
     "SELECT (SELECT array_to_json(array_agg(x ORDER BY id)) FROM (SELECT id, weight FROM p WHERE author = u.id) x) FROM u ORDER BY id",
     "SELECT generate_series(1, 9, 4), generate_series(1, 2)::text, ARRAY(SELECT generate_series(3, 1))",
     "SELECT * FROM (SELECT id, regexp_matches(team, 'a') FROM u) q ORDER BY 1",
+    "SELECT id, regexp_matches(team, 'a') FROM u ORDER BY 1",
+    "SELECT id, generate_series(1, id) FROM u WHERE id < 4 ORDER BY 1, 2",
+    "SELECT generate_series(1, id) FROM u WHERE id = 3",
+    "SELECT id, unnest(tags) FROM u ORDER BY 1, 2",
+    "SELECT jsonb_array_elements_text(to_jsonb(tags)) AS t FROM u WHERE id = 1",
     "SELECT regexp_matches('a1 b2', '(.)([0-9])', 'g'), '[5, 6]'::jsonb -> 0::int, INTERVAL '1.5' DAY",
     "VALUES (1, 'a'), (2, 'b')"]
 # By the words that the error must have.
