@@ -490,6 +490,7 @@ ChangeFacts ChangeFacts::of(const void* value) {
 }
 
 std::optional<ColumnProblem> column_problem(std::string_view error) {
+  // Own text: the advice is composed from the message that this file writes to the processing log.
   constexpr std::string_view prefix = "column ";
   const std::size_t end = error.find(": ");
   if (!error.starts_with(prefix) || end == std::string_view::npos) return std::nullopt;

@@ -16,11 +16,10 @@ constexpr std::size_t max_over_windows = 8;
 SqlResult<void> check_single_value(const ExprPtr& key, std::string_view clause) {
   const Exprs calls = calls_in({key}, FunctionKind::table);
   if (calls.empty()) return {};
-  return unsupported(
-      fmt::format(
-          "A function that returns rows, such as GENERATE_SERIES, is not supported in {}. Call it in a subquery.",
-          clause),
-      calls[0]->position);
+  return unsupported(fmt::format("A function that returns rows, such as GENERATE_SERIES or EXPLODE, is not supported "
+                                 "in {}. Call it in a subquery.",
+                                 clause),
+                     calls[0]->position);
 }
 
 class SelectResolver {
