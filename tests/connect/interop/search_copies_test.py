@@ -133,15 +133,52 @@ class Copies(unittest.TestCase):
         fields = {index: self.search.get(f"/{index}/_mapping").json()[index]["mappings"]["properties"] for index in indexes}
         self.assertEqual([fields[index].get("code", {}).get("type") for index in indexes], ["text", "text", "keyword", None])
 
+    def type_gap(self, name):
+        return json.loads(re.search(r'"Indexed values.*?[^\\]"', json.dumps(self.lab.wait("the gap", lambda: gaps_of(self.lab, name))))[0])
+
+    def rebuild(self, name, advice):
+        self.lab.worker.put(f"/connectors/{name}/stop")
+        wait_for_states(self.lab.worker, name, "STOPPED")
+        self.search.delete(re.search(r"DELETE (\S+)", advice)[1])
+        path, body = advice.split("PUT ")[1].split(" ", 1)
+        self.assertEqual(self.search.put(path, json.JSONDecoder().raw_decode(body)[0]).status, 200)
+        self.assertEqual(self.lab.worker.delete(f"/connectors/{name}/offsets").status, 200)
+        self.lab.worker.put(f"/connectors/{name}/resume")
+
+    def test_a_column_of_another_kind_is_a_gap_until_the_advised_rebuild(self):
+        self.postgres.run("CREATE TABLE t (id int PRIMARY KEY, at int, day int, n text); INSERT INTO t VALUES (1, 1700000000, 20240101, 'x9'), (2, 5, 20240102, '0100')")
+        topic = self.capture("t", times="adaptive")
+        self.copy("retyped", topic, TRUNCATES)
+        self.expect("SELECT * FROM t", topic)
+        self.lab.worker.put("/connectors/retyped/stop")
+        wait_for_states(self.lab.worker, "retyped", "STOPPED")
+        self.postgres.run("""ALTER TABLE t ALTER at TYPE timestamp USING to_timestamp(at), ALTER day TYPE date USING day::text::date, ALTER n TYPE int USING ltrim(n, 'x')::int;
+                             UPDATE t SET n = n""")
+        self.lab.worker.put("/connectors/retyped/resume")
+        self.rebuild("retyped", self.type_gap("retyped"))
+        self.lab.wait("the new values", lambda: {row["n"] for row in self.search.documents(topic).values()} == {9, 100}, interval=0.3)
+        self.assertEqual([self.found(topic, "n", gt=50), self.found(topic, "at", gte="2023-01-01"), self.found(topic, "day", gte="2024-01-02", lte="2024-01-02")], [["2"], ["1"], ["2"]])
+        self.assertEqual(gaps_of(self.lab, "retyped"), [])
+        self.postgres.run("ALTER TABLE t ALTER n TYPE text; UPDATE t SET n = 'ignored'")
+        self.assertIn("Indexed values of n", self.type_gap("retyped"))
+
+    def test_chosen_mappings_are_no_gap_and_a_former_timestamp_is_a_date(self):
+        fields = {"code": {"type": "keyword"}, "micros": {"type": "long"}, "written": {"type": "date"}}
+        for times in ("connect", "adaptive"):
+            self.postgres.run(f"""CREATE TABLE {times} (id int PRIMARY KEY, code int, micros timestamp, written text, coarse timestamp(3), fine timestamp, zoned timestamptz);
+                                  INSERT INTO {times} SELECT 1, 1, t, '2024-01-01', t, t, t FROM CAST('2024-01-01 10:00' AS timestamp) t""")
+            topic, name = self.capture(times, times=times), f"{times}-copy"
+            self.search.put(f"/{topic}", {"mappings": {"properties": fields}})
+            self.copy(name, topic, TRUNCATES)
+            self.lab.wait("the row", lambda topic=topic: self.search.documents(topic), interval=0.3)
+            self.postgres.run(f"ALTER TABLE {times} ALTER code TYPE bigint, ALTER coarse TYPE date, ALTER fine TYPE date, ALTER zoned TYPE date; UPDATE {times} SET code = 2")
+            self.lab.wait("the update", lambda topic=topic: self.search.documents(topic).get("1", {}).get("code") == 2, interval=0.3)
+            self.assertEqual([self.found(topic, field, gte="2024-01-01", lte="2024-01-01") for field in ("coarse", "fine", "zoned")], [["1"]] * 3)
+            self.assertEqual(gaps_of(self.lab, name), [])
+
     def test_the_advised_rebuild_takes_changed_types(self):
         def rebuild(text):
-            self.lab.worker.put("/connectors/rebuilt/stop")
-            wait_for_states(self.lab.worker, "rebuilt", "STOPPED")
-            self.search.delete(f"/{topic}")
-            path, body = text.split("PUT ")[1].split(" ", 1)
-            self.assertEqual(self.search.put(path, json.JSONDecoder().raw_decode(body)[0]).status, 200)
-            self.assertEqual(self.lab.worker.delete("/connectors/rebuilt/offsets").status, 200)
-            self.lab.worker.put("/connectors/rebuilt/resume")
+            self.rebuild("rebuilt", text)
             self.lab.wait("the last row", lambda: self.search.documents(topic).get("1") == self.postgres.rows("SELECT * FROM r")[0], interval=0.3)
 
         self.postgres.run("CREATE TABLE r (id int PRIMARY KEY, amount int, zip int); INSERT INTO r VALUES (1, 1, 1)")
@@ -149,7 +186,7 @@ class Copies(unittest.TestCase):
         self.copy("rebuilt", topic, TRUNCATES)
         self.expect("SELECT * FROM r", topic)
         self.postgres.run("ALTER TABLE r ALTER amount TYPE numeric(9, 2); UPDATE r SET amount = 1.5")
-        rebuild(json.loads(re.search(r'"Indexed values.*?[^\\]"', json.dumps(self.lab.wait("the gap", lambda: gaps_of(self.lab, "rebuilt"))))[0]))
+        rebuild(self.type_gap("rebuilt"))
         self.postgres.run("ALTER TABLE r ALTER zip TYPE text; UPDATE r SET zip = 'SW1'")
         rebuild(self.lab.wait_for_failure("rebuilt"))
         self.assertEqual((self.found(topic, "amount", gt=1.4, lt=1.6), gaps_of(self.lab, "rebuilt")), (["1"], []))

@@ -1,6 +1,7 @@
 #include "connect/connectors/web/elasticsearch/index_fields.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/foundation/base/try.h"
 #include "common/http/url.h"
@@ -31,8 +32,9 @@ bool has_forms(const Schema& schema) {
          std::ranges::any_of(properties_of(schema), has_forms, &serde::Field::schema);
 }
 
-TaskResult<bool> has_pipeline(Servers& servers, const std::string& index_path) {
+TaskResult<bool> has_pipeline(Servers& servers, const std::string& index_path, bool if_refused = false) {
   HW_ASSIGN(const http::Response response, servers.call("GET", index_path + "/_settings?flat_settings=true"));
+  if (!response.ok()) return if_refused;
   const Json indexes = body_of(response);
   return std::ranges::any_of(indexes.members(), [](const Json::Member& index) {
     const Json& settings = index.value["settings"];
@@ -46,12 +48,15 @@ struct FieldSample {
   bool has_numbers = false;
   bool has_own_text = false;
   bool has_other_text = false;
-  bool has_partial_days = false;  // if the numbers are milliseconds
+  // Numbers that are no whole days as milliseconds: small enough to count days, or not.
+  bool has_days = false;
+  bool has_timestamps = false;
 
   void add(const Json& source) {
     if (source.is_string()) (is_own_time_text(source.text()) ? has_own_text : has_other_text) = true;
     has_numbers = has_numbers || source.is_number();
-    has_partial_days = has_partial_days || (source.is_number() && source.as_int().value_or(1) % day_ms != 0);
+    if (const std::int64_t number = source.as_int().value_or(1); source.is_number() && number % day_ms != 0)
+      (std::in_range<std::int32_t>(number) ? has_days : has_timestamps) = true;
     for (const Json& item : source.items()) add(item);
     for (const Json::Member& member : source.members()) add(member.value);
   }
@@ -106,7 +111,8 @@ class FormSearch {
       return sample.has_numbers || sample.is_refused ? Kind::unchanged : Kind::time_text;
     }
     const bool takes_milliseconds = is_date && (format.empty() || format.contains("epoch_millis"));
-    if (takes_milliseconds && counts_days(schema)) return days_form(schema, path);
+    if (takes_milliseconds && counts_days(schema))
+      return changed_at(mapping) ? Kind::milliseconds : days_form(schema, path);
     if (!time || !is_date || !(format.empty() || format.contains("date_optional_time"))) return Kind::unchanged;
     if (!is_count) return Kind::time_text;
     const bool is_right_as_number = takes_milliseconds && time->unit_ns == millisecond_ns;
@@ -118,12 +124,13 @@ class FormSearch {
     return sample.has_own_text || (is_unused && !is_right_as_number) ? Kind::time_text : Kind::unchanged;
   }
 
-  // Another text counts as days: an ingest pipeline may have made it of them.
+  // Texts and timestamps are from the column's former type, unless an ingest pipeline has made them of days.
   TaskResult<Kind> days_form(const Schema& schema, const std::string& path) const {
     HW_ASSIGN(const FieldSample sample, sample_at(path));
     if (sample.has_own_text && point_in_time_of(schema)) return Kind::time_text;
-    if (!sample.is_refused && !sample.has_partial_days && !sample.has_own_text && !sample.has_other_text)
-      return Kind::milliseconds;
+    const bool has_times = sample.has_timestamps || sample.has_own_text || sample.has_other_text;
+    HW_ASSIGN(const bool may_convert, has_times ? has_pipeline(servers_, index_path_, true) : false);
+    if (!sample.is_refused && !may_convert && (!sample.has_days || sample.has_timestamps)) return Kind::milliseconds;
     fields_.dates_in_days.push_back(path);
     return Kind::unchanged;
   }
@@ -169,12 +176,29 @@ TaskResult<IndexFields> IndexFields::read(Servers& servers, const std::string& i
   return fields;
 }
 
-std::vector<std::size_t> IndexFields::changed_fields(const Value& row) const {
-  std::vector<std::size_t> changed;
+std::vector<std::size_t> IndexFields::of_other_kind(const Schema& schema) const {
+  std::vector<std::size_t> found;
+  for (std::size_t index = 0; !mapping.is_null() && index < schema.fields().size(); ++index) {
+    const serde::Field& field = schema.fields()[index];
+    if (field.schema && is_other_kind(property_in(mapping, field.name), field.schema)) found.push_back(index);
+  }
+  return found;
+}
+
+std::vector<std::size_t> IndexFields::changed_fields(const Record& record) const {
+  const Value& row = record.value.value;
+  std::vector<std::size_t> changed = retyped;
   for (const auto& [field, column] : numbers) {
     const auto decimal = cdc::variable_decimal(row[field]);
-    if (cdc::changes_as_number(decimal ? Value::decimal(*decimal) : row[field], column)) changed.push_back(field);
+    if (cdc::changes_as_number(decimal ? Value::decimal(*decimal) : row[field], column) &&
+        std::ranges::count(retyped, field) == 0)
+      changed.push_back(field);
   }
+  // A rebuild repeats the records of the old type.
+  std::erase_if(changed, [&](std::size_t field) {
+    const auto time_ms = changed_at(property_in(mapping, record.value.schema.fields()[field].name));
+    return time_ms && record.timestamp.value_or(0) <= *time_ms;
+  });
   return changed;
 }
 

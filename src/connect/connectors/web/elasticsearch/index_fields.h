@@ -20,6 +20,8 @@ struct IndexFields {
   std::vector<std::string> encoded_decimals;
   // The fields of a captured row that the index converts to numbers.
   std::vector<std::pair<std::size_t, cdc::NumberColumn>> numbers;
+  // Those whose column has changed to a kind that their mapping does not fit.
+  std::vector<std::size_t> retyped;
   // Of the index, if the rows are captured.
   Json mapping;
   // Why the mapping is unknown, so that the others are empty.
@@ -29,8 +31,10 @@ struct IndexFields {
   static bool matter_for(const Schema& schema);
   static TaskResult<IndexFields> read(Servers& servers, const std::string& index, const Schema& schema);
 
-  // Those in which searches would find another value than the row has.
-  std::vector<std::size_t> changed_fields(const Value& row) const;
+  // Those of a captured row whose mapping is for another kind of values. A user may have chosen it.
+  std::vector<std::size_t> of_other_kind(const Schema& schema) const;
+  // Those in which searches would find another value than the record's row has.
+  std::vector<std::size_t> changed_fields(const Record& record) const;
 };
 
 // Maps the fields that dynamic mapping would otherwise guess from their first values. Returns why the server has

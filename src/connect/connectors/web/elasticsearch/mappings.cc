@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/whole_number.h"
+
 namespace highwater::connect::elasticsearch {
 namespace {
 
@@ -118,11 +120,27 @@ class MissingFields {
   const Json& root_;
 };
 
-// A text field takes every scalar.
+enum class FieldKind : std::uint8_t { other, number, date, text, boolean, binary };
+
+FieldKind kind_of(const Json& mapping) {
+  const std::string& type = mapping["type"].text();
+  if (number_column(type)) return FieldKind::number;
+  if (type == "date" || type == "date_nanos") return FieldKind::date;
+  if (type.ends_with("text") || type == "keyword" || type == "wildcard") return FieldKind::text;
+  if (type == "boolean") return FieldKind::boolean;
+  return type == "binary" ? FieldKind::binary : FieldKind::other;
+}
+
+FieldKind kind_of(const Schema& column) { return kind_of(mapping_of(column, {}, NumberWidth::widest)); }
+
+// A text field takes every scalar. Numbers and dates need their own type, which then has to ignore the old values.
 Json common_mapping(const Json& stored, const Json& wanted) {
-  const auto column = number_column(stored["type"].text());
-  if (!column || !number_column(wanted["type"].text())) return text_mapping();
-  return column == cdc::NumberColumn::integers ? wanted : Json::object({{"type", "double"}});
+  const FieldKind kind = kind_of(wanted);
+  if (kind != FieldKind::number && kind != FieldKind::date) return text_mapping();
+  const auto column = kind == FieldKind::number ? number_column(stored["type"].text()) : std::nullopt;
+  Json field = column == cdc::NumberColumn::fractions ? Json::object({{"type", "double"}}) : wanted;
+  if (!column || stored["ignore_malformed"] == true) field.add("ignore_malformed", true);
+  return field;
 }
 
 }  // namespace
@@ -170,11 +188,30 @@ Json missing_mapping(const Json& stored, const Json& wanted) {
   return MissingFields(stored).of_object(stored, wanted, {});
 }
 
-Json rebuilt_index(const Json& stored, const Json& wanted, std::span<const std::string> changed) {
+bool is_other_kind(const Json& stored, const Schema& column) {
+  const FieldKind field = kind_of(stored), wanted = kind_of(column);
+  if (field == wanted || field == FieldKind::other || wanted == FieldKind::other) return false;
+  return field != FieldKind::text || wanted == FieldKind::number || wanted == FieldKind::date;
+}
+
+bool has_changed_kind(const Json& stored, const Schema& earlier, const Schema& column) {
+  if (earlier.type() == Type::array && column.type() == Type::array)
+    return has_changed_kind(stored, earlier.element(), column.element());
+  if (kind_of(earlier) != kind_of(column)) return kind_of(earlier) != FieldKind::other;
+  // A field of numbers has each type of time in its own unit.
+  return kind_of(column) == FieldKind::date && kind_of(stored) == FieldKind::number &&
+         (earlier.type() != column.type() || earlier.name() != column.name());
+}
+
+std::optional<std::int64_t> changed_at(const Json& stored) {
+  return whole_number<std::int64_t>(stored["meta"]["widened"].text());
+}
+
+Json rebuilt_index(const Json& stored, const Json& wanted, std::span<const std::string> changed, std::int64_t time_ms) {
   Json properties = Json::object();
   for (const std::string& name : changed) {
     Json field = common_mapping(property_in(stored, name), property_in(wanted, name));
-    field.add("meta", Json::object({{"widened", "true"}}));
+    field.add("meta", Json::object({{"widened", std::to_string(time_ms)}}));
     properties.add(name, std::move(field));
   }
   for (const auto& [name, field] : stored["properties"].members())

@@ -17,6 +17,7 @@
 #include "connect/connectors/table_copy/copy_machine.h"
 #include "connect/connectors/web/elasticsearch/document_ids.h"
 #include "connect/connectors/web/elasticsearch/document_remover.h"
+#include "connect/connectors/web/elasticsearch/earlier_schemas.h"
 #include "connect/connectors/web/elasticsearch/index_fields.h"
 #include "connect/connectors/web/elasticsearch/mappings.h"
 #include "connect/connectors/web/elasticsearch/unchanged_values.h"
@@ -173,15 +174,16 @@ class BulkSink final : public SinkTask, private table_copy::Target {
           "overwrite each other. Unless it is unique, remove the key's transform, and rebuild the index. {}",
           change.table, rebuild_advice));
     }
-    const std::vector<std::size_t> changed = fields.changed_fields(record.value.value);
+    const std::vector<std::size_t> changed = fields.changed_fields(record);
     if (changed.empty()) return {};
     // The text is the same for each such row, and costs a mapping.
     std::string& text = type_gaps_[change.table];
     if (text.empty())
-      text = fmt::format(
-          "Indexed values of {} differ from the documents: the field's mapped type drops leading zeros or fractions. "
-          "{}",
-          printable(record.value.schema.fields()[changed.front()].name), mapping_advice(change, ""));
+      text = fmt::format("Indexed values of {} differ from the documents: the field's mapped type {}. {}",
+                         printable(record.value.schema.fields()[changed.front()].name),
+                         std::ranges::count(fields.retyped, changed.front()) > 0 ? "does not fit the column's new type"
+                                                                                 : "drops leading zeros or fractions",
+                         mapping_advice(change, ""));
     return machine_.gaps().report_rows(change.table, "type", text);
   }
 
@@ -191,7 +193,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     const IndexFields* fields = row.is_null() ? nullptr : known_fields(change.table, schema);
     std::vector<std::string> names;
     if (fields != nullptr && !fields->mapping.is_null()) {
-      const std::vector<std::size_t> changed = fields->changed_fields(row);
+      const std::vector<std::size_t> changed = fields->changed_fields(*change.record);
       for (std::size_t index = 0; const serde::Field& field : schema.fields()) {
         // Foreign text: only the server's message names the field that it cannot parse.
         if (std::ranges::count(changed, index++) > 0 || refusal.contains(fmt::format("field [{}] of type", field.name)))
@@ -200,8 +202,11 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     }
     const std::string advice = "The new index needs a mapping that takes the column's old and new values";
     if (names.empty()) return advice;
-    return fmt::format("{}, so create it before the sink resumes: PUT /{} {}", advice, http::escape(change.table),
-                       rebuilt_index(fields->mapping, mapping_of(schema, options_, NumberWidth::widest), names).dump());
+    const Json body = rebuilt_index(fields->mapping, mapping_of(schema, options_, NumberWidth::widest), names,
+                                    change.record->timestamp.value_or(0));
+    return fmt::format(
+        "{0}, so while the sink is stopped, delete the index and create it again: DELETE /{1} and then PUT /{1} {2}",
+        advice, http::escape(change.table), body.dump());
   }
 
   TaskResult<> fill_pending() {
@@ -247,6 +252,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     IndexFields fields;
     if (reads_mapping) {
       HW_ASSIGN(fields, IndexFields::read(servers_, index, record.value.schema));
+      HW_ASSIGN(fields.retyped, retyped_fields(index, record, fields));
     }
     if (!fields.refusal.empty()) {
       context_.report_warning(
@@ -271,6 +277,29 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     if (++learned_schemas_ % max_known_schemas == 0) indexes_.clear();
     indexes_[index][record.value.schema] = std::move(fields);
     return {};
+  }
+
+  // A mapping of another kind may be a user's choice, or one for an encoding, so the column must also have changed.
+  TaskResult<std::vector<std::size_t>> retyped_fields(const std::string& index, const Record& record,
+                                                      const IndexFields& fields) {
+    const Schema& schema = record.value.schema;
+    std::vector<std::size_t> found = fields.of_other_kind(schema);
+    if (found.empty() || !options_.uses_keys_of(record.topic)) return std::vector<std::size_t>();
+    HW_ASSIGN(EarlierSchemas earlier, read_earlier_schemas(context_, record));
+    if (const FieldsBySchema* known = find_value(indexes_, index); known != nullptr && earlier.is_expired)
+      for (const auto& entry : *known) earlier.schemas.push_back(entry.first);
+    std::erase_if(earlier.schemas, [&](const Schema& old) { return !old || old.name() != schema.name(); });
+    std::erase_if(found, [&](std::size_t position) {
+      const serde::Field& field = schema.fields()[position];
+      const Json& stored = property_in(fields.mapping, field.name);
+      const auto has_changed = [&](const serde::Field& old) {
+        return old.name == field.name && old.schema && has_changed_kind(stored, old.schema, field.schema);
+      };
+      return !changed_at(stored) && std::ranges::none_of(earlier.schemas, [&](const Schema& old) {
+        return std::ranges::any_of(old.fields(), has_changed);
+      });
+    });
+    return found;
   }
 
   bool maps_fields_of(const Record& record) const {
