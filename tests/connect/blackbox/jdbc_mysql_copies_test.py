@@ -3,6 +3,7 @@ PostgreSQL, and on MariaDB or MySQL."""
 
 import base64
 import json
+import re
 import struct
 import unittest
 
@@ -86,6 +87,14 @@ class Copies:
                 self.run_sql(f"UPDATE {name} SET tenant = 'a'; {trace[trace.rindex('ALTER TABLE'):]}")
                 self.copy(name, [])
                 self.expect(f"SELECT tenant, id, n FROM {name} ORDER BY n", [("a", 1, 0), ("b", 1, 1)])
+
+    def test_the_advice_for_a_renamed_key_column_is_complete(self):
+        key = {"schema": {"type": "struct", "fields": [{"field": "code", "type": "int64"}]}, "payload": {"code": 2}}
+        self.copy("new_key_name", [event(1, n=0), (key, event(2, n=1)[1])])
+        *added, replaced = re.findall(r"run: (ALTER TABLE .*?);", self.failure("new_key_name"))
+        self.run_sql("; ".join([*added, "UPDATE new_key_name SET code = id", replaced]))
+        self.copy("new_key_name", [])
+        self.expect("SELECT code, n FROM new_key_name ORDER BY n", [(1, 0), (2, 1)])
 
     def test_a_change_waits_for_the_rows_of_a_foreign_key(self):
         self.run_sql("""CREATE TABLE parent (id int PRIMARY KEY, n int); CREATE TABLE child (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES parent (id));
@@ -242,6 +251,13 @@ class InMySql(Copies, JdbcTest):
 
     def setUp(self):
         self.target, self.run_sql, self.quoted = self.database, self.database.sql, "`{}`".format
+
+    def test_a_time_beyond_the_range_of_timestamp_has_advice(self):
+        zoned = named("string", DEBEZIUM + "time.ZonedTimestamp")
+        self.copy("far", [event(1, due=(zoned, "2024-01-01T10:00:00Z")), event(2, due=(zoned, "9999-12-31T00:00:00Z"))])
+        self.run_sql(re.search(r"try (SET .*?)\. The table", self.failure("far"))[1])
+        self.copy("far", [])
+        self.expect("SELECT year(due), hour(due) FROM far ORDER BY id", [(2024, 10), (9999, 0)])
 
     def test_a_user_with_rights_only_on_tables_sees_a_cascade(self):
         self.run_sql(f"""CREATE TABLE head (id int PRIMARY KEY); CREATE TABLE tail (up int, FOREIGN KEY (up) REFERENCES head (id) ON DELETE CASCADE);

@@ -22,6 +22,8 @@ std::optional<KeyChange> compare_keys(const TableKeys& keys) {
                    .explains_conflicts = std::ranges::all_of(keys.unique, is_key)};
 }
 
+bool is_abandoned(const StoredColumn& column) { return column.field == nullptr && !column.is_filled; }
+
 std::string key_advice(const Statement& statement, const KeyChange& change) {
   std::string text = fmt::format("The primary key of {} is not the record's key. ", statement.table);
   if (!change.extends)

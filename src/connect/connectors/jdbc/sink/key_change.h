@@ -33,6 +33,8 @@ struct KeyChange {
 
 // Without the SQL. Nothing if the primary key fits, or if the table needs only another unique index.
 std::optional<KeyChange> compare_keys(const TableKeys& keys);
+// Of the old key's columns: it stays NOT NULL without that key, and records have no value for it, as after a rename.
+bool is_abandoned(const StoredColumn& column);
 // Sentences that end with the statement to run.
 std::string key_advice(const Statement& statement, const KeyChange& change);
 

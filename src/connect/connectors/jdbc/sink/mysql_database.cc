@@ -170,6 +170,13 @@ class MysqlDatabase final : public Database {
     if (!change) return change;
     if (!missing.empty()) change->add_columns = my::add_columns_sql(named, missing, connection_->server(), options_);
     change->replace_key = my::replace_key_sql(named, stored, connection_->server(), options_);
+    for (const auto& [id, column] : table.stored) {
+      if (!keys.primary.contains(id) || keys.wanted.contains(id) || !is_abandoned(column)) continue;
+      const auto sql =
+          my::widen_column_sql(named, {.column = &column, .type = column.type, .is_nullable = true, .comment = {}},
+                               table.ddl, table.collations.at(column.name));
+      if (sql) change->replace_key += "," + sql->substr(fmt::format("ALTER TABLE {}", named.table).size());
+    }
     return change;
   }
 
@@ -608,7 +615,7 @@ class MysqlDatabase final : public Database {
                                              table.signature,
                                              can_roll_back,
                                              found.has_key_field,
-                                             advice_of(named, alterations.advised),
+                                             advice_of(named, alterations.advised, found.stored),
                                              removal_for(named, found.targets)});
       return {};
     }
@@ -622,11 +629,27 @@ class MysqlDatabase final : public Database {
             common_mysql_type, wider_mysql_type, is_mysql_text};
   }
 
-  std::vector<Advice> advice_of(const Statement& named, std::span<const Alteration> advised) const {
-    return map_items(advised, [&](const Alteration& alteration) {
+  std::vector<Advice> advice_of(const Statement& named, std::span<const Alteration> advised,
+                                std::span<const StoredColumn> stored) const {
+    std::vector<Advice> advice = map_items(advised, [&](const Alteration& alteration) {
       return Advice{alteration.column->name, "",
                     my::alter_column_sql(named, alteration, connection_->server(), options_)};
     });
+    // A TIMESTAMP covers only 1970 to 2038. The server converts its rows in the session's zone, which must be the
+    // sink's.
+    constexpr std::int64_t summer_ms = 1'719'792'000'000;
+    if (options_.zone.offset_at(0) != 0 || options_.zone.offset_at(summer_ms) != 0) return advice;
+    for (const StoredColumn& column : stored) {
+      if (column.field == nullptr || !column.is_own() || column.type != "timestamp(6)" ||
+          std::ranges::count(advice, column.name, &Advice::column) > 0)
+        continue;
+      const Alteration wider{
+          .column = &column, .type = "datetime(6)", .is_nullable = column.is_nullable, .comment = {}};
+      advice.push_back(
+          {column.name, "",
+           "SET time_zone = '+00:00'; " + my::alter_column_sql(named, wider, connection_->server(), options_)});
+    }
+    return advice;
   }
 
   TaskResult<> alter(const Statement& named, const Table& table, std::span<const Column* const> missing,

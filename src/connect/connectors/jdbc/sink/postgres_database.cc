@@ -378,6 +378,9 @@ TaskResult<std::optional<KeyChange>> PostgresDatabase::plan_key_change(const Sta
       change->add_columns +=
           (change->add_columns.empty() ? "" : "; ") + pg::add_column_sql(named, key, *options_, extensions);
   change->replace_key = pg::replace_key_sql(named, constraint);
+  for (const StoredColumn& column : table.columns)
+    if (keys.primary.contains(column.name) && !keys.wanted.contains(column.name) && is_abandoned(column))
+      change->replace_key += fmt::format(", ALTER {} DROP NOT NULL", postgres::quote_name(column.name));
   return change;
 }
 
