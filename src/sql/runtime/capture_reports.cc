@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "serde/cdc/skipped_changes.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::sql {
@@ -51,8 +52,11 @@ std::string CaptureTrouble::predicate(std::string_view table) const {
   if (cause == Cause::reread) text = fmt::format("has been reading {} again", table);
   if (cause == Cause::gap) text = fmt::format("has missed changes of {}, and has listed a gap", table);
   if (cause == Cause::uncaptured) text = fmt::format("has not captured {}", table);
+  if (cause == Cause::skipping) text = "has left out changes because of skipped.operations";
   text += fmt::format(" since {}Z", datetime::format_iso_timestamp(since_ms).substr(0, 19));
   if (cause == Cause::uncaptured) text += ". The table was dropped, renamed or excluded, or has another topic";
+  if (cause == Cause::skipping)
+    text += ". Replace that setting by highwater.copy=true, then stop the connector, reset its offsets and resume it";
   return text;
 }
 
@@ -171,6 +175,11 @@ std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topi
       return CaptureTrouble{status.connector, Cause::reread, status.state, *since};
     if (const auto since = listed_since(status.gaps, topic))
       return CaptureTrouble{status.connector, Cause::gap, status.state, *since};
+  }
+  for (const Connector* writer : writers) {
+    const cdc::CaptureStatus& status = *writer->status;
+    if (const auto skips = status.gaps.find(cdc::skipped_changes_key); skips != status.gaps.end())
+      return CaptureTrouble{status.connector, Cause::skipping, status.state, skips->second};
   }
   return std::nullopt;
 }

@@ -14,7 +14,7 @@
 namespace highwater::sql {
 
 struct CaptureTrouble {
-  enum class Cause : std::uint8_t { state, silent, reread, gap, uncaptured };
+  enum class Cause : std::uint8_t { state, silent, reread, gap, uncaptured, skipping };
 
   std::string connector;
   Cause cause = Cause::state;

@@ -20,9 +20,10 @@ namespace {
 constexpr kafka::Milliseconds sample_limit{20'000};
 constexpr kafka::Milliseconds warning_limit{2000};
 
+}  // namespace
+
 SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
                                   kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit) {
-  constexpr std::int64_t last_offsets = 16;  // some are tombstones or transaction markers
   const std::string context = fmt::format("Cannot read the last events of topic '{}'", source.topic);
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"auto.offset.reset", "earliest"},
                                                              {"isolation.level", "read_uncommitted"},
@@ -30,7 +31,7 @@ SqlResult<void> visit_last_events(Clients& clients, const Source& source, const 
   kafka::TopicRead read{.time_limit = limit};
   for (std::size_t index = 0; index < extent.ends.size(); ++index)
     read.ranges[{source.topic, static_cast<std::int32_t>(index)}] = {
-        std::max(extent.starts[index], extent.ends[index] - last_offsets), extent.ends[index], extent.id};
+        std::max(extent.starts[index], extent.ends[index] - sampled_offsets), extent.ends[index], extent.id};
   const kafka::BlockingScope blocking;
   const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
     // A truncate event has no key, and may be of a table that no longer has columns.
@@ -40,8 +41,6 @@ SqlResult<void> visit_last_events(Clients& clients, const Source& source, const 
   if (!done) return cluster_error(context, done.error());
   return {};
 }
-
-}  // namespace
 
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry) {

@@ -6,6 +6,12 @@
 
 namespace highwater::sql {
 
+// Of each partition. Some are tombstones or transaction markers.
+inline constexpr std::int64_t sampled_offsets = 16;
+
+// Those before the ends of `extent`. Blocks.
+SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
+                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit);
 // The source's own columns if no event can be read. Blocks.
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);

@@ -33,6 +33,20 @@ std::string record_error_detail(const Session& session, const PersistentQuery& q
          "SHOW QUERIES shows the most recent error.";
 }
 
+// The events with the other key stay in the topic, so a new view would skip them too.
+std::string changed_key_advice(const Session& session, const PersistentQuery& query) {
+  const std::optional<RecordErrorCounter> counter = session.backend.queries.record_errors(query);
+  const std::string error = counter ? counter->get().last_text : "";
+  const auto has_envelope = [](const AliasedSource& read) { return read.source->has_envelope; };
+  // Own text: it only chooses the advice in a message.
+  if (std::ranges::none_of(query.plan->analysis.sources, has_envelope) ||
+      (!error.empty() && !error.contains("PRIMARY KEY")))
+    return {};
+  return " If the database has changed the primary key, the topic has events with both keys: create a copy of the "
+         "connector with its own name, topic.prefix, slot.name and publication.name, and create the table and its "
+         "views again on its topic.";
+}
+
 void add_own_conditions(const Session& session, const PersistentQuery& query, std::vector<AnswerCondition>& found) {
   using enum AnswerCondition::Kind;
   const Backend& backend = session.backend;
@@ -48,8 +62,8 @@ void add_own_conditions(const Session& session, const PersistentQuery& query, st
   }
   const auto& noted = session.state->record_errors;
   if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query)))) {
-    found.push_back(
-        {incomplete, &query, "has skipped records or values, or lost digits", record_error_detail(session, query)});
+    found.push_back({incomplete, &query, "has skipped records or values, or lost digits",
+                     record_error_detail(session, query) + changed_key_advice(session, query)});
   } else if (backend.answers.has_failed_rows(query, health, *session.state)) {
     found.push_back({incomplete, &query, "has rows in which a value has failed", record_error_detail(session, query)});
   }
@@ -101,6 +115,8 @@ std::optional<CaptureTrouble> trouble_of_input(const CaptureWatch& captures, con
   // A connector also writes topics that belong to no table.
   if (trouble && trouble->cause == CaptureTrouble::Cause::uncaptured && !is_captured(input) && !trouble->was_table)
     return std::nullopt;
+  // A stream of events claims no more than what the user has chosen to send.
+  if (trouble && trouble->cause == CaptureTrouble::Cause::skipping && !is_captured(input)) trouble.reset();
   if (trouble || (input.has_envelope && upstream.follows_columns)) return trouble;
   return captures.column_gap(input.topic, "");
 }

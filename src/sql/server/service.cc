@@ -99,6 +99,7 @@ class SqlService final : public services::Service {
     backend_.queries.stop();
     backend_.servers.stop();
     if (backend_.settings.registry) backend_.settings.registry->cancel();
+    backend_.captured_types.stop();
     backend_.streamed_results.stop();
   }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sql/runtime/answer_watch.h"
+#include "sql/runtime/capture_type_watch.h"
 #include "sql/runtime/capture_watch.h"
 #include "sql/runtime/command_log.h"
 #include "sql/runtime/persistent_queries.h"
@@ -46,6 +47,7 @@ struct Backend {
   CaptureWatch captures{settings, commands, queries, own_clients,
                         [this](const std::string& topic) { answers.refill(topic); }};
   RoundingWatch rounding{settings, commands, queries, own_clients};
+  CaptureTypeWatch captured_types{settings, commands, queries, own_clients};
   TextWarnings text_warnings;
   Stalls stalls;
   OpenQueries open_queries;

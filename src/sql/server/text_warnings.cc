@@ -100,6 +100,47 @@ std::string loss_warnings(const Session& session, const TextColumns& columns) {
   return text;
 }
 
+// The captured tables as the query and the views behind it read them. A view keeps the types that it was created with.
+std::vector<SourcePtr> declarations_behind(const Session& session, const std::vector<Relation>& named) {
+  std::vector<SourcePtr> pending, tables;
+  pending.reserve(named.size());
+  for (const Relation& from : named) pending.push_back(session.engine().catalog().find_source(from.name));
+  for (std::set<std::string> followed; !pending.empty();) {
+    const SourcePtr source = std::move(pending.back());
+    pending.pop_back();
+    if (!source) continue;
+    if (source->has_envelope) tables.push_back(source);
+    const PersistentQuery* writer = session.engine().query_of(source->name);
+    if (writer == nullptr || !followed.insert(source->name).second) continue;
+    for (const AliasedSource& read : writer->plan->analysis.sources) pending.push_back(read.source);
+  }
+  return tables;
+}
+
+// Each sentence begins with a space.
+std::string changed_type_warnings(const Session& session, const TextColumns& columns,
+                                  const std::vector<Relation>& named) {
+  const CaptureTypeWatch& watch = session.backend.captured_types;
+  std::vector<SourcePtr> tables;
+  std::map<std::string_view, TextColumns> changed;  // by their new type
+  for (const TextColumn& column : columns) {
+    if (column.rule != TextRule::any_use || !watch.has_changed(column.topic, column.name)) continue;
+    if (tables.empty()) tables = declarations_behind(session, named);
+    for (const SourcePtr& table : tables) {
+      const Column* declared = table->name == column.table ? table->find(column.name) : nullptr;
+      const std::string_view type = declared != nullptr ? watch.new_type_of(column.topic, *declared) : "";
+      if (!type.empty()) changed[may_name(session, column) ? type : "another type"].insert(column);
+    }
+  }
+  if (changed.empty()) return {};
+  std::string text = " The answer may be wrong.";
+  for (const auto& [type, of_type] : changed)
+    text +=
+        fmt::format(" The database has changed {} to {}.",
+                    listed_columns(session, of_type, TextRule::any_use, [](const TextColumn&) { return true; }), type);
+  return text + " Drop the table and its views, and create them again with the new type.";
+}
+
 }  // namespace
 
 TextDependencePtr TextWarnings::of_source(const LogState& state, const std::string& name, int depth) {
@@ -147,8 +188,8 @@ TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query)
   for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
     if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())
       texts.warning += (texts.warning.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
-  if (const std::string losses = loss_warnings(session, columns); !losses.empty())
-    texts.warning += losses.substr(texts.warning.empty() ? 1 : 0);
+  const std::string losses = changed_type_warnings(session, columns, named) + loss_warnings(session, columns);
+  if (!losses.empty()) texts.warning += losses.substr(texts.warning.empty() ? 1 : 0);
   const auto is_rounded = [&](const TextColumn& it) {
     return session.backend.rounding.is_rounded(it.topic, it.name, *session.state);
   };

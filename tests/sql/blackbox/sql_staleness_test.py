@@ -32,9 +32,9 @@ class StalenessTest(PostgresTest, TopicsTest):
     def await_warning_of(self, text, part):
         return eventually(f"'{part}' for {text}", lambda: part in (warning := self.read(text)[1]) and warning)
 
-    def restart(self):
+    def restart(self, *settings):
         self.assertEqual(self.sql.stop(), 0)
-        self.sql = self.start()
+        self.sql = self.start(*settings)
 
     def capture(self, database, name, tables, settings=JSON):
         self.worker = self.platform.start("connect", cluster_settings(name))
@@ -220,6 +220,103 @@ class Connectors(StalenessTest):
         self.infer("t", "wide.public.t")
         self.ksql("CREATE OR REPLACE MATERIALIZED VIEW amounts AS SELECT SUM(price) AS n FROM t;")
         self.await_answer(view, ["2.0000"])
+
+    def await_silence(self, *queries):
+        for query in queries:
+            eventually(f"no warning for {query}", lambda query=query: not self.read(query)[1])
+
+    def test_a_new_type_reaches_the_readers_of_its_column(self):
+        database = self.enterContext(Postgres())
+        database.run("""CREATE TYPE state AS ENUM ('new', 'held');
+            CREATE TABLE t (id int PRIMARY KEY, note text, at timestamptz, status state, n int, name varchar(9), code int);
+            INSERT INTO t SELECT i, i, '2026-03-29 04:00Z', 'new', i, 'a', i FROM generate_series(1, 40) i""")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+        settings = {"highwater.copy": "true", "status.update.interval.ms": 200}
+        self.capture(database, "typed", "public.t", avro_converters(registry) | settings | {"publication.name": "typed"})
+        self.capture(database, "bare", "public.t", JSON | settings | {"publication.name": "bare", "value.converter.schemas.enable": "false"})
+        self.infer("t", "typed.public.t")
+        self.declare("bare", "note STRING, at TIMESTAMP, status STRING, n INT, code STRING", "bare.public.t", "SOURCE")
+        self.ksql("""CREATE SOURCE TABLE manual (id INT PRIMARY KEY, n DOUBLE, code STRING)
+                WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');
+            CREATE MATERIALIZED VIEW v AS SELECT * FROM t; CREATE MATERIALIZED VIEW top AS SELECT MAX(note) AS m, COUNT(*) AS n FROM t;""")
+        self.await_answer("SELECT m FROM top", ["9"])
+        self.await_silence("SELECT * FROM v", "SELECT * FROM bare", "SELECT id, n, code FROM manual")
+        database.run("""ALTER TABLE t ALTER note TYPE int USING note::int, ALTER status TYPE text, ALTER n TYPE bigint, ALTER name TYPE text""")
+        changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT id FROM v ORDER BY status": "T.STATUS to text",
+                   "SELECT note FROM bare": "BARE.NOTE to a number"}
+        for query, change in changes.items():
+            self.assertIn("Drop the table and its views", self.await_warning_of(query, f"The database has changed {change}."))
+        self.await_silence("SELECT n FROM top", "SELECT id, at, n, name, code FROM v", "SELECT at, status, n, code FROM bare", "SELECT n, code FROM manual")
+        self.ksql("DROP TABLE manual; DROP TABLE bare;")
+        database.run("ALTER TABLE t ALTER at TYPE timestamp USING at AT TIME ZONE 'Asia/Tokyo'")
+        changes = {"SELECT m FROM top": "T.NOTE to an integer", "SELECT at FROM v": "T.AT to timestamp."}
+        self.await_warning_of("SELECT at FROM v", "T.AT to timestamp.")
+        # The views keep their types.
+        self.ksql("""CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, note STRING, at TIMESTAMP, status STRING, n INT, name STRING, code INT)
+            WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');""")
+        self.restart({"ksql.schema.registry.url": registry})
+        for query, change in changes.items():
+            self.await_warning_of(query, change)
+        self.ksql("DROP MATERIALIZED VIEW top; DROP MATERIALIZED VIEW v; DROP TABLE t;")
+        self.infer("t", "typed.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW again AS SELECT MAX(note) AS m, MAX(at) AS at, MAX(status) AS status FROM t;")
+        self.await_answer("SELECT m, at, status FROM again", ["40", "2026-03-29 13:00:00", "new"])
+
+    def snapshot_again(self, name, config):
+        create(self.worker, name, config | {"highwater.copy": "true"})
+        for command in ["stop"], ["offsets", "--reset", "--yes"], ["resume"]:
+            self.platform.command("connector", command[0], name, *command[1:], "--url", self.worker.url)
+
+    def test_changes_that_are_not_sent_warn_with_a_remedy_that_works(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 12), 1")
+        self.start()
+        self.capture(database, "skips", "public.t", JSON | {"highwater.copy": "false", "skipped.operations": "t"})
+        self.declare("t", "v INT", "skips.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
+        view, remedy = "SELECT n FROM size", "highwater.copy=true, then stop the connector, reset its offsets and resume it"
+        self.await_answer(view, ["12"])
+        del self.config["skipped.operations"]
+        database.run("TRUNCATE t")
+        self.await_warning_of(view, "has listed a gap")
+        advice = eventually("the advice", lambda: "close-gaps" in (
+            text := self.platform.command("connector", "show", "skips", "--url", self.worker.url).stdout) and text)
+        self.assertIn(remedy, advice)
+        self.assertIn("and SQL does not read it, send the signal 'close-gaps'", advice)
+        self.snapshot_again("skips", self.config)
+        self.await_answer(view, ["0"])
+        database.run("INSERT INTO t VALUES (1, 1), (2, 2)")
+        self.await_answer(view, ["2"])
+        create(self.worker, "skips", self.config | {"skipped.operations": "t, d"})
+        self.assertIn(remedy, self.await_warning_of(view, "Connector skips has left out changes because of skipped.operations"))
+        database.run("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 3), (4, 4)")
+        eventually("the inserts", lambda: self.read(view)[0] == [["4"]])
+        self.assertIn("may be wrong", self.read(view)[1])
+        self.snapshot_again("skips", self.config)
+        self.await_answer(view, ["3"])
+
+    def test_a_new_primary_key_warns_with_a_remedy_that_works(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 1)")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+        view = "SELECT n FROM size"
+
+        def capture(name):
+            self.capture(database, name, "public.t", avro_converters(registry) | {"highwater.copy": "true", "publication.name": name})
+            self.infer("t", f"{name}.public.t")
+            self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
+
+        capture("narrow")
+        self.await_answer(view, ["1"])
+        database.run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v); INSERT INTO t VALUES (1, 2)")
+        self.await_warning_of(view, "create a copy of the connector")
+        self.restart({"ksql.schema.registry.url": registry})
+        self.await_warning_of(view, "create a copy of the connector")
+        self.ksql("DROP MATERIALIZED VIEW size; DROP TABLE t;")
+        capture("wider")
+        self.await_answer(view, ["2"])
 
     def test_what_a_column_has_lost_reaches_only_its_readers(self):
         database = self.enterContext(Postgres())

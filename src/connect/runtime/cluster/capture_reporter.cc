@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "serde/cdc/skipped_changes.h"
+
 namespace highwater::connect {
 namespace {
 
@@ -54,7 +56,14 @@ void add_captured(cdc::CaptureOutputs& outputs, const cdc::CaptureOutputs& befor
   for (const std::string& topic : outputs.topics) check(topic, wall_clock_ms());
 }
 
-cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job,
+// A skipped truncate is listed as a gap when it happens.
+bool skips_row_changes(const Properties& config) {
+  return std::ranges::any_of(split_at(trimmed_value(config, "skipped.operations"), ","), [](std::string_view item) {
+    return trim(item) == "c" || trim(item) == "u" || trim(item) == "d";
+  });
+}
+
+cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job, const Properties& config,
                                const std::set<std::string>& written) {
   const std::int64_t now = wall_clock_ms();
   cdc::CaptureStatus status{job.connector,
@@ -65,6 +74,8 @@ cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJo
                             with_times(job.facts.gaps, before.gaps, job, written)};
   for (const std::string& key : job.facts.column_gaps)
     status.column_gaps.emplace(key, before.column_gaps.contains(key) ? before.column_gaps.at(key) : now);
+  if (const std::string key = cdc::skipped_changes_key; skips_row_changes(config))
+    status.gaps.emplace(key, before.gaps.contains(key) ? before.gaps.at(key) : now);
   const auto is_late = [](CaptureState state) {
     return state == CaptureState::behind || state == CaptureState::retrying;
   };
@@ -110,14 +121,15 @@ void CaptureReporter::report_deletions() {
 }
 
 void CaptureReporter::report(const CaptureJob& job) {
-  if (!environment_.configs.find(job.connector)) return;
+  const ConnectorPtr state = environment_.configs.find(job.connector);
+  if (!state) return;
   Reported& reported = reported_[job.connector];
   cdc::CaptureOutputs outputs{job.prefix, environment_.statuses.topics(job.connector),
                               job.facts.collations.value_or(reported.outputs.collations)};
   // A deletion resets the topics first.
   outputs.topics.insert(reported.outputs.topics.begin(), reported.outputs.topics.end());
   add_captured(outputs, reported.outputs, job);
-  cdc::CaptureStatus status = next_status(reported.status, job, outputs.topics);
+  cdc::CaptureStatus status = next_status(reported.status, job, state->config, outputs.topics);
   std::set<std::string> destinations = find_destinations(outputs);
   if (destinations != reported.destinations) {
     reported.status_due_ms = reported.outputs_due_ms = 0;

@@ -49,8 +49,10 @@ Json gap_problem(const std::string& word, const Properties& config, const Json& 
                   (*first)["table"].text(), (*first)["reason"].text()),
       status["type"].text() == "sink"
           ? fmt::format("Repair the target table with: highwater connector verify {} --repair", word)
-          : "Repair the tables of each sink with: highwater connector verify SINK --repair. If no sink copies the "
-            "table, send the signal 'close-gaps' to clear this status. To do so, " +
+          : "If SQL reads the table, only a new snapshot corrects its views: unless the gap names another remedy, set "
+            "highwater.copy=true, then stop the connector, reset its offsets and resume it. Otherwise, repair the "
+            "tables of each sink with: highwater connector verify SINK --repair. If no sink copies the table and SQL "
+            "does not read it, send the signal 'close-gaps' to clear this status. To do so, " +
                 how_to_close_gaps(config, (*first)["table"].text()));
 }
 
