@@ -81,7 +81,7 @@ test-delays: setup ## the black boxes, while every process pauses at random
 	@export HIGHWATER_DELAYS=1; source build_support/gate/phases.sh; run_ctest release delays -L blackbox -j $$((2 * $(JOBS) + 2)); \
 	  status=$$?; report_skips build/release/delays.xml && exit $$status
 
-coverage: setup-sanitizers ## the lines and branches that `make test` runs, by component; a report in build/coverage/html; ONLY as for `test`
+coverage: setup-sanitizers build ## the lines and branches that `make test` runs, by component; a report in build/coverage/html; ONLY as for `test`
 	@exec python3 -B -m build_support.testing.coverage "$(ONLY)"
 
 asan: setup-sanitizers ## ASan and UBSan tree, run units and simulator
