@@ -24,6 +24,7 @@ part_iceberg() {
 part_postgres() {
   python3 -m tests.connect.support.postgres_copy
   python3 -m tests.connect.interop.capture_versions_test
+  python3 -m tests.connect.interop.capture_backlog_test
 }
 
 part_mysql() {

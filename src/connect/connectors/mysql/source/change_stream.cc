@@ -68,7 +68,8 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
     if (steps % steps_between_clocks == 0 && std::chrono::steady_clock::now() > deadline) break;
     HW_ASSIGN(const Step step, reader_.read(Milliseconds(batch.records.empty() ? 0 : 1)));
     if (step == Step::ended) HW_TRY(on_transaction(reader_.transaction()));
-    if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle) current_ms_ = monotonic_ms();
+    if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle && !reader_.log().has_backlog())
+      current_ms_ = monotonic_ms();
     if (step != Step::idle) continue;
     if (batch.records.empty()) batch.idle_socket = reader_.log().socket();
     break;

@@ -78,6 +78,7 @@ TaskResult<> LogReader::choose_start(const Position& position) {
   if (position.server.empty() && can_use_gtids) return check_gtids(position);
   if (at.file.empty()) return gap("The offset has only GTIDs, but the server does not have gtid_mode=ON");
   HW_ASSIGN(const std::vector<Coordinates> files, list_log_files(*connection_));
+  end_at_start_ = files.back();
   const auto file = std::ranges::find(files, at.file, &Coordinates::file);
   if (file == files.end() && at.file_number() < files.front().file_number()) {
     // The purged files need not have had further transactions.
@@ -95,6 +96,7 @@ TaskResult<> LogReader::choose_start(const Position& position) {
 TaskResult<> LogReader::check_gtids(const Position& position) {
   started_by_gtid_ = true;
   HW_ASSIGN(const Position end, read_log_end(*connection_));
+  end_at_start_ = end.at;
   if (server_.dialect.mariadb) skip_limit_ = end.at;
   const GtidSet missing = position.gtids->without(end.gtids.value_or(GtidSet()));
   if (missing.empty()) return {};
@@ -171,6 +173,7 @@ TaskResult<const Event*> LogReader::decode(std::string_view bytes) {
 
 void LogReader::locate(const Event& event) {
   const mysql_binlog::Header& header = event.header;
+  is_after_heartbeat_ = std::holds_alternative<Heartbeat>(event.body);
   if (const auto* rotate = std::get_if<Rotate>(&event.body)) {
     end_ = {std::string(rotate->file), rotate->position};
   } else if (const auto* heartbeat = std::get_if<Heartbeat>(&event.body)) {

@@ -36,6 +36,9 @@ class LogReader {
   const Coordinates& end() const { return end_; }
   std::uint64_t event_start() const { return event_start_; }
   Fingerprint fingerprint() const;
+  // Whether events are unread that the server had at the start. An encrypted file is longer than its events, so a
+  // heartbeat also shows that none is.
+  bool has_backlog() const { return !is_after_heartbeat_ && end_ < end_at_start_; }
 
  private:
   TaskResult<> choose_start(const Position& position);
@@ -56,6 +59,8 @@ class LogReader {
   bool has_gap_ = false;
   std::string_view bytes_;  // of the event that the decoder has
   Coordinates end_;
+  Coordinates end_at_start_;
+  bool is_after_heartbeat_ = false;
   std::uint64_t event_start_ = 0;
   std::uint32_t file_time_ = 0;
 };

@@ -111,8 +111,7 @@ TaskResult<> ChangeStream::read_messages(SourceBatch& batch) {
 TaskResult<> ChangeStream::check_silence() {
   if (Clock::now() >= ping_due_) {
     ping_due_ = Clock::now() + ping_interval;
-    has_pinged_ = true;
-    HW_TRY(send_status(Reply::wanted));
+    if (!std::exchange(awaits_ping_answer_, true)) HW_TRY(send_status(Reply::wanted));
   }
   if (Clock::now() < silence_due_) return {};
   // A server that decodes a large transaction of other tables may answer late.
@@ -156,11 +155,14 @@ std::unexpected<TaskError> ChangeStream::diverged(Lsn lsn) {
 }
 
 TaskResult<> ChangeStream::handle_keepalive() {
+  // The server sends one by itself at its start and at the end of its log. It answers a ping also within a backlog.
+  const bool is_answer = std::exchange(awaits_ping_answer_, false);
+  const bool is_idle = std::exchange(keepalive_lsn_, message_.lsn) == message_.lsn;
   if (commit_lsn_ == 0) {
     if (!replay_.is_done() && !replay_.on_progress(message_.lsn)) return diverged(position_.last->commit);
     if (replay_.is_done()) position_.lsn = std::max(position_.lsn, message_.lsn);
     if (position_.lsn >= repeats_end_) position_.sent.reset();  // the slot was beyond that transaction
-    if (has_pinged_ || position_.lsn >= repeats_end_) current_ms_ = monotonic_ms();
+    if (is_answer ? is_idle : position_.lsn >= repeats_end_) current_ms_ = monotonic_ms();
   }
   if (!message_.wants_reply) return {};
   // A server that shuts down asks until all that it sent is confirmed.

@@ -83,7 +83,8 @@ class ChangeStream {
   Clock::time_point silence_due_;  // half the limit on silence after the last message, or after asking for one
   bool awaits_reply_ = false;
   Clock::time_point ping_due_;  // a quiet server must answer, or it cannot be told from one that hangs
-  bool has_pinged_ = false;
+  bool awaits_ping_answer_ = false;
+  Lsn keepalive_lsn_ = 0;  // of the last one
   std::optional<std::int64_t> current_ms_;
 };
 

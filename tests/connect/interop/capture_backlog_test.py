@@ -1,0 +1,69 @@
+"""A source of change events is not reported as current while it catches up, although its server answers or its socket is empty."""
+
+import contextlib
+import json
+import subprocess
+import time
+import unittest
+
+from tests.connect.support import mysql_capture, postgres_capture
+from tests.harness.faults.relay import Relay, hang_up
+from tests.harness.paths import BINARY
+
+STATUS_TOPIC = "__highwater_captures"
+
+
+class SlowLink(Relay):
+    """At most 200 kB/s."""
+
+    @staticmethod
+    def write(chunks, sink):
+        with contextlib.suppress(OSError):
+            while data := chunks.get()[1]:
+                for start in range(0, len(data), 2000):
+                    sink.sendall(data[start:start + 2000])
+                    time.sleep(0.01)
+        hang_up(sink)
+
+
+class Backlog:
+    binary = BINARY
+
+    def states(self):
+        return [json.loads(record["payload"])["state"] for record in self.lab.consume(STATUS_TOPIC) if record["key"].startswith("state:")]
+
+    def wait_for_state(self, state):
+        self.lab.wait(f"the state {state}", lambda: self.states()[-1:] == [state], interval=0.2)
+
+    def check(self, config, write_backlog, position):
+        """The backlog takes minutes to read."""
+        subprocess.run([BINARY, "topic", "create", STATUS_TOPIC, "--bootstrap-server", self.lab.bootstrap], check=True, capture_output=True)
+        self.stream("slow", config=config)
+        self.wait_for_state("current")
+        self.stop("slow")
+        self.wait_for_state("stopped")
+        write_backlog()
+        first, positions = len(self.states()), {self.offset("slow")[position]}
+        self.resume("slow")
+        self.lab.wait("three further offsets", lambda: positions.add(self.offset("slow")[position]) or len(positions) > 3, interval=0.2)
+        self.assertEqual(set(self.states()[first:]) - {"stopped"}, {"behind"})
+
+
+class Postgres(Backlog, postgres_capture.CaptureTest):
+    def test_a_server_that_decodes_a_backlog_without_events(self):
+        # The filter passes no row, and takes tens of milliseconds for each.
+        self.database.run("CREATE TABLE slow (id int PRIMARY KEY); CREATE PUBLICATION slow FOR TABLE slow WHERE (md5(repeat('x', 10000000 + id)) = '')")
+        self.check({"publication.autocreate.mode": "disabled"},
+                   lambda: self.database.run("DO $$ BEGIN FOR id IN 1..10000 LOOP INSERT INTO slow VALUES (id); COMMIT; END LOOP; END $$"), "lsn")
+
+
+class MySql(Backlog, mysql_capture.CaptureTest):
+    def test_a_backlog_that_arrives_more_slowly_than_it_is_read(self):
+        self.database.sql("CREATE TABLE slow (id int PRIMARY KEY); CREATE TABLE other (text text)")
+        link = self.enterContext(contextlib.closing(SlowLink(self.database.port, 0)))
+        an_hour_ago = "SET timestamp = unix_timestamp() - 3600;"
+        self.check({"database.port": link.port}, lambda: self.database.sql(an_hour_ago + "INSERT INTO other VALUES (repeat('x', 30000));" * 1000), "pos")
+
+
+if __name__ == "__main__":
+    unittest.main()
