@@ -141,10 +141,14 @@ class MySql:
         return self.sql("SHOW MASTER STATUS" if self.is_mariadb else "SHOW BINARY LOG STATUS")[0][:2]
 
     def kill_sessions(self):
-        """Those of the connectors."""
-        for number, in self.sql(f"SELECT id FROM information_schema.processlist WHERE user = '{USER}'"):
-            with contextlib.suppress(SqlError):  # it has ended meanwhile
-                self.sql(f"KILL {number}")
+        """Those of the connectors. Until a killed thread of MySQL ends, it can write to a new session that has got its file descriptor."""
+        with self.session() as session:
+            query = f"SELECT id FROM information_schema.processlist WHERE user = '{USER}'"
+            killed = set(session.sql(query))
+            for number, in killed:
+                with contextlib.suppress(SqlError):  # it has ended meanwhile
+                    session.sql(f"KILL {number}")
+            until(PATIENCE, "the end of the sessions", lambda: killed.isdisjoint(session.sql(query)))
 
     def source(self, name, tables, server_id=None):
         kind = "mariadb.MariaDbConnector" if self.is_mariadb else "mysql.MySqlConnector"
