@@ -8,6 +8,7 @@ import unittest
 
 from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
 from tests.connect.support.refused_queries import QueryRefuser
+from tests.harness.connect.connect_api import wait_for_states
 from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import PASSWORD, USER
 from tests.harness.paths import BINARY
@@ -46,6 +47,46 @@ class Servers(CaptureTest):
             self.database.start()
         self.database.sql("INSERT INTO outage VALUES (3, 0)")
         self.assertEqual(self.ids("outage", 3), [1, 2, 3])
+
+    def tear_binlog(self, name, server, is_crash=True):
+        """While the connector is stopped, a file of the binlog comes to end within an event. The row 2 precedes that, and the row 3 follows."""
+        server.sql(f"CREATE TABLE {name}_other (text text)")
+        self.follow(name, server=server)
+        self.stop(name)
+        server.prepare_xa(f"XA START 'x'; INSERT INTO {name} VALUES (4, 0); XA END 'x'; XA PREPARE 'x'")
+        server.sql(f"INSERT INTO {name} VALUES (2, 0); INSERT INTO {name}_other VALUES (repeat('x', 9000))")
+        file, end = server.position()
+        (server.kill if is_crash else server.stop)()
+        os.truncate(f"{server.folder}/data/{file}", end - 1000)
+        server.start()
+        server.sql(f"INSERT INTO {name} VALUES (3, 0)")
+        self.resume(name)
+
+    @unittest.skipUnless(IS_MARIADB, "MySQL cuts off a torn event when it starts")
+    def test_a_torn_event_is_passed_only_if_no_commit_is_lost(self):
+        server = self.enterContext(MySql(options=["--sync-binlog=1"]))
+        self.tear_binlog("torn", server)
+        self.assertEqual(self.ids("torn", 3), [1, 2, 3])
+        self.wait_for_offset("torn", server)
+        self.stop("torn")
+        server.sql("XA COMMIT 'x'")
+        self.resume("torn")  # it searches the torn file for the rows
+        self.assertEqual(self.ids("torn", 4), [1, 2, 3, 4])
+        self.remove("torn")
+
+        self.tear_binlog("damaged", server, is_crash=False)
+        self.fails("damaged", "truncated in the middle of event", "reset the connector's offsets")
+        server.sql("XA ROLLBACK 'x'")
+
+        server.options.append("--sync-binlog=0")
+        self.tear_binlog("unsure", server)
+        self.assertIn("reset the connector's offsets", self.lab.wait_for_failure("unsure"))
+        server.sql("XA ROLLBACK 'x'")
+        self.stop("unsure")
+        self.assertEqual(self.lab.worker.delete("/connectors/unsure/offsets").status, 200)
+        self.resume("unsure")
+        wait_for_states(self.lab.worker, "unsure", "RUNNING", "RUNNING")
+        self.lab.wait("the snapshot", lambda: ("r", {"id": 3, "n": 0}) in self.rows("unsure", 1))
 
     def test_settings_that_do_not_sync_commits_are_reported(self):
         self.follow("unsynced")

@@ -99,6 +99,8 @@ class MySqlOracle(Oracle):
         self.stack, self.has_gtids, self.servers, self.prepared = stack, uses_gtids(seed), 0, 0
         self.options = ["--default-time-zone=+05:45", "--log-slave-updates=ON", "--relay-log=relay", "--max-binlog-size=2M",
                         *(COMPRESSED[FLAVOR] if self.has_gtids else []), *(["--binlog-row-metadata=FULL"] if seed % 3 == 0 else [])]
+        if FLAVOR == "mariadb":
+            self.options.append("--sync-binlog=1")  # a kill can tear an event, which may hide lost commits otherwise
         self.database = self.new_server()
         super().__init__(stack, binary, seed)
         self.tables = tables_of(self.rng, large_bytes)

@@ -7,6 +7,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/foundation/crypto/secrets.h"
+#include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
 namespace {
@@ -41,15 +42,30 @@ std::unexpected<TaskError> LogReader::gap(std::string text) {
   return fatal(std::move(text));
 }
 
-TaskResult<> LogReader::start(const Position& position, Role role) {
+TaskResult<> LogReader::connect() {
   HW_ASSIGN(connection_, mysql::Connection::open(options_->connection, *context_));
   HW_TRY(connection_->execute("SET SESSION net_write_timeout = 3600, sql_select_limit = 18446744073709551615"));
+  return {};
+}
+
+// `request` says only where to start.
+TaskResult<> LogReader::send(mysql::BinlogRequest request) {
+  request.server_id = role_ == Role::replica ? options_->server_id : lookup_server_id();
+  request.heartbeat = heartbeat_interval;
+  request.wants_statements = options_->includes_query || role_ == Role::annotated_lookup;
+  const auto has_checksums = connection_->start_binlog(request);
+  if (!has_checksums) return during("Requesting the binlog", has_checksums.error());
+  decoder_.emplace(DecoderOptions{.starts_with_checksums = *has_checksums});
+  return {};
+}
+
+TaskResult<> LogReader::start(const Position& position, Role role) {
+  role_ = role;
+  HW_TRY(connect());
   HW_ASSIGN(server_, Server::read(*connection_));
   HW_TRY(choose_start(position));
   end_ = position.at;
-  mysql::BinlogRequest request{.server_id = role == Role::replica ? options_->server_id : lookup_server_id(),
-                               .heartbeat = heartbeat_interval,
-                               .wants_statements = options_->includes_query || role == Role::annotated_lookup};
+  mysql::BinlogRequest request;
   if (started_by_gtid_) {
     request.gtids = position.gtids->dump_argument();
   } else {
@@ -59,10 +75,40 @@ TaskResult<> LogReader::start(const Position& position, Role role) {
     if (request.position > UINT32_MAX)
       return gap(fmt::format("The server cannot send its binlog from {}, which is beyond 4 GiB", position.at.text()));
   }
-  const auto has_checksums = connection_->start_binlog(request);
-  if (!has_checksums) return during("Requesting the binlog", has_checksums.error());
-  decoder_.emplace(DecoderOptions{.starts_with_checksums = *has_checksums});
+  HW_TRY(send(std::move(request)));
   return verify(position);
+}
+
+// A file begins with the GTIDs of all earlier commits. Without sync_binlog=1, the tables may have further ones.
+TaskResult<std::optional<Coordinates>> LogReader::find_continuation(const Coordinates& unfinished) {
+  if (!server_.dialect.mariadb || may_skip_after(unfinished) || unfinished.position > UINT32_MAX) return std::nullopt;
+  HW_TRY(connect());
+  HW_ASSIGN(const Server server, Server::read(*connection_));
+  HW_ASSIGN(const std::vector<Coordinates> files, list_log_files(*connection_));
+  const auto torn = std::ranges::find(files, unfinished.file, &Coordinates::file);
+  if (server.identity != server_.identity || files.end() - torn < 2) return std::nullopt;
+  const Coordinates next{torn[1].file};
+  HW_ASSIGN(const mysql::Rows facts,
+            connection_->query(fmt::format("SELECT BINLOG_GTID_POS({}, {}), BINLOG_GTID_POS({}, {}), @@sync_binlog",
+                                           mysql::quote_text(unfinished.file), unfinished.position,
+                                           mysql::quote_text(next.file), next.position)));
+  if (facts.is_null(0, 0) || facts.is_null(0, 1) || facts.integer(0, 2) != 1) return std::nullopt;
+  const auto before = GtidSet::parse(facts.text(0, 0));
+  const auto after = GtidSet::parse(facts.text(0, 1));
+  if (!before || !after || *before != *after) return std::nullopt;
+  return next;
+}
+
+TaskResult<> LogReader::skip_torn_end(const Coordinates& unfinished, const TaskError& gap) {
+  const auto next = find_continuation(unfinished);
+  has_gap_ = next ? !next->has_value() : !next.error().is_retriable();
+  if (has_gap_) return std::unexpected(gap);
+  if (!next) return std::unexpected(next.error());
+  bytes_ = {};
+  end_ = **next;
+  mysql::BinlogRequest request;
+  request.file = end_.file;
+  return send(std::move(request));
 }
 
 TaskResult<> LogReader::choose_start(const Position& position) {

@@ -25,6 +25,9 @@ class LogReader {
   TaskResult<const mysql_binlog::Event*> next(Milliseconds wait);
   // After an error: whether the server does not have the binlog from the position on.
   bool has_gap() const { return has_gap_; }
+  // MariaDB keeps an event that a crash has torn, and sends nothing beyond it. Continues with the next file if no
+  // transaction from `unfinished` on was committed in this one. Otherwise it returns `gap`, the error of next().
+  TaskResult<> skip_torn_end(const Coordinates& unfinished, const TaskError& gap);
 
   const Server& server() const { return server_; }
   int socket() const { return connection_->socket(); }
@@ -41,8 +44,11 @@ class LogReader {
   bool has_backlog() const { return !is_after_heartbeat_ && end_ < end_at_start_; }
 
  private:
+  TaskResult<> connect();
+  TaskResult<> send(mysql::BinlogRequest request);
   TaskResult<> choose_start(const Position& position);
   TaskResult<> check_gtids(const Position& position);
+  TaskResult<std::optional<Coordinates>> find_continuation(const Coordinates& unfinished);
   TaskResult<> verify(const Position& position);
   TaskResult<std::string_view> receive(Milliseconds wait);
   TaskResult<const mysql_binlog::Event*> decode(std::string_view bytes);
@@ -53,6 +59,7 @@ class LogReader {
   const TaskContext* context_;
   std::optional<mysql::Connection> connection_;
   std::optional<mysql_binlog::Decoder> decoder_;
+  Role role_ = Role::lookup;
   Server server_;
   bool started_by_gtid_ = false;
   std::optional<Coordinates> skip_limit_;

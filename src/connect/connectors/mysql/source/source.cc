@@ -82,7 +82,7 @@ class BinlogSource final : public CaptureTask {
       HW_TRY(begin_stream(std::move(log)));
     }
     const TaskResult<> polled = poll_stream(batch);
-    return !polled && stream_->has_gap() ? on_later_gap(polled.error()) : polled;
+    return !polled && stream_->has_gap() ? on_stream_gap(polled.error()) : polled;
   }
 
   void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets) override {
@@ -152,6 +152,15 @@ class BinlogSource final : public CaptureTask {
   // The next task takes the snapshot.
   TaskResult<> on_later_gap(const TaskError& error) const {
     return may_repeat_snapshot() ? retriable(error.text) : on_gap(error);
+  }
+  // The next task would not notice a damaged event after its offset, and so would take no snapshot.
+  TaskResult<> on_stream_gap(const TaskError& error) const {
+    LogReader log(options_, context_);
+    if (!log.start(stream_->offset().position, LogReader::Role::lookup)) return on_later_gap(error);
+    const std::string text =
+        fmt::format("{}. Point the connector to a replica with GTIDs that has these changes, or {}", error.text,
+                    capture::reset_remedy);
+    return may_repeat_snapshot() ? retriable(text) : fatal(text);
   }
 
   TaskResult<std::optional<Offset>> stored_offset() const {

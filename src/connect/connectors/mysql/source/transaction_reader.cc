@@ -19,7 +19,12 @@ TaskResult<TransactionReader> TransactionReader::open(const Position& position, 
 }
 
 TaskResult<TransactionReader::Step> TransactionReader::read(Milliseconds wait) {
-  HW_ASSIGN(const mysql_binlog::Event* event, log_.next(wait));
+  const TaskResult<const mysql_binlog::Event*> next = log_.next(wait);
+  if (!next && log_.has_gap()) {
+    HW_TRY(log_.skip_torn_end(builder_.is_open() ? transaction().content.start : log_.end(), next.error()));
+    return Step::within;
+  }
+  HW_ASSIGN(const mysql_binlog::Event* event, next);
   if (event == nullptr) return Step::idle;
   if (const auto* format = std::get_if<mysql_binlog::FormatDescription>(&event->body);
       format != nullptr && format->follows_start && !is_skipping_)
