@@ -1,6 +1,6 @@
 """`make soak`: the whole platform under one steady pipeline and seeded faults, with days that last a minute.
 
-It needs PostgreSQL, kcat, npm and micromamba. With HIGHWATER_EARLIER, it starts on that release and upgrades under load, and at the end one node goes back.
+It needs PostgreSQL, kcat, npm and micromamba, and root to limit the nodes' memory. With HIGHWATER_EARLIER, it starts on that release and upgrades under load, and at the end one node goes back.
 It passes if nothing needs a manual step, every copy is equal, no process crashes, a fault explains every error, and all series are level in the second half (see level.py).
 The report, plots, samples and logs are in the output folder; after a failure, also the nodes' data."""
 
@@ -26,7 +26,8 @@ from tests.platform.soak import accounts, report, schedule, settings, verificati
 from tests.platform.soak.actions import EARLIER, Actions
 from tests.platform.soak.findings import Findings
 from tests.platform.soak.load import Load, Repeated
-from tests.platform.soak.pipeline import Pipeline
+from tests.platform.soak.memory_limits import MemoryLimits
+from tests.platform.soak.pipeline import DOWNLOADS, VISITS, Pipeline
 from tests.platform.soak.readers import Reader
 from tests.platform.soak.samples import MIB, Samples, disk_mib
 from tests.platform.soak.schedule import Step
@@ -59,16 +60,16 @@ def version_of(binary):
 class Soak:
     def __init__(self, options):
         self.options, self.folder, self.findings = options, options.output, Findings(options.output / "soak.log")
-        self.steps, self.verified, self.readers, self.reached = collections.Counter(), [], [], {}
+        self.steps, self.verified, self.readers, self.reached = collections.Counter(), [], {}, {}
         self.samples = self.load = self.sampler = self.half = self.end = None
-        self.kinds = collections.defaultdict(list)
+        self.kinds, self.limits = collections.defaultdict(list), MemoryLimits(self.findings)
 
     def build(self, stack):
         binary = EARLIER or BINARY
         self.store, database = stack.enter_context(Minio()), stack.enter_context(Postgres())
         stack.callback(shutil.copy, f"{database.folder}/log", self.folder / "postgres.log")
         provider = OpenIdProvider(BUILD, self.folder, {}, accounts.TOKEN_USERS, settings.DAY // 1000)
-        common = binary, Authority(str(self.folder / "authority")), provider
+        common = binary, Authority(str(self.folder / "authority")), provider, self.limits
         source = Site(self.folder / "source", "", *common, nodes=3, store=self.store, services={"registry": 2, "rest": 1, "connect": 2, "sql-server": 2, "console": 1})
         target = Site(self.folder / "target", "target-", *common, nodes=1, services={"registry": 1, "connect": 1})
         self.members = [*source.members, *target.members]
@@ -77,7 +78,7 @@ class Soak:
         self.pipeline, packages = Pipeline(source, target, database), corpus.packages(self.options.rows)
         self.samples = Samples(self.folder / "samples.csv", self.members, self.findings)
         self.load = Load(self.pipeline, packages, self.options.seed)
-        self.actions = Actions(self.pipeline, self.store, packages, self.clocks, self.findings)
+        self.actions = Actions(self.pipeline, self.store, packages, self.clocks, self.limits, self.findings)
 
     def start(self):
         pipeline = self.pipeline
@@ -89,20 +90,25 @@ class Soak:
         until(PATIENCE, "the schemas of the captured table", pipeline.has_schemas)
         pipeline.start_queries()
         pipeline.start_mirror(EARLIER or BINARY)
-        self.readers = [Reader("consumer", pipeline.source, self.findings, "debian.reader"), Reader("mirror", pipeline.target, self.findings)]
+        self.readers = {topic: [Reader(f"{prefix}consumer", pipeline.source, topic, self.findings, f"debian.{prefix}reader"),
+                                Reader(f"{prefix}mirror", pipeline.target, topic, self.findings)] for topic, prefix in ((DOWNLOADS, ""), (VISITS, "wide-"))}
         self.load.start(self.findings)
         self.actions.wait_for_recovery()
         self.findings.say(f"the pipeline runs, with {len(self.load.present)} packages")
 
+    def all_readers(self):
+        return [reader for pair in self.readers.values() for reader in pair]
+
     def clocks(self):
         """The row of a section is briefly without its package while that changes, so the highest reading counts."""
-        for name, clock in (self.pipeline.clocks() | {reader.name: reader.clock() for reader in self.readers}).items():
+        for name, clock in (self.pipeline.clocks() | {reader.name: reader.clock() for reader in self.all_readers()}).items():
             self.reached[name] = max(clock, self.reached.get(name, 0))
         return self.reached.copy()
 
     def sample(self):
         with self.findings.attempt("sampling"):
             self.samples.read_logs()
+            self.limits.sample()
             figures = [("lag", name, 0, max(0, time.time() - clock)) for name, clock in self.clocks().items() if clock]
             figures += [*self.samples.of_members(), ("disk", "bucket", 0, disk_mib(f"{self.store.folder}/data/bucket"))]
             if (slot := self.pipeline.slot_bytes()) is not None:
@@ -149,9 +155,13 @@ class Soak:
         long_ago = time.time() - (settings.OFFSET_DAYS + 2) * settings.DAY / 1000
         if former := [guest for left, guest in self.actions.departures if left < long_ago]:
             self.check(verification.daily_work, former)
+        load_end = time.time()
         self.load.stop()
         self.check(verification.database_copies)
-        self.check(verification.events, self.load, self.readers)
+        for topic, readers in self.readers.items():
+            self.check(verification.events, topic, self.load.acknowledged[topic], readers)
+        self.check(verification.active_partitions, self.readers[VISITS], load_end)
+        self.check(verification.download_counts, self.readers[DOWNLOADS][0])
         for guest in self.actions.guests:
             with self.findings.attempt(guest.name):
                 guest.check()
@@ -159,7 +169,8 @@ class Soak:
             self.check(check)
 
     def shut_down(self):
-        for reader in self.readers:
+        self.limits.sample()
+        for reader in self.all_readers():
             reader.process.kill()
         with self.findings.fault("shutdown"):
             for member in reversed(self.members):
@@ -193,7 +204,8 @@ class Soak:
         cores = sum(part.ru_utime + part.ru_stime for part in usage) / (time.time() - self.findings.begun)
         sections = {"Run": [f"seed {self.options.seed}, {(self.end or 0) / 60:.1f} minutes, {cores:.2f} cores on average", version_of(BINARY),
                             *([f"upgraded from {version_of(EARLIER)}"] if EARLIER else [])],
-                    "Steps": [f"{count} {action}" for action, count in self.steps.most_common()], "Verified": self.verified}
+                    "Steps": [f"{count} {action}" for action, count in self.steps.most_common()], "Verified": self.verified,
+                    "Memory limits": self.limits.lines}
         if self.end:
             self.samples.read_logs()
             sections["Load"] = [f"{len(self.load.present)} packages", *(f"{count} {what}" for what, count in self.load.counts.items())]
@@ -221,6 +233,7 @@ def main():
     soak.findings.say(f"seed {options.seed}, {options.minutes:g} minutes")
     try:
         with soak.findings.attempt("the soak has ended early"), contextlib.ExitStack() as stack:
+            stack.callback(soak.limits.close)
             stack.callback(kill_children)
             soak.run(stack)
     except KeyboardInterrupt:

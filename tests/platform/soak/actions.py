@@ -10,7 +10,7 @@ from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.platform.soak import verification
 from tests.platform.soak.guests import BATCH, Guest
-from tests.platform.soak.pipeline import PACKAGES
+from tests.platform.soak.pipeline import PACKAGES, VISITS
 
 EARLIER = os.environ.get("HIGHWATER_EARLIER") and os.path.abspath(os.environ["HIGHWATER_EARLIER"])
 RESIDENT_GUESTS = 2
@@ -32,9 +32,9 @@ def wait_until_none(what, obstacle):
 class Actions:
     """`clocks()` returns the time that each end of the pipeline has reached."""
 
-    def __init__(self, pipeline, store, packages, clocks, findings):
+    def __init__(self, pipeline, store, packages, clocks, limits, findings):
         self.pipeline, self.store, self.packages, self.clocks, self.findings = pipeline, store, packages, clocks, findings
-        self.sites = pipeline.source, pipeline.target
+        self.sites, self.limits = (pipeline.source, pipeline.target), limits
         self.members = {member.name: member for site in self.sites for member in site.members}
         self.guests, self.departures, self.numbers = [], [], itertools.count(1)
 
@@ -55,6 +55,8 @@ class Actions:
         wait_until_none("not ready", lambda: [member.name for site in sites for member in site.members if not member.is_ready()])
         for site in sites:
             wait_until_none("not healthy", lambda: (done := site.status()).returncode and f"{done.returncode}: {done.stdout}{done.stderr}")
+            for member in site.nodes:
+                self.limits.check_detected(member)
 
     def wait_for_recovery(self):
         now = time.time()
@@ -118,11 +120,12 @@ class Actions:
         self.restart_with(EARLIER, member, site)
         assert member.runs(EARLIER), f"{member.name} does not run the earlier release"
 
-        def leads():
+        def leads(topic):
             site.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions", check=False)
-            return re.search(rf"Leader: {member.node.number}\b", site.tool("topics", "--describe", "--topic", PACKAGES).stdout)
+            return re.search(rf"Leader: {member.node.number}\b", site.tool("topics", "--describe", "--topic", topic).stdout)
 
-        until(PATIENCE, f"{member.name} leading a partition of {PACKAGES}", leads)
+        for topic in PACKAGES, VISITS:
+            until(PATIENCE, f"{member.name} leading a partition of {topic}", lambda: leads(topic))
 
     def renew_certificates(self):
         for site in self.sites:

@@ -10,9 +10,10 @@ import time
 from tests.harness.databases.postgres import literal
 from tests.platform.soak import accounts
 from tests.platform.soak.accounts import OWNER
-from tests.platform.soak.pipeline import CLOCK, DOWNLOADS, PACKAGES, insert, select
+from tests.platform.soak.pipeline import CLOCK, DOWNLOADS, EVENT_PARTITIONS, PACKAGES, VISITS, insert, select
 
-UPDATES, REPLACEMENTS, EVENTS = 20, 5, 20  # per second
+UPDATES, REPLACEMENTS, EVENTS, WIDE_EVENTS = 20, 5, 20, 100  # per second
+JSON_RECORDS = {"Content-Type": "application/vnd.kafka.json.v2+json"}
 PAGES = ("health", "topics", "partitions", "groups", "group-lags", "topic-sizes", f"topics/{PACKAGES}/traffic", f"topics/{PACKAGES}/uses",
          "proxy/connect/connectors?expand=status", "proxy/registry/subjects")
 EARLIER_PAGES = ("topics", "partitions", "groups")  # the console's API may change between releases
@@ -47,12 +48,14 @@ class Load:
         self.pipeline, self.site, self.packages, self.seed = pipeline, pipeline.source, packages, seed
         self.absent, self.present = packages[::100], [package for index, package in enumerate(packages) if index % 100]
         self.sections = sorted({package["section"] for package in packages})
-        self.counts, self.acknowledged, self.numbers, self.threads = collections.Counter(), {}, itertools.count(), []
+        self.counts, self.numbers, self.threads = collections.Counter(), itertools.count(), []
+        self.acknowledged, self.wide_partitions = {topic: {} for topic in EVENT_PARTITIONS}, itertools.cycle(range(EVENT_PARTITIONS[VISITS]))
 
     def start(self, findings):
         changes, events = random.Random(f"changes {self.seed}"), random.Random(f"events {self.seed}")
         self.threads = [Repeated("database writer", 1, lambda: self.change(changes), findings), Repeated("REST client", 1, lambda: self.post(events), findings),
-                        Repeated("console user", 15, self.browse, findings), Repeated("SQL client", 15, self.query, findings)]
+                        Repeated("wide REST client", 1, self.post_wide, findings), Repeated("console user", 15, self.browse, findings),
+                        Repeated("SQL client", 15, self.query, findings)]
 
     def stop(self):
         for thread in self.threads:
@@ -74,10 +77,23 @@ class Load:
     def post(self, chance):
         events = [{"n": next(self.numbers), "package": package["package"], "section": package["section"]} for package in chance.sample(self.packages, EVENTS)]
         response = self.site.http("rest", OWNER).post(f"/events/{DOWNLOADS}?key_field=package&schema=none", events)
+        self.note_acknowledged(DOWNLOADS, events, response)
+
+    def post_wide(self):
+        """To the partitions in turn."""
+        records = [{"partition": partition, "value": {"n": next(self.numbers)}} for partition in itertools.islice(self.wide_partitions, WIDE_EVENTS)]
+        response = self.site.http("rest", OWNER).post(f"/topics/{VISITS}", {"records": records}, JSON_RECORDS)
+        self.note_acknowledged(VISITS, [record["value"] for record in records], response)
+
+    def note_acknowledged(self, topic, events, response):
         assert response.status == 200, response
-        for event, place in zip(events, response.json()["offsets"], strict=True):
-            self.acknowledged.setdefault((place["partition"], place["offset"]), []).append(event)
-        self.counts["acknowledged events"] += len(events)
+        places = response.json()["offsets"]
+        for event, place in zip(events, places, strict=True):
+            if not place.get("error"):
+                self.acknowledged[topic].setdefault((place["partition"], place["offset"]), []).append(event)
+                self.counts[f"acknowledged events of {topic}"] += 1
+        errors = {place.get("error") for place in places} - {None}
+        assert not errors, errors
 
     def browse(self):
         """The session is left to expire."""

@@ -8,6 +8,8 @@ from pathlib import Path
 from tests.harness.servers import free_port
 from tests.harness.services import Http, Service
 
+METRICS_TOKEN = "the-token-of-the-metrics"
+
 
 class Member:
     """`process` is None while the soak has stopped it. `data` is the folder whose size counts, if any."""
@@ -34,16 +36,19 @@ class Member:
 class NodeMember(Member):
     ready_path = "/readyz/in-sync"
 
-    def __init__(self, name, kind, node):
+    def __init__(self, name, kind, node, limits):
         super().__init__(name, kind, node.folder, node.data)
-        self.node, self.port, self.log = node, node.port, node.log
+        self.node, self.port, self.log, self.limits = node, node.port, node.log, limits
         self.http = Http(f"http://127.0.0.1:{free_port()}")
 
     def use(self, binary):
-        self.node.command = ["setsid", binary, "server", self.node.config]
+        self.node.command = self.limits.around(self, ["setsid", binary, "server", self.node.config])
 
     def start(self):
         self.process = self.node.start()
+
+    def metrics(self):
+        return self.http.as_user(METRICS_TOKEN).metrics()
 
 
 class Daemon(Service):

@@ -3,6 +3,7 @@
     PostgreSQL -> capture -> Avro -> sink into a second database
                                   -> SQL: packages per section -> sink into that database
     REST proxy -> downloads -> SQL: downloads per section, in total and per window
+    REST proxy -> visits, a wide topic that keeps 500 partitions of every node active
 
 A mirror copies all of its topics, groups and schemas to the second cluster."""
 
@@ -15,10 +16,12 @@ from tests.harness.databases.postgres import literal
 from tests.harness.security.oauth_platform import AVRO, prefixed
 from tests.harness.services import write_properties
 from tests.harness.waiting import PATIENCE
-from tests.platform.soak import accounts
+from tests.platform.soak import accounts, settings
 from tests.platform.soak.accounts import OWNER
+from tests.platform.soak.sites import PARTITIONS
 
-PACKAGES, SECTIONS, DOWNLOADS = "debian.public.packages", "debian.sections", "debian.downloads"
+PACKAGES, SECTIONS, DOWNLOADS, VISITS = "debian.public.packages", "debian.sections", "debian.downloads", "debian.visits"
+EVENT_PARTITIONS = {DOWNLOADS: PARTITIONS, VISITS: 500}
 TIERED = "remote.storage.enable=true"
 COPY = {"database": "copy"}
 SINK, MIRROR = "debian.copy", "standby"
@@ -83,6 +86,7 @@ class Pipeline:
     def start_capture(self):
         for topic in PACKAGES, DOWNLOADS:
             self.source.create_topic(topic, TIERED)
+        self.source.create_topic(VISITS, *(f"{key}={value}" for key, value in settings.WIDE_TOPIC.items()), partitions=EVENT_PARTITIONS[VISITS])
         self.add_connector("debian.capture", self.database.source(OWNER, "public.packages"))
         self.add_connector(SINK, self.database.change_event_sink("packages") | into_copy(self.database) | {"topics": PACKAGES, "tasks.max": 2})
 

@@ -1,14 +1,13 @@
-"""Reads the downloads with kcat, which shares no code with the product."""
+"""Reads the events with kcat, which shares no code with the product."""
 
 import subprocess
 import threading
+import time
 from typing import NamedTuple
 
 from tests.harness.waiting import PATIENCE
 from tests.platform.soak import accounts
-from tests.platform.soak.pipeline import DOWNLOADS
-
-PARTITIONS = 3
+from tests.platform.soak.pipeline import EVENT_PARTITIONS
 
 
 class Record(NamedTuple):
@@ -28,19 +27,21 @@ def parse(line):
     return (int(partition), int(offset)), Record(int(timestamp), value)
 
 
-def read_retained(site):
+def read_retained(site, topic):
     """By partition and offset."""
-    done = subprocess.run(kcat(site, "-C", "-t", DOWNLOADS, "-o", "beginning", "-e"), capture_output=True, encoding="utf-8", timeout=PATIENCE, check=True)
+    done = subprocess.run(kcat(site, "-C", "-t", topic, "-o", "beginning", "-e"), capture_output=True, encoding="utf-8", timeout=PATIENCE, check=True)
     return dict(map(parse, done.stdout.splitlines()))
 
 
 class Reader:
-    """Follows the topic, as a member of `group` if there is one. `records` has all that it has read, by partition and offset."""
+    """Follows the topic, as a member of `group` if there is one. `records` has all that it has read, by partition and offset.
+    `longest_silence` is the most seconds between the arrivals of two records of one partition."""
 
-    def __init__(self, name, site, findings, group=None):
-        self.name, self.findings, self.records, self.newest = name, findings, {}, dict.fromkeys(range(PARTITIONS), 0)
-        arguments = ["-G", group, DOWNLOADS] if group else ["-C", "-t", DOWNLOADS, "-o", "beginning"]
-        with open(site.folder / "kcat.log", "ab") as log:
+    def __init__(self, name, site, topic, findings, group=None):
+        self.name, self.findings, self.records, self.newest = name, findings, {}, dict.fromkeys(range(EVENT_PARTITIONS[topic]), 0)
+        self.arrivals, self.longest_silence = {}, 0
+        arguments = ["-G", group, topic] if group else ["-C", "-t", topic, "-o", "beginning"]
+        with open(site.folder / f"kcat-{topic}.log", "ab") as log:
             self.process = subprocess.Popen(kcat(site, *arguments), stdout=subprocess.PIPE, stderr=log, encoding="utf-8")
         threading.Thread(target=self.follow, daemon=True).start()
 
@@ -50,6 +51,9 @@ class Reader:
             if self.records.setdefault(place, record) != record:
                 self.findings.fail(f"{self.name} has read {record} at {place}, and earlier {self.records[place]}")
             self.newest[place[0]] = max(self.newest[place[0]], record.timestamp_ms)
+            now = time.time()
+            self.longest_silence = max(self.longest_silence, now - self.arrivals.get(place[0], now))
+            self.arrivals[place[0]] = now
 
     def clock(self):
         """The time in seconds that all partitions have reached."""

@@ -42,6 +42,8 @@ NODE = {
     "highwater.tail.bytes": 2 << 20,
     "highwater.index.bytes": 1 << 20,
 }
+# Hundreds of partitions that roll twice a minute would cost more than all other work.
+WIDE_TOPIC = {"segment.ms": 2 * DAY, "segment.jitter.ms": DAY}
 TIERING = {
     "log.local.retention.ms": DAY,
     "remote.log.manager.task.interval.ms": 1000,  # every 120th round compares the store with the metadata

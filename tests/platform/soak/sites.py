@@ -16,9 +16,9 @@ from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import STANDARD_AUTHORIZER
 from tests.harness.wire.sasl_client import SaslConnection, jaas
 from tests.platform.soak import accounts, settings
-from tests.platform.soak.members import NodeMember, ServiceMember
+from tests.platform.soak.members import METRICS_TOKEN, NodeMember, ServiceMember
 
-METRICS_TOKEN = "the-token-of-the-metrics"
+PARTITIONS = 3
 
 
 def run(*arguments, binary=BINARY, check=True):
@@ -31,13 +31,13 @@ def run(*arguments, binary=BINARY, check=True):
 class Site:
     """`services` has the number of instances of each verb. The names of all members begin with `prefix`."""
 
-    def __init__(self, folder, prefix, binary, authority, provider, *, nodes, services, store=None):
+    def __init__(self, folder, prefix, binary, authority, provider, limits, *, nodes, services, store=None):
         self.folder, self.authority, self.provider, self.ca = folder, authority, provider, authority.certificate
         folder.mkdir()
         self.serials = {}
         self.replace_certificates()
         self.cluster = Cluster(str(folder), binary, None, dict.fromkeys(range(1, nodes + 1), "highwater"), roles=BOTH)
-        self.nodes = [NodeMember(f"{prefix}node-{number}", f"{prefix}node", node) for number, node in self.cluster.nodes.items()]
+        self.nodes = [NodeMember(f"{prefix}node-{number}", f"{prefix}node", node, limits) for number, node in self.cluster.nodes.items()]
         self.bootstrap = ",".join(member.node.bootstrap for member in self.nodes)
         self.services = [ServiceMember(f"{prefix}{verb}-{number}", prefix + verb, verb, folder / f"{verb}-{number}", self.ca)
                          for verb, count in services.items() for number in range(1, count + 1)]
@@ -137,7 +137,7 @@ class Site:
         for right in rights:
             self.tool("acls", "--add", *accounts.acl_arguments(right))
 
-    def create_topic(self, topic, *configs):
+    def create_topic(self, topic, *configs, partitions=PARTITIONS):
         """Returns when every broker knows it, and so all earlier changes too."""
         def is_shown(member):
             with SaslConnection(member.port) as connection:
@@ -145,7 +145,7 @@ class Site:
                 connection.scram("admin", mechanism=accounts.MECHANISM)
                 return not connection.request("Metadata", 12, Topics=[{"Name": topic}], AllowAutoTopicCreation=False)["Topics"][0]["ErrorCode"]
 
-        self.tool("topics", "--create", "--topic", topic, "--partitions", 3, *(word for config in configs for word in ("--config", config)))
+        self.tool("topics", "--create", "--topic", topic, "--partitions", partitions, *(word for config in configs for word in ("--config", config)))
         until(PATIENCE, f"{topic} on every broker", lambda: all(map(is_shown, self.nodes)))
 
     def start(self, rights):

@@ -9,9 +9,9 @@ import time
 from tests.harness.waiting import PATIENCE, until
 from tests.platform.soak import settings
 from tests.platform.soak.accounts import OWNER
-from tests.platform.soak.pipeline import COPY, DOWNLOADS, MIRROR, PACKAGES, SINK, WINDOW_MS, select
+from tests.platform.soak.pipeline import COPY, DOWNLOADS, EVENT_PARTITIONS, MIRROR, PACKAGES, SINK, VISITS, WINDOW_MS, select
 from tests.platform.soak.readers import read_retained
-from tests.platform.soak.sites import METRICS_TOKEN, run
+from tests.platform.soak.sites import run
 
 
 def become_equal(what, expected, look):
@@ -47,21 +47,39 @@ def database_copies(pipeline):
         name: (count, size) for name, count, size in select(pipeline.source.http("sql-server", OWNER), "SELECT section, packages, bytes FROM sections;") if count})
 
 
-def events(pipeline, load, readers):
+def events(pipeline, topic, acknowledged, readers):
     """A request that failed may have stored its events, so the readers may have more than was acknowledged."""
-    reused = {place: sent for place, sent in load.acknowledged.items() if len(sent) > 1}
+    reused = {place: sent for place, sent in acknowledged.items() if len(sent) > 1}
     assert not reused, f"{len(reused)} offsets were acknowledged twice, such as {next(iter(reused.items()))}"
     for reader in readers:
-        yield become_equal(f"acknowledged events at the {reader.name}", {place: sent[0] for place, sent in load.acknowledged.items()},
-                           lambda: {place: json.loads(record.value) for place, record in reader.records.copy().items() if place in load.acknowledged})
+        yield become_equal(f"acknowledged events of {topic} at the {reader.name}", {place: sent[0] for place, sent in acknowledged.items()},
+                           lambda: {place: json.loads(record.value) for place, record in reader.records.copy().items() if place in acknowledged})
     stored = readers[0].records.copy()
     numbers = collections.Counter(json.loads(record.value)["n"] for record in stored.values())
     assert len(numbers) == len(stored), f"events were stored twice: {numbers.most_common(5)}"
-    yield become_equal("all events at both readers", stored, readers[1].records.copy)
+    yield become_equal(f"all events of {topic} at both readers", stored, readers[1].records.copy)
     for name, site in ("source", pipeline.source), ("target", pipeline.target):
-        retained = read_retained(site)
+        retained = read_retained(site, topic)
         due = {place for place, record in stored.items() if record.timestamp_ms > time.time() * 1000 - settings.RETENTION}
-        yield become_equal(f"retained events on the {name}", {place: stored.get(place) for place in due | retained.keys()}, retained.copy)
+        yield become_equal(f"retained events of {topic} on the {name}", {place: stored.get(place) for place in due | retained.keys()}, retained.copy)
+
+
+def active_partitions(pipeline, readers, load_end):
+    """Every node has all partitions of the wide topic in sync, and each of them has delivered records throughout, on both clusters."""
+    count = EVENT_PARTITIONS[VISITS]
+    for site, reader in zip((pipeline.source, pipeline.target), readers, strict=True):
+        in_sync = collections.Counter(",".join(re.findall(r"Isr: (\S+)", site.tool("topics", "--describe", "--topic", VISITS).stdout)).split(","))
+        assert in_sync == {str(member.node.number): count for member in site.nodes}, f"the replicas in sync, by node: {in_sync}"
+        records = collections.Counter(partition for partition, _ in reader.records.copy())
+        assert len(records) == count, f"the {reader.name} has read {len(records)} partitions"
+        silence = max(reader.longest_silence, load_end - min(reader.arrivals.values()))
+        assert silence < PATIENCE, f"a partition has given the {reader.name} no record for {silence:.0f} s"
+        yield (f"{count} active partitions on {', '.join(member.name for member in site.nodes)}: each has had at least {min(records.values())} records, "
+               f"at most {silence:.0f} s apart")
+
+
+def download_counts(pipeline, reader):
+    stored = reader.records.copy()
     server, since = pipeline.source.http("sql-server", OWNER), (max(record.timestamp_ms for record in stored.values()) - 120_000) // WINDOW_MS * WINDOW_MS
     keys = [(json.loads(record.value)["section"], record.timestamp_ms // WINDOW_MS * WINDOW_MS) for record in stored.values()]
     yield become_equal("downloads per section", dict(collections.Counter(section for section, _ in keys)), lambda: dict(select(server, "SELECT section, n FROM totals;")))
@@ -137,7 +155,7 @@ def daily_work(pipeline, guests):
                         for which in ("earliest", "earliest-local"))
         assert start and all(0 < first < first_local for first, first_local in zip(start, local, strict=True)), (topic, start, local)
     yield "retention has trimmed both tiers"
-    passes = max(member.http.as_user(METRICS_TOKEN).metrics()["highwater_scrub_passes_total"] for member in site.nodes)
+    passes = max(member.metrics()["highwater_scrub_passes_total"] for member in site.nodes)
     assert passes > 1, "the scrubber has not repeated its pass"
     yield f"{passes:.0f} passes of one node's scrubber"
 
