@@ -187,18 +187,24 @@ Result<Sifted> RecordSieve::sift_legacy(const RawBatch& batch) {
   records::LegacyReader reader(batch.bytes);
   std::optional<records::BatchBuilder> builder;
   Offset base = 0;
+  Offset previous = no_offset;
   bool has_tombstones = false;
   for (;;) {
     const auto record = reader.next();
     if (!record) return unreadable(record.error());
     if (!record->has_value()) break;
+    // Producers wrote the offsets within a wrapper.
+    const Offset offset = (*record)->offset;
+    if (offset <= previous || (builder.has_value() && offset - base > INT32_MAX))
+      return failure("its records have invalid offsets");
+    previous = offset;
     ++counts_.records;
     if (!is_newest(record_facts(**record))) continue;
     ++counts_.kept;
     has_tombstones = has_tombstones || !(*record)->value.present;
     const records::LegacyView entry(batch.bytes);
     if (!builder.has_value()) {
-      base = (*record)->offset;
+      base = offset;
       records::BatchOptions options;
       options.base_offset = base;
       options.codec = static_cast<records::Codec>(entry.codec_id());
@@ -209,7 +215,7 @@ Result<Sifted> RecordSieve::sift_legacy(const RawBatch& batch) {
       }
       builder.emplace(options);
     }
-    builder->append_copy(static_cast<std::int32_t>((*record)->offset - base), **record);
+    builder->append_copy(static_cast<std::int32_t>(offset - base), **record);
   }
   if (!builder.has_value()) return Sifted{};
   std::vector<std::uint8_t> bytes = builder->finish();
@@ -219,7 +225,8 @@ Result<Sifted> RecordSieve::sift_legacy(const RawBatch& batch) {
   RecordReader again(whole, {}, &shelf_);
   for (;;) {
     const auto record = again.next();
-    if (!record || !record->has_value()) break;
+    if (!record) return unreadable(record.error());
+    if (!record->has_value()) break;
     marked.keep(**record);
   }
   return Sifted{Sifted::Kind::changed, marked.finish()};

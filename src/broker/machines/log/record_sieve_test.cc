@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/foundation/compress/compressor.h"
 #include "common/protocol/records/batch_builder.h"
 #include "common/protocol/records/control_records.h"
 #include "common/protocol/records/record_reader.h"
@@ -33,6 +34,8 @@ Nullable nullable(const std::optional<std::string>& text) {
   return text.has_value() ? Nullable::of(as_bytes(*text)) : Nullable::none();
 }
 
+records::RawBatch raw(const Bytes& batch) { return records::BatchScanner(batch).next().value(); }
+
 // A log in memory: batches in order, and a pass over all of it.
 class Log {
  public:
@@ -53,7 +56,7 @@ class Log {
     return add_batch(records::end_txn_batch(marker, outcome, 0, 100));
   }
   Log& add_batch(Bytes batch) {
-    end_ = BatchView(batch).last_offset() + 1;
+    end_ = facts_of(raw(batch)).last_offset + 1;
     batches_.push_back(std::move(batch));
     return *this;
   }
@@ -77,7 +80,7 @@ class Log {
     sieve.expect_aborted(std::move(aborted));
     Log after;
     for (const Bytes& batch : batches_) {
-      const bool ends_here = std::ranges::find(last, BatchView(batch).last_offset()) != last.end();
+      const bool ends_here = std::ranges::find(last, facts_of(raw(batch)).last_offset) != last.end();
       auto sifted = sieve.sift(raw(batch), ends_here ? Producers::end_here : Producers::go_on);
       REQUIRE(sifted.has_value());
       if (sifted->kind == RecordSieve::Sifted::Kind::unchanged) after.add_batch(batch);
@@ -108,7 +111,6 @@ class Log {
   std::size_t kept_aborted = 0;
 
  private:
-  static records::RawBatch raw(const Bytes& batch) { return {batch, 0, records::current_magic}; }
   std::vector<Bytes> batches_;
   Offset end_ = 0;
 };
@@ -250,6 +252,96 @@ TEST_CASE("damage is told and not written anew") {
   RecordSieve sieve({.end = 100}, NewestOffsets({.bytes = 1000}, 10, 1));
   CHECK(sieve.note_keys({rotten, 0, 2}).error().text == "its checksum is wrong");
   CHECK(sieve.sift({rotten, 0, 2}, Producers::go_on).error().text == "its checksum is wrong");
+}
+
+template <class Integer>
+void put(Bytes& bytes, Integer value) {
+  bytes.resize(bytes.size() + sizeof(value));
+  records::store_be(&bytes[bytes.size() - sizeof(value)], value);
+}
+
+std::uint32_t zlib_crc(const Bytes& bytes) {
+  std::uint32_t crc = UINT32_MAX;
+  for (const std::uint8_t byte : bytes) {
+    crc ^= byte;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) * 0xEDB88320);
+  }
+  return ~crc;
+}
+
+// See records/legacy.h.
+Bytes legacy_message(std::uint8_t magic, Offset offset, const Entry& entry, std::uint8_t attributes = 0) {
+  Bytes body{magic, attributes};
+  if (magic == 1) put(body, entry.timestamp);
+  for (const auto& field : {entry.key, entry.value}) {
+    put(body, field.has_value() ? static_cast<std::int32_t>(field->size()) : -1);
+    if (field.has_value()) body.insert(body.end(), field->begin(), field->end());
+  }
+  Bytes message;
+  put(message, offset);
+  put(message, static_cast<std::int32_t>(body.size() + 4));
+  put(message, zlib_crc(body));
+  message.insert(message.end(), body.begin(), body.end());
+  return message;
+}
+
+constexpr std::uint8_t gzip_attribute = 1;
+constexpr std::uint8_t append_time_attribute = 8;
+constexpr std::int64_t wrapper_time = 900;
+
+// Offsets are absolute. Magic 1 stores them relative to the first one.
+Bytes legacy_wrapper(std::uint8_t magic, const std::vector<std::pair<Offset, Entry>>& entries,
+                     std::uint8_t attributes = gzip_attribute) {
+  Bytes inner;
+  for (const auto& [offset, entry] : entries) {
+    const Bytes message = legacy_message(magic, magic == 0 ? offset : offset - entries.front().first, entry);
+    inner.insert(inner.end(), message.begin(), message.end());
+  }
+  const Bytes packed = compress::compress_all(compress::Codec::gzip, inner);
+  return legacy_message(magic, entries.back().first, {{}, std::string(as_text(packed)), wrapper_time}, attributes);
+}
+
+std::vector<std::int64_t> timestamps_in(BatchView batch) {
+  std::vector<std::int64_t> found;
+  records::RecordReader reader(batch);
+  while (const auto record = reader.next().value()) found.push_back(record->timestamp);
+  return found;
+}
+
+TEST_CASE("messages of magic 0 and 1 are converted, and keep their offsets, timestamps, codec and tombstones") {
+  for (const std::uint8_t magic : Bytes{0, 1}) {
+    CAPTURE(magic);
+    Log log;
+    log.add_batch(legacy_message(magic, 0, {"a", "1"})).add_batch(legacy_message(magic, 1, {"b", "1", 110}));
+    log.add_batch(legacy_wrapper(
+        magic, {{2, {"c", "1"}}, {3, {"a", "2", 130}}, {5, {{}, "1"}}, {7, {"c", {}, 120}}, {8, {"d", "1"}}}));
+    const Log after = log.add({{"d", "2"}}).compacted();
+    CHECK(after.records() == Records{"1 b=1", "3 a=2", "7 c", "9 d=2"});
+    CHECK(timestamps_in(after.batch(0)) == std::vector<std::int64_t>{magic == 0 ? -1 : 110});
+    CHECK(timestamps_in(after.batch(1)) == std::vector<std::int64_t>{magic == 0 ? -1 : 130, magic == 0 ? -1 : 120});
+    CHECK(after.batch(1).codec() == records::Codec::gzip);
+    CHECK(after.compacted(WallTime{now.ms + retention - 1}).batches() == after.batches());
+    CHECK(after.compacted(WallTime{now.ms + retention}).records() == Records{"1 b=1", "3 a=2", "9 d=2"});
+  }
+}
+
+TEST_CASE("a converted wrapper keeps its log append time") {
+  Log log;
+  log.add_batch(legacy_wrapper(1, {{0, {"a", "1"}}, {1, {"b", {}}}}, gzip_attribute | append_time_attribute));
+  const Log after = log.compacted();
+  CHECK(after.batch(0).timestamp_type() == records::TimestampType::log_append_time);
+  CHECK(timestamps_in(after.batch(0)) == std::vector{wrapper_time, wrapper_time});
+}
+
+TEST_CASE("a wrapper that cannot be converted is refused") {
+  const auto refusal = [](const Bytes& batch) {
+    RecordSieve sieve({.end = INT64_MAX}, NewestOffsets({.bytes = 1000}, 10, 1));
+    const auto sifted = sieve.sift(raw(batch), Producers::go_on);
+    return sifted ? "" : sifted.error().text;
+  };
+  CHECK(refusal(legacy_message(1, 0, {{}, "not gzip"}, gzip_attribute)) == "its records cannot be decompressed");
+  for (const Offset second : {Offset{5}, Offset{4}, Offset{1} << 32})
+    CHECK(refusal(legacy_wrapper(1, {{5, {"a", "1"}}, {second, {"b", "1"}}})) == "its records have invalid offsets");
 }
 
 }  // namespace
