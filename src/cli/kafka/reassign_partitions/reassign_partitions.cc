@@ -360,11 +360,11 @@ Outcome<void> verify(Session& session, const Options& options, const PlanFile& f
 Outcome<void> cancel(Session& session, const Options& options, const PlanFile& file) {
   PartitionNames partitions;
   for (const auto& [partition, replicas] : file.partitions) partitions.insert(partition);
-  const auto moves = ask_moves(session, partitions);
+  const auto moves = ask_moves(session, partitions);  // all of them if the file has no partitions
   if (!moves) return std::unexpected(moves.error());
   Orders orders;
   for (const auto& [partition, move] : *moves)
-    if (!move.adding.empty() || !move.removing.empty()) orders[partition].reset();
+    if (partitions.contains(partition) && (!move.adding.empty() || !move.removing.empty())) orders[partition].reset();
   if (orders.empty()) {
     say("None of the specified partition reassignments are active.\n");
   } else {
