@@ -69,7 +69,7 @@ Outcome<ResetPlan> new_offsets(Session& session, const Arguments& arguments, con
   std::string scenario;
   if (const auto shift = arguments.long_integer("--shift-by")) {
     if (group.type == "Share") return terse("A share group can be reset only with --to or --since.");
-    scenario = fmt::format("--shift-by={}", std::min<std::int64_t>(*shift, INT64_MAX / 2));  // the sum must fit
+    scenario = fmt::format("--shift-by={}", *shift);
   } else if (to == "earliest" || to == "latest") {
     scenario = "--to-" + to;
   } else if (whole_number<std::int64_t>(to).value_or(-1) >= 0) {

@@ -45,7 +45,8 @@ Outcome<ResetPlan> within_logs(Session& session, const ResetPlan& wanted) {
 }
 
 Outcome<ResetPlan> at_time(Session& session, const PartitionNames& partitions, std::int64_t timestamp) {
-  Outcome<Offsets> found = ask_all_offsets(session, partitions, timestamp);
+  // Negative times have special meanings for brokers.
+  Outcome<Offsets> found = ask_all_offsets(session, partitions, std::max<std::int64_t>(timestamp, 0));
   if (!found) return std::unexpected(at_run_time(in_execution(found.error())));
   PartitionNames younger;
   for (const auto& [partition, offset] : *found)
@@ -68,7 +69,7 @@ Outcome<ResetPlan> shifted(Session& session, const std::string& group, const Par
     if (found == committed->end())
       return misused(fmt::format("Cannot shift offset for partition {} since there is no current committed offset",
                                  partition.text()));
-    plan[partition] = found->second.offset + by;
+    plan[partition] = found->second.offset + std::min(by, INT64_MAX - found->second.offset);
   }
   return within_logs(session, plan);
 }

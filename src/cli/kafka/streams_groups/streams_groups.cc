@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
+#include <set>
 
 #include "cli/kafka/consumer_groups/group_commands.h"
 #include "cli/kafka/consumer_groups/reset_offsets.h"
@@ -77,20 +79,24 @@ Outcome<PartitionNames> streams_reset_scope(Session& session, const Options& opt
   return PartitionNames{};
 }
 
-// Empty for a group that is active.
-Outcome<ResetPlan> plan_streams_group(Session& session, const Options& options, const std::string& id,
-                                      const OffsetsFile& file) {
+// Nothing if the reset of this group is refused; the cause has been printed.
+Outcome<std::optional<ResetPlan>> plan_streams_group(Session& session, const Options& options, const std::string& id,
+                                                     const OffsetsFile& file) {
   const auto group = describe_streams_group(session, id);
   if (!group && group.error().code != api::ErrorCode::group_id_not_found)
     return std::unexpected(at_run_time(in_execution(group.error())));
   if (group && group->state != "Empty" && group->state != "Dead") {
     say("\nError: Assignments can only be reset if the group '{}' is inactive, but the current state is {}.\n",
         shown(id), group->state);
-    return ResetPlan{};
+    return std::nullopt;
   }
   const Outcome<PartitionNames> partitions = streams_reset_scope(session, options, id);
   if (!partitions) return std::unexpected(partitions.error());
-  return plan_reset(session, options, id, file, *partitions);
+  Outcome<ResetPlan> plan = plan_reset(session, options, id, file, *partitions);
+  if (!plan) return std::unexpected(plan.error());
+  // With --all-input-topics alone, the plan is empty because the group has no offsets.
+  if (plan->empty() && (options.has("from-file") || !options.has("all-input-topics"))) return std::nullopt;
+  return std::move(*plan);
 }
 
 // An active group keeps its topics.
@@ -125,13 +131,16 @@ Outcome<void> reset_streams_offsets(Session& session, const Options& options, co
   if (!file) return std::unexpected(file.error());
   // All groups are planned before any is changed.
   ResetPlans plans;
+  std::set<std::string> refused;
   for (const std::string& id : groups) {
-    Outcome<ResetPlan> plan = plan_streams_group(session, options, id, *file);
+    const auto plan = plan_streams_group(session, options, id, *file);
     if (!plan) return std::unexpected(plan.error());
-    plans[id] = std::move(*plan);
+    if (!plan->has_value()) refused.insert(id);
+    plans[id] = plan->value_or(ResetPlan{});
   }
   for (const auto& [id, plan] : plans) {
-    if (!options.has("execute")) break;
+    // A group that keeps its offsets needs its state too, although Apache's tool deletes that.
+    if (!options.has("execute") || refused.contains(id)) continue;
     const auto results = session.wait(admin::alter_group_offsets(session.admin(), id, plan));
     if (auto status = session.check("alterStreamsGroupOffsets", results); !status) return status;
     delete_topics_after_reset(session, options, id);
