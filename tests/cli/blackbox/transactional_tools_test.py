@@ -1,11 +1,11 @@
-"""The command line tools with a transactional id, and with consumers that read only what is committed."""
+"""The command line tools with a transactional id, with consumers that read only what is committed, and with hanging transactions."""
 
 import os
 import signal
 import subprocess
 import unittest
 
-from tests.harness.cases.node_case import NodeTest
+from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import Speaker
@@ -76,6 +76,46 @@ class TransactionalTools(NodeTest):
         _, err = running.communicate(timeout=PATIENCE)
         self.assertEqual(running.returncode, 1)
         self.assertIn("ProducerFencedException", err)
+
+
+class HangingTransactions(NodeTest):
+    def test_only_a_transaction_that_no_coordinator_will_end_is_found_and_aborted(self) -> None:
+        node = self.dev("--override", "transaction.partition.verification.enable=false", "--override", "transaction.state.log.num.partitions=1")
+        with node.connect() as connection:
+            self.assertEqual([connection.create_topic(topic, 1) for topic in ("orders", "other")], [0, 0])
+        speaker = Speaker(node.port)
+        self.addCleanup(speaker.close)
+        done, lost, slow = (Producer(speaker, name, joins=False) for name in ("done", "lost", "slow"))
+        self.assertEqual({producer.begin(900_000) for producer in (done, lost, slow)}, {0})
+        self.assertEqual([done.put("orders", 0, [b"done"]), done.end(True)], [0, 0])
+        until(PATIENCE, "the marker", lambda: read(speaker, "orders")["stable"] == 2)
+        # The coordinator does not know that `lost` has written to orders too.
+        self.assertEqual([lost.put("other", 0, [b"lost"]), lost.write("orders", 0, [b"lost"]), slow.put("orders", 0, [b"slow"])], [0, 0, 0])
+
+        def transactions(*words: str) -> subprocess.CompletedProcess[str]:
+            ended: subprocess.CompletedProcess[str] = run("transactions", "--bootstrap-server", node.bootstrap, *words)
+            return ended
+
+        def hanging(*words: str) -> list[tuple[str, int, int]]:
+            found = transactions("find-hanging", *words)
+            self.assertEqual(found.returncode, 0, found.stderr)
+            return [(row[0], int(row[2]), int(row[5])) for row in map(str.split, found.stdout.splitlines()[1:])]
+
+        partition = ("--topic", "orders", "--partition", "0")
+        self.assertEqual(hanging("--topic", "orders"), [])
+        for scope in (("--topic", "orders"), partition, ("--broker-id", "1")):
+            self.assertEqual(hanging(*scope, "--max-transaction-timeout", "0"), [("orders", lost.id, 2)])
+        rows = map(str.split, transactions("describe-producers", *partition).stdout.splitlines()[1:])
+        self.assertEqual({int(row[0]): row[5] for row in rows}, {done.id: "None", lost.id: "2", slow.id: "3"})
+
+        for offset in (0, -1):  # -1 is how a broker says that a producer has no open transaction
+            self.refused(transactions("abort", *partition, f"--start-offset={offset}"), 1, "Could not find any open transactions")
+        by_producer = ("abort", *partition, "--producer-id", str(lost.id), "--coordinator-epoch", "0", "--producer-epoch")
+        self.assertEqual(transactions(*by_producer, str(lost.epoch)).returncode, 0)
+        until(PATIENCE, "the abort", lambda: read(speaker, "orders")["stable"] == 3)
+        self.assertEqual((hanging(*partition, "--max-transaction-timeout", "0"), slow.end(True)), ([], 0))
+        until(PATIENCE, "the commit", lambda: read(speaker, "orders")["stable"] == 6)
+        self.assertEqual(read(speaker, "orders")["values"], [b"done", b"slow"])
 
 
 if __name__ == "__main__":

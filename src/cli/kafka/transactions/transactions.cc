@@ -135,7 +135,7 @@ Outcome<AbortSpec> find_spec(Session& session, const PartitionName& partition, O
     return failed_to(fmt::format("validate producer state for partition {}", partition.text()), found.error());
   for (const auto& [where, producers] : *found)
     for (const ActiveProducer& one : producers)
-      if (one.transaction_start == start)
+      if (start >= 0 && one.transaction_start == start)
         return AbortSpec{partition, one.id, static_cast<std::int16_t>(one.epoch), std::max(one.coordinator_epoch, 0)};
   return terse(fmt::format("Could not find any open transactions starting at offset {} on partition {}", start,
                            partition.text()));
