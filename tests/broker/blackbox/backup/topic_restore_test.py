@@ -59,7 +59,7 @@ class RestoreTest(DocTest):
                                      "share.coordinator.state.topic.num.partitions": 1,
                                      "group.initial.rebalance.delay.ms": 0, **damage.QUICK_CHECKPOINTS, **self.settings()})
         self.addCleanup(node.kill)
-        node.format()
+        self.cluster_id = node.format()
         node.start()
         return node
 
@@ -236,6 +236,68 @@ class FromBackups(RestoreTest):
         self.write(1)
         self.write(1, 1)
         self.assertEqual([list(shown(self.log(index))) for index in (0, 1)], [records(range(15)), records(range(6))])
+
+    def test_nothing_is_written_from_a_wrong_backup_or_into_a_wrong_topic(self) -> None:
+        without_topic = self.back_up("sunday")
+        self.log().create({"retention.ms": HOUR_MS})
+        self.write(9)
+        backup = ("--backup", self.back_up())
+        with Connection(self.node.port) as client:
+            self.assertEqual(delete_records(client, TOPIC, 0, 4), (0, 4))
+        self.log(0, "mirrored").create({"highwater.mirror": "east"})
+        until(PATIENCE, "the mirrored topic", lambda: self.shown_topic("mirrored"))
+        for words, options in [("There is no topic 'orders' in", ("--backup", without_topic)),
+                               ("There is no topic 'orders' with the id", (*backup, "--topic-id", "A" * 21 + "Q")),
+                               ("last partition is 0", (*backup, "--partition", "1")),
+                               ("an internal topic cannot be written", (*backup, "--to", "__consumer_offsets")),
+                               ("a mirror or another restore writes", (*backup, "--to", "mirrored")),
+                               ("does not change its settings", (*backup, "--set", "retention.ms=1")),
+                               ("cannot be inserted before its log start offset", backup)]:
+            with self.subTest(words):
+                self.not_restored(words, *options)
+        self.assertEqual((list(shown(self.log(), 4)), self.log(0, "mirrored").offset(LATEST)), (records(range(4, 9)), 0))
+
+        self.log().configure({"highwater.mirror": "east", "retention.ms": 1})
+        until(PATIENCE, "the settings", lambda: "east" in json.dumps(self.shown_topic()))
+        done = run("topic", "restore", TOPIC, "-b", self.node.bootstrap, *backup, "--backup", without_topic, "--backup", self.back_up("tuesday"),
+                   "--to", "copy", "--dry-run")
+        for note in f"{without_topic} is not used", "the original was read-only", "expire at once":
+            self.assertIn(note, done.stdout + done.stderr)
+
+        for name, words in [("meta.properties", "names no cluster"), ("__cluster_metadata-0/*.log", "is missing or cut short")]:
+            (file,) = Path(self.backup).glob(f"*/{name}")
+            file.write_bytes(b"#" * file.stat().st_size if name == "meta.properties" else b"")
+            self.not_restored(words, *backup, "--to", "copy")
+        self.assertIsNone(self.shown_topic("copy"))
+
+    def test_a_live_topic_that_ends_in_an_open_transaction_is_not_appended_to(self) -> None:
+        self.log().create({})
+        with closing(Speaker(self.node.port)) as speaker:
+            producer = Producer(speaker, "slow", joins=True)
+            self.assertEqual([producer.begin(900_000), producer.put(TOPIC, 0, [value(0)])], [0, 0])
+        self.assertEqual(self.node.stop(), 0)
+        shutil.copytree(self.data, self.data + ".early", ignore=shutil.ignore_patterns("highwater-journal"))
+        self.node.start()
+        self.write(3)
+        self.back_up()
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        shutil.move(self.data + ".early", self.data)
+        self.node.start()
+        self.not_restored("ends in an open transaction", "--backup", self.backup)
+        self.assertEqual(self.log().offset(LATEST), 1)
+
+    def test_a_partition_that_no_backup_has_is_a_loss(self) -> None:
+        self.log().create({}, [[1], [1]])
+        for index in (0, 1):
+            self.write(2, index)
+        forget_log_ends(self.back_up())
+        edit_manifest(self.backup, rb"(?m)^.* orders-1(/.*)?\n", b"")
+        shutil.rmtree(Path(self.backup, "dir-0", "orders-1"))
+        self.delete_topic()
+        self.not_restored("orders-1: no backup has this partition, which was on the brokers 1", "--backup", self.backup)
+        self.assertIsNone(self.shown_topic())
+        self.assertEqual(self.restore("--backup", self.backup, "--accept-loss")[0], ("restored", 0, 1))
 
     def test_a_segment_of_another_partition_is_replaced_from_the_backup_or_given_up(self) -> None:
         self.log().create(SMALL_SEGMENTS | {"index.interval.bytes": 100}, [[1]] * 4)
@@ -586,6 +648,19 @@ class FromBackupsAndBucket(RestoreTest):
         self.assertIn(last, (23, 25))  # local retention may have closed the last segment
         self.assertEqual(self.rows[0]["notes"][:2], ["offsets 0 to 11 come from the bucket", f"offsets 12 to 13 come from the backup {self.backup}"])
         self.assertEqual(list(shown(self.log(0, "copy"))), records(range((last or 0) + 1)))
+
+        # In a copy of the store, which the node does not repair.
+        config, store = Path(self.folder, "copy.properties"), Path(self.folder, "copy")
+        self.assertEqual(self.node.stop(), 0)
+        shutil.copytree(self.root, store)
+        self.node.start()
+        config.write_text(Path(self.node.config).read_text().replace(str(self.root), str(store)))
+        (description,) = store.glob("highwater/topics/*/*.json")
+        from_store = ("-c", str(config), "--to", "second", "--dry-run")
+        description.write_text(description.read_text().replace(self.cluster_id, "A" * 22))
+        self.not_restored("but the bucket has the topic from cluster", *from_store, "--backup", self.backup)
+        description.unlink()
+        self.not_restored("the bucket has no settings for the topic", *from_store)
 
     def test_a_restored_node_gets_the_later_uploads_and_the_later_topics(self) -> None:
         self.log().create(TIERED_TOPIC | SMALL_SEGMENTS)
