@@ -102,6 +102,32 @@ TEST_CASE("a flipped bit above all checkpoints is refused, and nothing is cut") 
   CHECK(box.machine.disk().content(segment_path("15"))->size() == 5 * batch_bytes);
 }
 
+io::Task<void> three_large_batches(StoreProgram& p) {
+  auto opened = co_await p.store.open(unclean(0));
+  REQUIRE(opened.has_value());
+  p.append(3, 0, 10'000);
+  auto flushed = co_await p.store.flush();
+  REQUIRE(flushed.has_value());
+}
+
+io::Task<void> is_refused_as_unreadable(StoreProgram& p) {
+  auto opened = co_await p.store.open(crashed(0));
+  REQUIRE_FALSE(opened.has_value());
+  CHECK(opened.error().cause == OpenFailure::Cause::damage);
+  CHECK(opened.error().refused_for == recovery::Cause::unreadable);
+  CHECK(opened.error().segment == 0);
+  CHECK(opened.error().text.contains("byte 12288"));
+}
+
+TEST_CASE("a bad block is damage of its log, not a failure of the disk, and nothing is cut") {
+  Box box;
+  run(box.machine, three_large_batches, {});
+  const std::string before = *box.machine.disk().content(segment_path("00"));
+  REQUIRE(box.machine.disk().break_block(segment_path("00"), 15'000));
+  run(box.machine, is_refused_as_unreadable, {});
+  CHECK(box.machine.disk().content(segment_path("00")) == before);
+}
+
 TEST_CASE("a log that ends below its high watermark is refused if each write was synced") {
   for (const std::uint64_t size : {2 * batch_bytes, 2 * batch_bytes + 100}) {
     Box box;
