@@ -19,7 +19,8 @@ set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -fno-validate-pch -include <PCH_HE
 add_compile_options(
   -pthread -Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wthread-safety -Wno-missing-field-initializers
   -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
-add_link_options(-fuse-ld=lld -Wl,--build-id=sha1)
+# pkg-config names a dozen parts of Abseil that nothing calls. Loading them would add a fifth to the start of a command.
+add_link_options(-fuse-ld=lld -Wl,--build-id=sha1 -Wl,--as-needed)
 
 # All processes of a program count in one mapped file (%m, %c), so the counts of a process that a test kills are kept.
 if(HIGHWATER_COVERAGE)

@@ -71,6 +71,5 @@ highwater_module(common/program/launcher COLD DEPS common/io/linux)
 
 target_include_directories(common_foundation_base PUBLIC ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated ${CMAKE_SOURCE_DIR}/include)
 # Abseil's string functions serve every module. Only those that call them depend on the libraries.
-target_link_libraries(common_foundation_base PUBLIC PkgConfig::FMT
-  -Wl,--push-state,--as-needed ${ABSL_STRINGS_LINK_LIBRARIES} -Wl,--pop-state)
+target_link_libraries(common_foundation_base PUBLIC PkgConfig::FMT ${ABSL_STRINGS_LINK_LIBRARIES})
 add_dependencies(common_program_daemon version)
