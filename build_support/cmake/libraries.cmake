@@ -1,5 +1,10 @@
 # The system's libraries and tools; build_support/packages.txt has their packages.
 find_package(PkgConfig REQUIRED)
+# Debian's Python is the one that we install. One from a version manager takes several times as long to start, and computes more slowly.
+cmake_host_system_information(RESULT distribution QUERY DISTRIB_ID)
+if(distribution STREQUAL debian AND NOT DEFINED Python3_ROOT_DIR)
+  set(Python3_ROOT_DIR /usr)
+endif()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_package(Threads REQUIRED)
 find_library(SIMDJSON simdjson REQUIRED)

@@ -2,7 +2,6 @@
 
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 from tests.harness.paths import ROOT
@@ -13,5 +12,6 @@ def duckdb_folder():
     if program := shutil.which("duckdb"):
         return Path(program).parent
     fetch = "from tests.harness import downloads; print(downloads.installed('duckdb-cli'))"
-    done = subprocess.run(["timeout", "120", sys.executable, "-Bc", fetch], cwd=ROOT, capture_output=True, text=True, check=False)
+    # The user's Python, since the one that runs the tests may lack pip.
+    done = subprocess.run(["timeout", "120", "python3", "-Bc", fetch], cwd=ROOT, capture_output=True, text=True, check=False)
     return None if done.returncode else Path(done.stdout.splitlines()[-1], "duckdb_cli")
