@@ -18,7 +18,7 @@ beside_apache() {
   local jars classes=build/interop/classes
   if jars=$(tests/harness/apache/jars.sh); then
     mkdir -p $classes
-    javac -nowarn -cp "$jars/*" -d $classes tests/broker/interop/java/*.java tests/broker/interop/clients/java/*.java || return
+    javac -J-XX:TieredStopAtLevel=1 -nowarn -cp "$jars/*" -d $classes tests/broker/interop/java/*.java tests/broker/interop/clients/java/*.java || return
   else
     echo "NOT RUN: everything that needs Apache's jars (the line above says what is missing)"
     jars=""

@@ -6,6 +6,7 @@
 """
 
 import base64
+import functools
 import http.client
 import json
 import os
@@ -15,6 +16,7 @@ import subprocess
 import tempfile
 import time
 import urllib.parse
+from pathlib import Path
 
 from tests.harness.node import Node
 from tests.harness.paths import built_program
@@ -43,6 +45,11 @@ def write_properties(path, settings):
     return path
 
 
+@functools.cache
+def context_trusting(certificates):
+    return ssl.create_default_context(cadata=certificates)
+
+
 class Response:
     def __init__(self, raw):
         self.status, self.headers, self.body = raw.status, raw.headers, raw.read()
@@ -68,7 +75,7 @@ class Http:
         url = urllib.parse.urlsplit(self.url)
         if url.scheme == "http":
             return http.client.HTTPConnection(url.netloc, timeout=PATIENCE)
-        return http.client.HTTPSConnection(url.netloc, timeout=PATIENCE, context=ssl.create_default_context(cafile=self.ca))
+        return http.client.HTTPSConnection(url.netloc, timeout=PATIENCE, context=context_trusting(self.ca and Path(self.ca).read_text()))
 
     def open(self, method, path, body=None, headers=None):
         """The unread response, for streams. A body other than str or bytes is sent as JSON."""

@@ -24,5 +24,5 @@ def until(seconds, what, attempt):
         waited = time.monotonic() - begun
         if waited > seconds:
             raise AssertionError(f"{what} did not come true within {seconds} s")
-        # In a long wait, costly attempts must leave the CPU to the servers.
-        time.sleep(max(0.005, min(4 * (cpu_seconds_used() - used), waited / 10, 0.2)))
+        # The longer the wait, the more CPU is left to the servers. An attempt that is cheap here may be costly there.
+        time.sleep(max(0.005, min(waited / 10, 0.05), min(4 * (cpu_seconds_used() - used), waited / 4, 0.2)))

@@ -2,12 +2,16 @@
 
 import contextlib
 import glob
+import hashlib
 import json
 import os
+import random
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
+import time
 
 from tests.harness.servers import Process, free_port
 from tests.harness.waiting import PATIENCE, until
@@ -30,15 +34,37 @@ def literal(text):
     return "'" + text.replace("'", "''") + "'"
 
 
+def initialized_data():
+    """A data directory to copy. It is kept between runs, because initdb costs more than most tests."""
+    options = ["-U", USER, "--auth=md5", "--pwfile=password", "-E", "UTF8", "--locale=C", "--no-sync"]
+    key = hashlib.sha256(repr((PROGRAMS, os.stat(f"{PROGRAMS}/initdb").st_mtime, options, PASSWORD, os.geteuid())).encode()).hexdigest()[:12]
+    kept = os.path.join(tempfile.gettempdir(), f"highwater-postgres-data-{key}")
+    if not os.path.exists(kept):
+        folder = unprivileged_folder()
+        with open(f"{folder}/password", "w", encoding="utf-8") as file:
+            file.write(PASSWORD)
+        subprocess.run([*UNPRIVILEGED, f"{PROGRAMS}/initdb", "-D", "data", *options], check=True, capture_output=True, cwd=folder)
+        os.remove(*glob.glob(f"{folder}/data/pg_wal/0*"))
+        with contextlib.suppress(OSError):  # another test was faster
+            os.rename(f"{folder}/data", kept)
+        shutil.rmtree(folder)
+    return kept
+
+
+def create_data(data):
+    """A copy with a system identifier of its own, by which connectors tell servers apart. pg_resetwal corrects the checksum, and begins a log for it."""
+    subprocess.run(["cp", "-a", initialized_data(), data], check=True)
+    with open(f"{data}/global/pg_control", "r+b") as file:
+        file.write((int(time.time()) << 32 | random.SystemRandom().getrandbits(32)).to_bytes(8, sys.byteorder))
+    subprocess.run([*UNPRIVILEGED, f"{PROGRAMS}/pg_resetwal", "--force", data], check=True, capture_output=True, cwd=data)
+
+
 class Postgres:
     wal_level = "logical"
 
     def __init__(self):
         self.folder, self.port, self.server = unprivileged_folder(), free_port(), None
-        with open(f"{self.folder}/password", "w", encoding="utf-8") as file:
-            file.write(PASSWORD)
-        subprocess.run([*UNPRIVILEGED, f"{PROGRAMS}/initdb", "-D", "data", "-U", USER, "--auth=md5", "--pwfile=password", "-E", "UTF8",
-                        "--locale=C", "--no-sync"], check=True, capture_output=True, cwd=self.folder)
+        create_data(f"{self.folder}/data")
         self.start()
 
     def start(self):
