@@ -36,8 +36,8 @@ std::string state_layout_of(const std::string& topology) {
 }
 
 // Each line has a command that the release stored, and what its EXPLAIN showed for the query. Returns how many queries
-// have the standard rules. `typed` of them must have PostgreSQL's.
-int replay_commands_of(const std::string& release, int typed = 0) {
+// have the standard rules. `typed` of them must have PostgreSQL's, and `captured` of them plan version 6.
+int replay_commands_of(const std::string& release, int typed = 0, int captured = 0) {
   std::ifstream file(HIGHWATER_FIXTURES "/sql/commands-" + release + ".jsonl");
   Engine engine;
   int queries = 0;
@@ -55,10 +55,12 @@ int replay_commands_of(const std::string& release, int typed = 0) {
     CHECK(state_layout_of(topology.graph.describe().value().text()) == state_layout_of(stored["topology"].text()));
     if (query.plan->rules.null_is_group) ++standard;
     if (query.plan->rules.expressions.postgres_types) --typed;
+    if (query.plan->rules.version == PlanVersion::captured) --captured;
     ++queries;
   }
   CHECK(queries >= 40);
   CHECK(typed == 0);
+  CHECK(captured == 0);
   return standard;
 }
 
@@ -69,6 +71,7 @@ TEST_CASE("the commands of each release replay to the same steps, stores and top
   CHECK(replay_commands_of("1.1.0") > 0);
   CHECK(replay_commands_of("1.2.0") > 0);
   CHECK(replay_commands_of("1.3.0", 7) > 0);
+  CHECK(replay_commands_of("1.4.0", 12, 13) > 0);
 }
 
 }  // namespace highwater::sql

@@ -4,14 +4,15 @@ import json
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import connectors, left_topic, migration, sink_progress
+from tests.connect.support.postgres_capture import COPY, CaptureTest
+from tests.fixtures.record import captured_views, column_gaps, connectors, left_topic, migration, sink_progress
 from tests.harness.cases.node_case import NodeTest
 from tests.harness.connect.connect_api import offsets, path_of, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
-from tests.harness.releases import FIRST, unpack
+from tests.harness.releases import FIRST, fixture, unpack
 from tests.harness.services import Platform
 
 
@@ -61,6 +62,34 @@ class Release110(FirstRelease):
         lab, postgres = self.start_worker("left_topic"), self.enterContext(Postgres())
         self.resume(lab, "copied", left_topic.sink(postgres, "a"))
         lab.wait_for_trouble("copied", "after the sink had stopped reading topic pg.public.a")
+
+
+@unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+class Protobuf(NodeTest):
+    def test_a_sink_finds_the_types_in_the_schemas_of_1_4_0(self) -> None:
+        unpack("1.4.0", "captured_views", self.folder)
+        node = Node(self.folder, BINARY, connectors.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        platform, postgres = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap)), self.enterContext(Postgres())
+        lab = Lab(node.bootstrap, platform.start("connect", worker_settings("sinks")))
+        lab.create("parcels", postgres.change_event_sink("parcels") | {"topics": captured_views.PARCELS} | captured_views.protobuf(platform.start("registry")))
+        self.assertEqual(lab.wait("the row", lambda: postgres.rows("SELECT * FROM parcels")), [{"id": 1, "due": "2024-02-29", "doc": {}}])
+
+
+class LeftOutColumns(CaptureTest):
+    binary = BINARY
+
+    def test_a_table_is_read_again_once_it_has_the_column_that_1_4_0_left_out(self) -> None:
+        self.database.run(column_gaps.TABLE + "INSERT INTO t VALUES (1, 'a', 1)")
+        self.stream("t", config=COPY | {"highwater.text.types": "tsvector"})
+        self.stop("t")
+        # The other members are valid only with the server of the recording.
+        recorded = json.loads(json.loads(fixture("1.4.0", "connector_state.json").read_text())["postgres"]["table_ids"])[1]
+        offset = self.offset("t")
+        self.resume("t", offset | {"table_ids": json.dumps([json.loads(offset["table_ids"])[0][:15] + recorded[15:]])})
+        self.wait_for_log("The earlier events of public.t lack a column that is published now")
+        self.lab.wait("the row again", lambda: [event["after"]["words"] for _, event in self.records("t.public.t", 1) if event["op"] == "r"][:2] == ["'a'"] * 2)
 
 
 class Migrations(NodeTest):

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.fixtures.record import join_queue, position_log, queries, typed_views, views
+from tests.fixtures.record import captured_views, join_queue, position_log, queries, typed_views, views
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.databases.postgres import PROGRAMS
 from tests.harness.node import Node
@@ -15,6 +15,7 @@ from tests.harness.releases import RELEASES, unpack
 from tests.harness.schema_registry import ok
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.sql.support.postgres_client import Client
 
 
 class OldState(NodeTest):
@@ -116,6 +117,61 @@ class TypedViews(NodeTest):
             select = f"SELECT column_name, data_type FROM information_schema.columns WHERE table_name = '{table}'"
             shown = subprocess.check_output([f"{PROGRAMS}/psql", "-XAtw", f"host=127.0.0.1 port={port} user=ann", "-c", select], text=True, timeout=PATIENCE)
             self.assertEqual(dict(line.split("|") for line in shown.splitlines()), types)
+
+
+class CapturedViews(NodeTest):
+    def start(self) -> None:
+        self.stored_node = node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
+        self.server = typed_views.start_server(platform, self.folder, platform.start("registry"), {"highwater.sql.postgres.listener": "127.0.0.1:0"})
+        self.reader = Client(self, int(until(PATIENCE, "the port", lambda: re.search(r"can connect to 127.0.0.1:(\d+)", self.server.output))[1]))
+        captured_views.wait_for_recorded_rows(self.server)
+
+    def setUp(self) -> None:
+        super().setUp()
+        unpack("1.4.0", "captured_views", self.folder)
+
+    def notices(self, select: str) -> str:
+        self.reader.query(select)
+        return " ".join(self.reader.notices)
+
+    def continue_views(self) -> None:
+        """Each result needs what the stores have beside the recorded one."""
+        node, failed = self.stored_node, "has rows in which a value has failed"
+        until(PATIENCE, "the failed value", lambda: failed in self.notices("SELECT cents FROM paid"))
+        captured_views.send_ticket(node, "d", 4)
+        captured_views.send_ticket(node, "u", 2, cents=20)
+        captured_views.send_stock(node.port, "r", 4, end="b")
+        for select, rows in {"* FROM ends": [[2, "low", "high", "3 mons 6 days", "1 mon 2 days"]], "n FROM latest": [[3]], "n FROM largest": [[2]],
+                             "numbers FROM listed": [["3,2,1"]], "cents FROM paid": [[24]], "id FROM stocked": [[3], [4]]}.items():
+            views.wait_for_rows(self.server, select, rows)
+        until(PATIENCE, "the end of the warning", lambda: failed not in self.notices("SELECT cents FROM paid"))
+
+    def test_they_continue_from_their_databases(self) -> None:
+        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY")}
+        self.assertTrue(databases)
+        self.start()
+        self.continue_views()
+        self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
+
+    def test_they_continue_from_their_changelogs(self) -> None:
+        shutil.rmtree(Path(self.folder, "state"))
+        self.start()
+        self.continue_views()
+
+    def test_their_columns_keep_their_types_and_their_warnings(self) -> None:
+        self.start()
+        self.assertEqual(self.reader.query("SELECT at, id, seats, attrs FROM details ORDER BY at LIMIT 1"),
+                         [["2024-02-29 13:25:00.000001+00", "00000000-0000-0000-0000-000000000001", "2", '{"size": 9}']])
+        self.assertEqual(self.reader.types, [1184, 2950, 21, 3802])
+        self.assertEqual(self.reader.query("SELECT took FROM paid"), [["4 mons 10 days"]])
+        self.assertEqual(self.reader.query("SELECT seats FROM ends WHERE highest > 'high'::priority AND lowest < 'high'"), [["2"]])
+        for select, words in {"id FROM parcels": "Connector post was deleted", "seen FROM details": "microseconds",
+                              "opens FROM details": "has listed a gap for TICKETS.OPENS", "MAX(name) FROM details": "the order of TICKETS.NAME"}.items():
+            until(PATIENCE, words, lambda select=select, words=words: words in self.notices(f"SELECT {select}"))
+            self.assertNotIn(words, self.notices("SELECT n FROM latest"))
 
 
 if __name__ == "__main__":

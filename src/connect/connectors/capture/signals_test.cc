@@ -87,6 +87,20 @@ TEST_CASE("the offset of each release has its paused snapshot, and from 1.1.0 on
   CHECK(StoredFilters(offset, wider.options).left_out_table("public.other", "schema"));
 }
 
+TEST_CASE("the offset of 1.4.0 has a gap in one column, and one that the paused snapshot does not close") {
+  const Json offset = released_state("release_1_4_0")["postgres"];
+  QueueTask task({{"table.include.list", "public.t,public.signals"}}, offset);
+  CHECK(task.offset()["gaps"] == offset["gaps"]);
+  task.gaps.on_reread("public.t", Reread::replace);
+  const std::vector<CaptureGap> listed = task.gaps.listed();
+  REQUIRE(listed.size() == 2);
+  CHECK(listed[0].column == "amount");
+  CHECK(listed[1].column.empty());
+  task.gaps.on_reading("public.t", Gaps::FromStart::yes);
+  task.gaps.on_reread("public.t", Reread::replace);
+  CHECK(task.gaps.listed() == std::vector{listed[0]});
+}
+
 TEST_CASE("the documented copy settings of earlier releases declare a copy") {
   CHECK(QueueTask({{"skipped.operations", "none"}}).options.is_copy);
   CHECK(!QueueTask(Properties()).options.is_copy);

@@ -90,6 +90,17 @@ TEST_CASE("keys of several fields have different ids") {
   CHECK(std::ranges::all_of(ids, [](const std::string& id) { return id.size() <= 512; }));
 }
 
+TEST_CASE("keys of several fields have the ids that 1.4.0 has stored in indexes") {
+  const auto id_of = [](const Value& first, const Value& second) {
+    const Schema pair = Schema::structure({{"a", first.type()}, {"b", Schema(Type::string).with_optional(true)}});
+    return id_of_key({pair, Value::structure({first, second})}).value();
+  };
+  CHECK(id_of(Value::int32(7), Value::string("a:b\\")) == R"(7:a\:b\\)");
+  CHECK(id_of(Value::bytes("\x01\xab"), Value()) == R"(01ab:\N)");
+  CHECK(id_of(Value::int32(7), Value::string(std::string(600, 'x'))) ==
+        R"(\Hd17852c3e6254f4f65722185c60abe359ae1d9acf6e5fcb8f03d59bf1546c942)");
+}
+
 TEST_CASE("an id survives ExtractField and a wider type") {
   const auto id_of = [](const Value& value) {
     return id_of_key({Schema::structure({{"a", value.type()}}), Value::structure({value})}).value();
