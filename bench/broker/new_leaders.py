@@ -73,7 +73,7 @@ def seconds_without_leader(cluster: LoadedCluster, partitions: int, rounds: int)
         leader = placements_of(cluster, topic)[0].leader
         began = time.monotonic()
         cluster.nodes[leader].kill()
-        until(PATIENCE, f"{cluster.name}: new leaders", lambda: are_led(cluster, topic, leader))
+        until(PATIENCE, f"{cluster.name}: new leaders", lambda: are_led(cluster, topic, leader), is_timed=True)
         waits.append(time.monotonic() - began)
         cluster.nodes[leader].start()
     until(PATIENCE, f"{cluster.name}: all replicas in sync", lambda: are_whole(cluster, topic, partitions))

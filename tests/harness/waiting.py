@@ -13,8 +13,8 @@ def cpu_seconds_used():
     return time.thread_time() + children.ru_utime + children.ru_stime
 
 
-def until(seconds, what, attempt):
-    """Calls `attempt` until it gives something true; AssertionError with `what` after `seconds`."""
+def until(seconds, what, attempt, *, is_timed=False):
+    """Calls `attempt` until it gives something true; AssertionError with `what` after `seconds`. `is_timed` is for a wait whose length is a result."""
     begun = time.monotonic()
     while True:
         used = cpu_seconds_used()
@@ -25,4 +25,5 @@ def until(seconds, what, attempt):
         if waited > seconds:
             raise AssertionError(f"{what} did not come true within {seconds} s")
         # The longer the wait, the more CPU is left to the servers. An attempt that is cheap here may be costly there.
-        time.sleep(max(0.005, min(waited / 10, 0.05), min(4 * (cpu_seconds_used() - used), waited / 4, 0.2)))
+        pause = max(4 * (cpu_seconds_used() - used), 0 if is_timed else 0.05)
+        time.sleep(max(0.005, min(pause, waited / 10, 0.2)))

@@ -58,7 +58,7 @@ def new_replica(trial: Trial) -> Figures:
         began = time.monotonic()
         with closing(Speaker(trial.leader.port)) as speaker:
             succeed(speaker, ALTER_PARTITION_REASSIGNMENTS, 0, {"TimeoutMs": 60_000, "Topics": [target]})
-        until(BESIDE_SECONDS_MAX, "the new replicas", lambda: all(follower in one.in_sync for one in placements_on(trial.leader, topic)))
+        until(BESIDE_SECONDS_MAX, "the new replicas", lambda: all(follower in one.in_sync for one in placements_on(trial.leader, topic)), is_timed=True)
         return {"count": records, "elapsed": time.monotonic() - began}
 
     return trial.measure(copy)
@@ -111,7 +111,7 @@ def compaction(trial: Trial, is_busy: bool) -> Figures:
     def compact() -> Figures:
         trial.alter(topic, {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.01})
         began = time.monotonic()
-        until(BESIDE_SECONDS_MAX, f"the compaction of {topic}", lambda: cleaned_to(trial.leader.data, topic) >= active_base)
+        until(BESIDE_SECONDS_MAX, f"the compaction of {topic}", lambda: cleaned_to(trial.leader.data, topic) >= active_base, is_timed=True)
         return {"count": active_base, "elapsed": time.monotonic() - began}
 
     with trial.beside_flood(6, 4) if is_busy else nullcontext(Figures()) as beside:
