@@ -242,30 +242,34 @@ std::string SettingCopier::describe_different_defaults(const kafka::Settings& so
 
 std::vector<std::string> SettingCopier::take_newly_refused() { return std::exchange(newly_refused_, {}); }
 
-TaskResult<std::vector<kafka::Acl>> copy_acls(
-    Clusters& clusters, const std::function<std::vector<kafka::Acl>(std::vector<kafka::Acl>)>& translate) {
-  std::vector<kafka::Acl> missing;
-  auto originals = clusters.source.list_acls();
-  if (!originals && has_code(originals.error(), ErrorCode::security_disabled)) return missing;
-  if (!originals) return cluster_error(Side::source, originals.error());
-  missing = translate(std::move(*originals));
-  if (missing.empty()) return missing;
-  auto present = clusters.target.list_acls();
+TaskResult<std::vector<kafka::Acl>> list_source_acls(kafka::Admin& source) {
+  auto acls = source.list_acls();
+  if (!acls && has_code(acls.error(), ErrorCode::security_disabled)) return std::vector<kafka::Acl>();
+  if (!acls) return cluster_error(Side::source, acls.error());
+  return std::move(*acls);
+}
+
+TaskResult<std::vector<kafka::Acl>> find_missing_acls(kafka::Admin& target, std::vector<kafka::Acl> wanted) {
+  if (wanted.empty()) return wanted;
+  auto present = target.list_acls();
   if (!present) return cluster_error(Side::target, present.error());
   const auto less = [](const kafka::Acl& a, const kafka::Acl& b) { return acl_order(a) < acl_order(b); };
   std::ranges::sort(*present, less);
-  std::ranges::sort(missing, less);
-  missing.erase(std::ranges::unique(missing).begin(), missing.end());
-  std::erase_if(missing, [&](const kafka::Acl& acl) { return std::ranges::binary_search(*present, acl, less); });
+  std::ranges::sort(wanted, less);
+  wanted.erase(std::ranges::unique(wanted).begin(), wanted.end());
+  std::erase_if(wanted, [&](const kafka::Acl& acl) { return std::ranges::binary_search(*present, acl, less); });
+  return wanted;
+}
+
+TaskResult<> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls) {
   // No permission may be in force without the denials that limit it.
   for (const auto permission : {kafka::Acl::Permission::deny, kafka::Acl::Permission::allow}) {
-    std::vector<kafka::Acl> part = missing;
+    std::vector<kafka::Acl> part = acls;
     std::erase_if(part, [&](const kafka::Acl& acl) { return acl.permission != permission; });
     if (part.empty()) continue;
-    if (const auto created = clusters.target.create_acls(part); !created)
-      return cluster_error(Side::target, created.error());
+    if (const auto created = target.create_acls(part); !created) return cluster_error(Side::target, created.error());
   }
-  return missing;
+  return {};
 }
 
 }  // namespace highwater::connect::mirroring

@@ -88,9 +88,11 @@ class SettingCopier {
   std::vector<std::string> newly_refused_;
 };
 
-// Creates the ACLs that `translate` makes of the source's and the target lacks, and returns them. A source without an
-// authorizer has none. Nothing is deleted.
-TaskResult<std::vector<kafka::Acl>> copy_acls(
-    Clusters& clusters, const std::function<std::vector<kafka::Acl>(std::vector<kafka::Acl>)>& translate);
+// A source without an authorizer has none.
+TaskResult<std::vector<kafka::Acl>> list_source_acls(kafka::Admin& source);
+// Those of `wanted` that the target lacks, each once.
+TaskResult<std::vector<kafka::Acl>> find_missing_acls(kafka::Admin& target, std::vector<kafka::Acl> wanted);
+// Denials come first. After an error, some of the ACLs may exist.
+TaskResult<> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls);
 
 }  // namespace highwater::connect::mirroring

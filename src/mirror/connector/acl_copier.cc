@@ -12,34 +12,48 @@ using kafka::Acl;
 using mirroring::Items;
 using mirroring::ItemState;
 
-TaskResult<Items> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
-                            const mirroring::NameFilter& topics, const mirroring::NameFilter& groups,
-                            const Items& earlier, StateStore& store) {
-  MirrorState& state = store.state();
-  Items items;
-  std::set<std::string> originals;
-  const auto select = [&](std::vector<Acl> acls) {
-    for (const Acl& acl : acls) originals.insert(acl_key(acl));
-    items = mirroring::list_acls(acls, scope, topics, groups, {}, earlier);
-    std::erase_if(acls, [&](const Acl& acl) { return !mirroring::acl_applies(acl, scope.mirrored, groups); });
-    return acls;
-  };
-  HW_ASSIGN(const std::vector<Acl> created, mirroring::copy_acls(clusters, select));
-  for (const Acl& acl : created) state.acls.emplace(acl_key(acl), acl);
-  if (!created.empty()) store.save_soon();
-  // No permission may be in force without the denials that limited it.
-  for (const auto permission : {Acl::Permission::allow, Acl::Permission::deny}) {
-    std::vector<Acl> revoked;
-    for (const auto& [key, acl] : state.acls)
-      if (acl.permission == permission && !originals.contains(key) &&
-          mirroring::acl_applies(acl, scope.mirrored, groups))
-        revoked.push_back(acl);
-    if (revoked.empty()) continue;
-    if (const auto deleted = clusters.target.delete_acls(revoked); !deleted)
-      return mirroring::cluster_error(mirroring::Side::target, deleted.error());
-    for (const Acl& acl : revoked) state.acls.erase(acl_key(acl));
-    store.save_soon();
+namespace {
+
+TaskResult<> revoke_acls(kafka::Admin& target, const std::vector<Acl>& revoked, StateStore& store) {
+  if (revoked.empty()) return {};
+  if (const auto deleted = target.delete_acls(revoked); !deleted) {
+    // Without the right, the mirror may never have created them.
+    const bool are_absent =
+        mirroring::is_denied(deleted.error()) &&
+        mirroring::find_missing_acls(target, revoked).value_or(std::vector<Acl>()).size() == revoked.size();
+    if (!are_absent) return mirroring::cluster_error(mirroring::Side::target, deleted.error());
   }
+  for (const Acl& acl : revoked) store.state().acls.erase(acl_key(acl));
+  store.save_soon();
+  return {};
+}
+
+}  // namespace
+
+TaskResult<std::optional<Items>> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
+                                           const mirroring::NameFilter& topics, const mirroring::NameFilter& groups,
+                                           const Items& earlier, StateStore& store) {
+  HW_ASSIGN(std::vector<Acl> wanted, mirroring::list_source_acls(clusters.source));
+  Items items = mirroring::list_acls(wanted, scope, topics, groups, {}, earlier);
+  std::erase_if(wanted, [&](const Acl& acl) { return !mirroring::acl_applies(acl, scope.mirrored, groups); });
+  std::set<std::string> originals;
+  for (const Acl& acl : wanted) originals.insert(acl_key(acl));
+  HW_ASSIGN(std::vector<Acl> missing, mirroring::find_missing_acls(clusters.target, std::move(wanted)));
+  // A permission that is created before it is stored would never be revoked after an error or a crash.
+  for (const Acl& acl : missing)
+    if (store.state().acls.emplace(acl_key(acl), acl).second) store.save_soon();
+  const auto allows = [](const Acl& acl) { return acl.permission == Acl::Permission::allow; };
+  const bool waits = !store.is_saved() && std::erase_if(missing, allows) > 0;
+  const TaskResult<> created = mirroring::create_acls(clusters.target, missing);
+  if (created && waits) return std::nullopt;
+  std::vector<Acl> permissions, denials;
+  for (const auto& [key, acl] : store.state().acls)
+    if (!originals.contains(key) && mirroring::acl_applies(acl, scope.mirrored, groups))
+      (allows(acl) ? permissions : denials).push_back(acl);
+  // No permission may be in force without the denials that limited it, or without those that replace them.
+  HW_TRY(revoke_acls(clusters.target, permissions, store));
+  HW_TRY(created);
+  HW_TRY(revoke_acls(clusters.target, denials, store));
   const auto copies = clusters.target.list_acls();
   if (copies) mirroring::list_target_acls(*copies, scope, groups, items);
   if (!copies && mirroring::may_pass(copies.error()))

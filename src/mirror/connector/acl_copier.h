@@ -7,10 +7,12 @@
 
 namespace highwater::connect::offset_mirror {
 
-// Also deletes those that the mirror has created and the source no longer has, but no others.
-TaskResult<mirroring::Items> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
-                                       const mirroring::NameFilter& topics, const mirroring::NameFilter& groups,
-                                       const mirroring::Items& earlier, StateStore& store);
+// Also deletes those that the mirror has created and the source no longer has, but no others. Nothing if the
+// state must be saved first.
+TaskResult<std::optional<mirroring::Items>> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
+                                                      const mirroring::NameFilter& topics,
+                                                      const mirroring::NameFilter& groups,
+                                                      const mirroring::Items& earlier, StateStore& store);
 // For a mirror that copies none.
 TaskResult<mirroring::Items> list_uncopied_acls(kafka::Admin& source, const mirroring::TopicScope& scope,
                                                 const mirroring::NameFilter& topics,

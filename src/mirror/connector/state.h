@@ -40,7 +40,7 @@ struct MirrorState {
   std::string refused_request, refusal;          // of the last promotion that was refused
   std::string restarted, set_aside;              // the values of mirror.restart and mirror.set.aside that were applied
   std::map<std::string, TopicState> topics;
-  std::map<std::string, kafka::Acl> acls;  // that the mirror has created, by acl_key()
+  std::map<std::string, kafka::Acl> acls;  // that the mirror may have created, by acl_key()
   std::map<std::string, GroupChecksums> groups;
   std::map<std::string, std::string> imports;  // subjects that may be in the mode IMPORT, with their own modes or ""
 };

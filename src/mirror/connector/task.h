@@ -105,7 +105,7 @@ class MirrorTask final : public SelfWritingSourceTask {
   TaskResult<bool> sync_schemas();
   // Why records wait for schemas; empty if they do not.
   std::string schema_trouble() const;
-  TaskResult<> sync_acls();
+  TaskResult<bool> sync_acls();
   mirroring::Evidence topic_evidence() const;
   void update_inventory();
   // Whether each kind of object was read from the source, or has an error, or will not be read.

@@ -187,7 +187,8 @@ TaskResult<bool> MirrorTask::copy_last_objects() {
     for (bool is_done = !config_.flag("sync.topic.configs.enabled"); !is_done;) {
       HW_ASSIGN(is_done, sync_settings());
     }
-    HW_TRY(sync_acls());
+    HW_ASSIGN(const bool has_acls, sync_acls());
+    if (!has_acls) return false;
     HW_TRY(list_source_topics());
     if (!groups_) return true;
     cuts_.clear();

@@ -90,7 +90,7 @@ void MirrorTask::copy_objects() {
   }
   if (config_.flag("sync.topic.configs.enabled"))
     run(setting_job_, setting_interval, [this] { return sync_settings(); });
-  if (admitted_.empty()) run(acl_job_, "sync.topic.acls.interval.seconds", [this] { return in_one_step(sync_acls()); });
+  if (admitted_.empty()) run(acl_job_, "sync.topic.acls.interval.seconds", [this] { return sync_acls(); });
 }
 
 TaskResult<> MirrorTask::list_source_topics() {
@@ -277,13 +277,18 @@ std::string MirrorTask::schema_trouble() const {
                      plan.hold_reason);
 }
 
-TaskResult<> MirrorTask::sync_acls() {
+TaskResult<bool> MirrorTask::sync_acls() {
   const mirroring::NameFilter groups(config_, "groups");
-  HW_ASSIGN(acl_items_, config_.flag("sync.topic.acls.enabled")
-                            ? offset_mirror::sync_acls(clusters_, topic_scope(), options_.topics, groups,
-                                                       items_of(inventory_.inventory(), ItemKind::acl), store_)
-                            : list_uncopied_acls(clusters_.source, topic_scope(), options_.topics, groups));
-  return {};
+  if (!config_.flag("sync.topic.acls.enabled")) {
+    HW_ASSIGN(acl_items_, list_uncopied_acls(clusters_.source, topic_scope(), options_.topics, groups));
+    return true;
+  }
+  HW_ASSIGN(std::optional<Items> items,
+            offset_mirror::sync_acls(clusters_, topic_scope(), options_.topics, groups,
+                                     items_of(inventory_.inventory(), ItemKind::acl), store_));
+  if (!items) return false;
+  acl_items_ = std::move(items);
+  return true;
 }
 
 // -- The inventory --

@@ -13,12 +13,12 @@ from tests.harness.clusters import Cluster, placement_of
 from tests.harness.connect.connect_api import cluster_settings, create, offsets, path_of, wait_for_states, wait_for_task
 from tests.harness.connect.mirrors import Mirror, Site
 from tests.harness.faults import damage
-from tests.harness.node import BOTH
+from tests.harness.node import BOTH, Node
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform, Service
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
-from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, DENY, Kind, Op, Right
+from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, DENY, DESCRIBE_ACLS, Kind, Op, Right, fields
 from tests.harness.wire.keyed_records import Record, batch_of
 from tests.mirror.support.old_broker import OldBroker
 
@@ -196,6 +196,43 @@ class SingleNodes(MirrorTest):
         self.mirror("times").wait_for("times", end=3)
         self.assertEqual(self.target.records("times"), self.source.records("times"))
         wait_for_task(self.worker, self.mirror_maker("times"), lambda task: "imestamp" in task.get("last_error", ""))
+
+    def test_an_acl_that_the_target_refuses_keeps_no_revoked_permission_in_force(self) -> None:
+        """The target is too old for an ACL with a network."""
+        node = Node(self.enterContext(tempfile.TemporaryDirectory()), BINARY, BROKER)
+        node.format(None, "--release-version", "4.3")
+        node.start()
+        self.addCleanup(node.kill)
+        target = Site(node.port)
+        worker = self.enterContext(Platform(BINARY, bootstrap=target.bootstrap)).start("connect", cluster_settings("connect"))
+
+        def principals() -> set[str]:
+            return set(fields(target.call(DESCRIBE_ACLS, 3, access_control.ANY_ACL), "Principal"))
+
+        def grant(topic: str, principal: str, host: str = "*", permission: int = access_control.ALLOW) -> None:
+            self.source.succeed(CREATE_ACLS, 3, {"Creations": [Right(Op.ALL, Kind.TOPIC, topic).acl(host, permission) | {"Principal": principal}]})
+
+        def revoke(principal: str) -> None:
+            self.source.succeed(DELETE_ACLS, 3, {"Filters": [access_control.ANY_ACL | {"PrincipalFilter": principal}]})
+
+        self.source.create("acl-a", "acl-b")
+        for topic in "acl-a", "acl-b":
+            grant(topic, "User:ANONYMOUS")
+        grant("acl-a", "User:earlier")
+        grant("acl-a", "User:spy", permission=DENY)
+        mirror = Mirror(worker, "acl", self.source.bootstrap, "acl-.*", {"sync.topic.acls.enabled": True})
+        mirror.wait("the ACLs", lambda report: report["acls"]["copied"] == 4)
+        grant("acl-b", "User:office", "127.0.0.0/8")
+        grant("acl-a", "User:later")
+        until(PATIENCE, "the later ACL", lambda: "User:later" in principals())
+        mirror.wait("the refusal", lambda report: "CIDR" in (report["acls"]["error"] or ""))
+        for name in "spy", "earlier", "later":
+            revoke(f"User:{name}")
+        # What the target has refused might have replaced the denial.
+        until(PATIENCE, "the revocations", lambda: principals() == {"User:ANONYMOUS", "User:spy"})
+        revoke("User:office")
+        mirror.wait("no error", lambda report: not report["acls"]["error"])
+        until(PATIENCE, "the end of the denial", lambda: principals() == {"User:ANONYMOUS"})
 
     def test_a_topic_that_the_source_hides_is_reported_until_it_is_back(self) -> None:
         self.source.create("hidden")

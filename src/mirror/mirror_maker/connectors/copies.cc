@@ -6,6 +6,8 @@
 
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
+#include "mirror/mirror_maker/connectors/acls.h"
+#include "mirror/mirror_maker/connectors/formats.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {
@@ -21,21 +23,6 @@ std::optional<mirror::Compaction> compaction_of(const kafka::Result<kafka::Setti
   return mirror::compaction_of([&](const std::string& key) {
     return settings && settings->contains(key) ? settings->at(key).value.value_or("") : "";
   });
-}
-
-// What a prefixed or wildcard denial takes from a permission, as a denial for the permission's topic.
-std::optional<kafka::Acl> denial_within(const kafka::Acl& allowed, const kafka::Acl& denied) {
-  using kafka::Acl;
-  constexpr std::string_view everyone = "User:*";
-  if ((denied.pattern == Acl::Pattern::prefixed && !allowed.name.starts_with(denied.name)) ||
-      (denied.operation != Acl::Operation::all && denied.operation != allowed.operation) ||
-      (denied.principal != allowed.principal && denied.principal != everyone && allowed.principal != everyone))
-    return std::nullopt;
-  Acl denial = allowed;
-  denial.permission = Acl::Permission::deny;
-  denial.host = denied.host;
-  if (allowed.principal == everyone) denial.principal = denied.principal;
-  return denial;
 }
 
 }  // namespace
@@ -91,7 +78,10 @@ TaskResult<> Copies::work() {
       if (has_partition(entry.first, 0)) pending_.insert(entry.first);
   } else if (sync_acls_.is_due()) {
     sync_acls_.restart();
-    if (context_.task_index() == 0) copy_acls();
+    const TaskResult<> copied = context_.task_index() == 0 ? copy_acls() : TaskResult<>();
+    if (copied) return {};
+    if (copied.error().is_retriable()) sync_acls_.run_in(check_interval_ms);
+    context_.report_error(fmt::format("ACLs are not copied; see sync.topic.acls.enabled. {}", copied.error().text));
   }
   return {};
 }
@@ -314,32 +304,13 @@ void Copies::warn_once(const std::string& topic, const std::string& text) {
   if (std::exchange(warnings_[topic], text) != text) context_.report_error(text);
 }
 
-// Only the mirror writes to a copy, so no right to write follows.
-void Copies::copy_acls() {
-  using kafka::Acl;
-  const auto created = mirroring::copy_acls(clusters_, [this](std::vector<Acl> originals) {
-    std::erase_if(originals, [](const Acl& acl) { return acl.resource != Acl::Resource::topic; });
-    std::vector<Acl> wide_denials, copies;
-    for (const Acl& acl : originals)
-      if (acl.permission == Acl::Permission::deny && (acl.pattern == Acl::Pattern::prefixed || acl.name == "*"))
-        wide_denials.push_back(acl);
-    for (Acl& acl : originals) {
-      const bool allows = acl.permission == Acl::Permission::allow;
-      if (acl.pattern != Acl::Pattern::literal || !is_copied(acl.name) ||
-          (allows && acl.operation == Acl::Operation::write))
-        continue;
-      if (allows && acl.operation == Acl::Operation::all) acl.operation = Acl::Operation::read;
-      for (const Acl& denied : wide_denials)
-        if (auto denial = allows ? denial_within(acl, denied) : std::nullopt) copies.push_back(std::move(*denial));
-      copies.push_back(std::move(acl));
-    }
-    for (Acl& acl : copies) acl.name = policy_.copy_of(acl.name);
-    return copies;
-  });
-  if (created && !created->empty()) context_.log().info("Copied {} ACLs", created->size());
-  if (created) return;
-  if (created.error().is_retriable()) sync_acls_.run_in(check_interval_ms);
-  context_.report_error(fmt::format("ACLs are not copied; see sync.topic.acls.enabled. {}", created.error().text));
+TaskResult<> Copies::copy_acls() {
+  HW_ASSIGN(auto acls, mirroring::list_source_acls(clusters_.source));
+  acls = translate_acls(std::move(acls), policy_, [this](const std::string& topic) { return is_copied(topic); });
+  HW_ASSIGN(acls, mirroring::find_missing_acls(clusters_.target, std::move(acls)));
+  HW_TRY(mirroring::create_acls(clusters_.target, acls));
+  if (!acls.empty()) context_.log().info("Copied {} ACLs", acls.size());
+  return {};
 }
 
 }  // namespace highwater::connect::mirror_maker

@@ -58,7 +58,7 @@ class Copies {
   TaskResult<> note_problem(const std::string& topic, Side side, const kafka::Error& error);
   void set_ready(const std::string& topic, std::optional<ReadyTopic> ready);
   void warn_once(const std::string& topic, const std::string& text);
-  void copy_acls();
+  TaskResult<> copy_acls();
 
   KafkaSourceContext& context_;
   mirroring::Clusters& clusters_;

@@ -3,9 +3,11 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <random>
 
+#include "mirror/mirror_maker/connectors/acls.h"
 #include "mirror/mirror_maker/connectors/policy.h"
 
 namespace highwater::connect::mirror_maker {
@@ -18,7 +20,79 @@ ReplicationPolicy policy_with(Properties given) {
   return ReplicationPolicy(Config(keys, given));
 }
 
+using kafka::Acl;
+
+// As Kafka's StandardAuthorizer. `request` has one topic, user, host and operation.
+bool is_allowed(const std::vector<Acl>& acls, const Acl& request) {
+  using enum Acl::Operation;
+  bool has_permission = false;
+  for (const Acl& acl : acls) {
+    const bool has_topic = acl.pattern == Acl::Pattern::prefixed ? request.name.starts_with(acl.name)
+                                                                 : acl.name == "*" || acl.name == request.name;
+    if (acl.resource != Acl::Resource::topic || !has_topic || (acl.host != "*" && acl.host != request.host) ||
+        (acl.principal != "User:*" && acl.principal != request.principal))
+      continue;
+    const Acl::Operation own = acl.operation;
+    const bool is_named = own == all || own == request.operation;
+    if (acl.permission == Acl::Permission::deny) {
+      if (is_named) return false;
+      continue;
+    }
+    has_permission |= is_named || (request.operation == describe_configs && own == alter_configs) ||
+                      (request.operation == describe && (own == read || own == write || own == remove || own == alter));
+  }
+  return has_permission;
+}
+
+Acl random_request(std::mt19937& random) {
+  using enum Acl::Operation;
+  constexpr std::array operations{read, write, remove, alter, describe, describe_configs, alter_configs};
+  constexpr std::array topics{"a", "ab", "b"};
+  return {.name = topics.at(random() % topics.size()),
+          .principal = random() % 2 == 0 ? "User:anna" : "User:ben",
+          .host = random() % 2 == 0 ? "127.0.0.1" : "127.0.0.2",
+          .operation = operations.at(random() % operations.size())};
+}
+
+Acl random_acl(std::mt19937& random) {
+  Acl acl = random_request(random);
+  if (random() % 3 == 0) {
+    acl.pattern = Acl::Pattern::prefixed;
+  } else if (random() % 3 == 0) {
+    acl.name = "*";
+  }
+  if (random() % 8 == 0) acl.resource = Acl::Resource::group;
+  if (random() % 3 == 0) acl.principal = "User:*";
+  if (random() % 3 != 0) acl.host = "*";
+  if (random() % 3 == 0) acl.operation = Acl::Operation::all;
+  acl.permission = random() % 3 == 0 ? Acl::Permission::deny : Acl::Permission::allow;
+  return acl;
+}
+
 }  // namespace
+
+TEST_CASE("nobody gains a right on a copy or may write to it, and readers with a literal ACL keep theirs") {
+  const std::array policies{policy_with({}), policy_with({{"replication.policy.class", "IdentityReplicationPolicy"}})};
+  for (unsigned seed = 1; seed <= 2000; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    const ReplicationPolicy& policy = policies.at(seed % 2);
+    std::vector<Acl> originals(1 + (seed % 5));
+    for (Acl& acl : originals) acl = random_acl(random);
+    std::vector<Acl> literal = originals;
+    std::erase_if(literal, [](const Acl& acl) { return acl.pattern != Acl::Pattern::literal || acl.name == "*"; });
+    // A filter need not match the name *.
+    const std::vector<Acl> copies =
+        translate_acls(originals, policy, [seed](const std::string& topic) { return topic != "*" || seed % 3 != 0; });
+    for (int count = 0; count < 50; ++count) {
+      Acl request = random_request(random);
+      const bool may = is_allowed(originals, request) && request.operation != Acl::Operation::write;
+      const bool must = may && request.operation == Acl::Operation::read && is_allowed(literal, request);
+      request.name = policy.copy_of(request.name);
+      REQUIRE((is_allowed(copies, request) ? may : !must));
+    }
+  }
+}
 
 TEST_CASE("a translated offset skips no record, with gaps on both sides and restarts") {
   for (unsigned seed = 1; seed <= 20; ++seed) {
