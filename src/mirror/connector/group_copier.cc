@@ -258,9 +258,14 @@ void GroupCopier::offer(Offsets offsets) {
 
 void GroupCopier::commit(const CopiedRanges& ranges) {
   for (const Instant deadline = io::read_monotonic() + group_step_time;
-       !offered_.empty() && io::read_monotonic() < deadline; offered_.erase(offered_.begin()))
-    if (const auto group = groups_.find(offered_.begin()->first); group != groups_.end())
-      apply(group->second, offered_.begin()->second, ranges);
+       !offered_.empty() && io::read_monotonic() < deadline; offered_.erase(offered_.begin())) {
+    auto& [name, offsets] = *offered_.begin();
+    const auto group = groups_.find(name);
+    if (group == groups_.end()) continue;
+    // The cuts know only of complete readings.
+    if (const auto& latest = group->second.offsets) mirroring::lower_offsets(offsets, *latest);
+    apply(group->second, offsets, ranges);
+  }
 }
 
 void GroupCopier::apply(Group& group, const GroupOffsets& offsets, const CopiedRanges& ranges) {

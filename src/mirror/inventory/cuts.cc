@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "mirror/inventory/group_plan.h"
+
 namespace highwater::connect::mirroring {
 
 void Positions::update(Positions newer) {
@@ -13,6 +15,10 @@ void Positions::update(Positions newer) {
 
 void Cuts::add(Positions positions, Instant now) {
   if (positions.empty()) return;
+  for (Cut& earlier : cuts_)
+    for (auto& [name, offsets] : earlier.positions.groups)
+      if (const auto later = positions.groups.find(name); later != positions.groups.end())
+        lower_offsets(offsets, later->second);
   if (cuts_.size() < cuts_max && !is_unmeasured()) cuts_.emplace_back();
   Cut& cut = cuts_.back();
   cut.positions.update(std::move(positions));

@@ -194,6 +194,17 @@ TEST_CASE("groups follow a copy that never catches up") {
   }
 }
 
+TEST_CASE("a group that was reset does not pass that offset before its new output is copied") {
+  const kafka::Partition out{"out", 0};
+  Cuts cuts;
+  for (const auto& [offset, end] : {std::pair{100, 10}, {20, 11}, {120, 30}}) {
+    cuts.add(group_at(offset), {});
+    cuts.measure({{out, end}});
+  }
+  CHECK(cuts.take_reached({{out, 10}}).groups == group_at(20).groups);
+  CHECK(cuts.take_reached({{out, 30}}).groups == group_at(120).groups);
+}
+
 TEST_CASE("a cut does not wait for a partition that is gone, or for an end that the source has taken back") {
   const kafka::Partition out{"out", 0};
   Cuts cuts;

@@ -39,6 +39,12 @@ GroupOffsets clamp_offsets(const GroupOffsets& offsets, const CopiedRanges& rang
   return clamped;
 }
 
+void lower_offsets(GroupOffsets& offsets, const GroupOffsets& later) {
+  for (auto& [partition, entry] : offsets)
+    if (const auto found = later.find(partition); found != later.end() && found->second.offset < entry.offset)
+      entry = found->second;
+}
+
 GroupPlan plan_group(const GroupEvidence& group, const CopiedRanges& ranges) {
   GroupPlan plan{.given = group.given};
   const OffsetChecksums found = checksums_of(group.target);

@@ -27,6 +27,9 @@ std::string checksums_text(const OffsetChecksums& checksums);
 // end.
 GroupOffsets clamp_offsets(const GroupOffsets& offsets, const CopiedRanges& ranges);
 
+// For offsets that have waited: a group that was reset meanwhile must not return to them.
+void lower_offsets(GroupOffsets& offsets, const GroupOffsets& later);
+
 struct GroupEvidence {
   GroupOffsets source, target;
   OffsetChecksums given;    // of what the mirror has left on the target

@@ -1,10 +1,10 @@
 """Mirrors that keep offsets, driven through Connect's REST API, and the clusters on their two sides."""
 
 import contextlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from tests.harness.connect.connect_api import consume, create, path_of, status
+from tests.harness.connect.connect_api import consume, create, path_of, status, wait_for_states
 from tests.harness.services import Service
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.access_control import errors, fields, succeed
@@ -135,6 +135,18 @@ class Mirror:
             return next((one for entry in report["topics"] if entry["topic"] == topic for one in entry["partitions"] if one["partition"] == partition), {})
 
         return part(self.wait(f"{topic}-{partition} with {wanted}", lambda report: part(report) and wanted.items() <= part(report).items()))
+
+    def wait_for_groups(self) -> None:
+        """Until the task has read the offsets that the source has now."""
+        now_ms = self.wait("its clock", lambda report: True)["now_ms"]
+        self.wait("a reading of the groups", lambda report: (report["groups_ms"] or 0) > now_ms)
+
+    @contextlib.contextmanager
+    def stopped(self) -> Iterator[None]:
+        self.worker.put(path_of(self.name, "stop"))
+        wait_for_states(self.worker, self.name, "STOPPED")
+        yield
+        self.worker.put(path_of(self.name, "resume"))
 
     def move(self, state: str, topics: Sequence[str] = ()) -> Any:
         """Returns the report once the mirror, or each of the topics, has done what `state` asks, or has refused."""

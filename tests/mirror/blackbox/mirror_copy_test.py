@@ -171,6 +171,25 @@ class MirrorCopyTest(unittest.TestCase):
         self.assertEqual([self.target.offsets(group)[0] for group in groups], [2, 2, 7])
         self.assertEqual(report["groups"]["skipped"], {"rewind-moved": "It is at offset 7 of rewind-0 on the target, beyond its offset 2 on the source"})
 
+    def test_offsets_that_wait_for_their_records_do_not_undo_a_reset(self) -> None:
+        self.source.create("undo", "undo-first", "undo-second")
+        self.source.write("undo", *"abcdefgh")
+        self.source.commit("undo-reset", "undo", {0: 3})
+        mirror = self.mirror("undo")
+        self.target.wait_for_offsets("undo-reset", {0: 3})
+        first = self.transaction(self.source, "undo-first", [b"open"], None)
+        for group in "undo-reset", "undo-witness":
+            self.source.commit(group, "undo", {0: 6})
+        mirror.wait_for_groups()
+        second = self.transaction(self.source, "undo-second", [b"open"], None)
+        self.source.commit("undo-reset", "undo", {0: 1})
+        self.target.wait_for_offsets("undo-reset", {0: 1})
+        self.assertEqual(first.end(True), 0)
+        self.target.wait_for_offsets("undo-witness", {0: 6})
+        mirror.move("failover")
+        self.assertEqual(self.target.offsets("undo-reset"), {0: 1})
+        self.assertEqual(second.end(False), 0)
+
     def test_a_source_that_hides_all_groups_is_not_taken_for_one_without_groups(self) -> None:
         source = Site(self.enterContext(Platform(BINARY, BROKER)).node.port)
         source.create("hidden")
