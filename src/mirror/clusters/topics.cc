@@ -215,9 +215,11 @@ std::optional<LossySetting> SettingCopier::find_lossy_setting(const kafka::Setti
 
 std::optional<LossySetting> SettingCopier::find_lossy_default(const kafka::Settings& source,
                                                               const kafka::Settings& current) const {
-  const kafka::Config values = values_of(wanted(source));
+  const kafka::SettingChanges changes = wanted(source);
   return first_loss(source, current, [&](const LossySetting& loss) {
-    return loss.is_default && source.contains(loss.key) && is_copied(loss.key) && !values.contains(loss.key);
+    const auto change = changes.find(loss.key);
+    const bool stays = change == changes.end() || (!change->second && loss.is_default);
+    return stays && source.contains(loss.key) && is_copied(loss.key);
   });
 }
 

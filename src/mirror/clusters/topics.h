@@ -62,7 +62,7 @@ class SettingCopier {
   kafka::Result<bool> update(const std::string& topic, const kafka::Settings& source, const kafka::Settings& current);
   // Among the settings that update() would give the copy.
   std::optional<LossySetting> find_lossy_setting(const kafka::Settings& source, const kafka::Settings& current) const;
-  // Among those that are left to the target's defaults, and not excluded.
+  // Among those that update() leaves alone because they are defaults of the source, and that are not excluded.
   std::optional<LossySetting> find_lossy_default(const kafka::Settings& source, const kafka::Settings& current) const;
   // A sentence with the settings that neither topic has set, that are not copied, and whose values differ; or empty.
   std::string describe_different_defaults(const kafka::Settings& source, const kafka::Settings& current) const;

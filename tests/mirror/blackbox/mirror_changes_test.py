@@ -234,6 +234,17 @@ class SingleNodes(MirrorTest):
         mirror.wait("no error", lambda report: not report["acls"]["error"])
         until(PATIENCE, "the end of the denial", lambda: principals() == {"User:ANONYMOUS"})
 
+    def test_mirror_maker_reports_a_short_retention_that_only_the_copy_still_has(self) -> None:
+        """As Apache's does, it leaves a setting alone that the original takes from its broker's file."""
+        self.source.create("brief", settings={"retention.ms": str(HOUR_MS)})
+        self.source.write("brief", "a")
+        name = self.mirror_maker("brief")
+        self.wait_for_copy(name, "brief", 1)
+        with self.stopped(name):
+            self.source.succeed(33, 2, {"Resources": [{"ResourceType": 2, "ResourceName": "brief", "Configs": []}]})
+            until(PATIENCE, "the broker's retention", lambda: self.source.settings("brief")["retention.ms"] == "-1")
+        wait_for_task(self.worker, name, lambda task: f"retention.ms={HOUR_MS}, but the original has retention.ms=-1" in task.get("last_error", ""))
+
     def test_a_topic_that_the_source_hides_is_reported_until_it_is_back(self) -> None:
         self.source.create("hidden")
         self.source.write("hidden", "a")

@@ -227,23 +227,26 @@ class Faults(TwoSites):
         self.assertNotRegex(process.output, "WARN|ERROR")
 
     def test_a_recreated_source_is_not_mixed_into_the_copy(self):
+        """Nor do its settings apply to the old records, which only the copy has."""
         self.copy_once(numbered(0, 10))
         self.a.delete(self.topic)
-        self.a.create(self.topic)
+        self.a.create(self.topic, 1, "retention.bytes=2000000")
         self.a.write(self.topic, numbered(0, 20, "new"))
         process = self.start()
         process.wait_for_trouble(f"recreated on the source after {self.topic}-0 was copied up to offset 10")
-        self.assertEqual(self.b.values(self.copy), numbered(0, 10))
+        self.assertEqual((self.b.values(self.copy), self.b.settings(self.copy).get("retention.bytes")), (numbered(0, 10), None))
         self.b.delete(self.copy)
         self.b.wait_for(self.copy, numbered(0, 20, "new"))
 
         self.a.delete(self.topic)
-        self.a.create(self.topic)
+        self.a.create(self.topic, 1, "retention.bytes=1000000")
         self.a.write(self.topic, numbered(0, 30, "third"))
         process.wait_for_trouble(f"recreated on the source after {self.topic}-0 was copied up to offset 20")
         self.assertEqual(process.stop(), 0)
+        self.assertEqual(self.b.settings(self.copy)["retention.bytes"], "2000000")
         self.start(TOLERANT)
         self.b.wait_for(self.copy, numbered(0, 20, "new") + numbered(0, 30, "third"))
+        self.assertEqual(self.b.settings(self.copy)["retention.bytes"], "1000000")
 
     def test_a_source_that_was_restored_from_a_backup_is_noticed(self):
         with Site(os.path.join(self.folder, "restored"), BINARY) as self.a:

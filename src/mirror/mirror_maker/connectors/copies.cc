@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/foundation/base/try.h"
@@ -33,11 +34,19 @@ Copies::Copies(const Config& config, KafkaSourceContext& context, mirroring::Clu
       policy_(config),
       filter_(config, "topics"),
       copies_heartbeats_(config.flag("heartbeats.replication.enabled")),
+      is_tolerant_(config.text(missing_records_key) == "all"),
       replicas_(static_cast<std::int16_t>(config.integer("replication.factor"))),
       settings_(config, clusters.target),
       refresh_(config, "refresh.topics"),
       sync_settings_(config, "sync.topic.configs"),
-      sync_acls_(config, "sync.topic.acls") {}
+      sync_acls_(config, "sync.topic.acls") {
+  for (const SourceOffset& stored : context.stored_offsets()) {
+    const CopyPosition position = CopyPosition::from_json(stored.offset);
+    if (stored.partition["cluster"].text() == policy_.source() && position.next > 0)
+      origins_[stored.partition["topic"].text()].insert(
+          {position.topic_id, position.copy_id, stored.partition["partition"].as_int().value_or(0)});
+  }
+}
 
 bool Copies::is_copied(const std::string& topic) const {
   return (filter_.matches(topic) || (copies_heartbeats_ && policy_.is_heartbeats(topic))) && policy_.may_copy(topic);
@@ -213,8 +222,11 @@ TaskResult<bool> Copies::adjust(const std::string& topic, const SettingsResult& 
       warn_once(topic, fmt::format("The settings of topic {} are not copied: {}", topic, error.text));
     return true;
   }
-  if (const auto shorter = settings_.find_lossy_default(*original, *current);
-      shorter && !std::exchange(has_warned_of_defaults_, true))
+  HW_ASSIGN(const bool is_only_copy, holds_former_topic(topic));
+  if (is_only_copy) return true;
+  const auto shorter = settings_.find_lossy_default(*original, *current);
+  if (shorter && !shorter->is_default) warn_of_loss(topic, *shorter);
+  if (shorter && shorter->is_default && !std::exchange(has_warned_of_defaults_, true))
     context_.log().warn(
         "With the target's default settings, target topics such as {} remove records that the source keeps: {}. To "
         "keep them, set use.defaults.from=source",
@@ -245,9 +257,35 @@ bool Copies::judge_unsynced(const std::string& topic, const mirroring::LossySett
         name, loss.text);
     return false;
   }
-  warn_once(topic, fmt::format("The settings of the target topic {} let it remove records that the source keeps: {}",
-                               name, loss.text));
+  warn_of_loss(topic, loss);
   return true;
+}
+
+void Copies::warn_of_loss(const std::string& topic, const mirroring::LossySetting& loss) {
+  warn_once(topic, fmt::format("The settings of the target topic {} let it remove records that the source keeps: {}",
+                               policy_.copy_of(topic), loss.text));
+}
+
+// The settings of a recreated topic could delete those records, which the user may have yet to save.
+TaskResult<bool> Copies::holds_former_topic(const std::string& topic) {
+  const std::string name = policy_.copy_of(topic);
+  const mirroring::FoundTopic &original = originals_.at(topic), &copy = copies_.at(name);
+  std::set<Origin>& origins = origins_[topic];
+  const auto is_former = [&](const Origin& one) {
+    return one.partition < original.partitions && ids_differ(one.id, original.id) && !ids_differ(one.copy_id, copy.id);
+  };
+  if (!is_tolerant_ && std::ranges::any_of(origins, is_former)) {
+    kafka::Partitions partitions;
+    for (std::int32_t index = 0; index < copy.partitions; ++index) partitions.insert({name, index});
+    const auto ends = clusters_.target.with({.waits_for_leaders = false}).list_offsets(partitions, kafka::latest);
+    if (std::ranges::any_of(ends, [](const auto& entry) { return entry.second.value_or(1) > 0; })) {
+      const std::string text = fmt::format("Topic {} keeps its settings, because its original was recreated", name);
+      if (std::exchange(warnings_[topic], text) != text) context_.log().warn("{}", text);
+      return true;
+    }
+  }
+  origins = {{original.id, copy.id}};
+  return false;
 }
 
 TaskResult<> Copies::admit(const std::set<std::string>& topics,
@@ -265,6 +303,7 @@ TaskResult<> Copies::admit(const std::set<std::string>& topics,
     if (copy.partitions < original.partitions && !problems_.contains(topic)) check_within(propagation_ms);
     if (!facts) continue;
     copies_[facts->name] = copy;
+    origins_[topic].insert({original.id, copy.id});
     const SettingsResult& own = originals.at(topic);
     // If the original's settings are hidden, the copy's tell whether it is compacted.
     const bool uses_copy = !own && mirroring::is_denied(own.error()) && copies.contains(facts->name);

@@ -22,6 +22,11 @@ struct ReadyTopic {
   bool operator==(const ReadyTopic&) const = default;
 };
 
+// An empty id is unknown.
+inline bool ids_differ(const std::string& id, const std::string& other) {
+  return !id.empty() && !other.empty() && id != other;
+}
+
 class Copies {
  public:
   // The arguments outlive the object.
@@ -43,6 +48,14 @@ class Copies {
  private:
   using SettingsResult = kafka::Result<kafka::Settings>;
 
+  // The ids of an original and of a copy that may have its records.
+  struct Origin {
+    std::string id, copy_id;
+    std::int64_t partition = 0;
+
+    auto operator<=>(const Origin&) const = default;
+  };
+
   bool is_copied(const std::string& topic) const;
   TaskResult<> work();
   TaskResult<> list_topics();
@@ -53,6 +66,9 @@ class Copies {
   TaskResult<bool> create(const std::string& topic, const SettingsResult& original);
   TaskResult<bool> adjust(const std::string& topic, const SettingsResult& original, const SettingsResult& current);
   bool judge_unsynced(const std::string& topic, const mirroring::LossySetting& loss);
+  void warn_of_loss(const std::string& topic, const mirroring::LossySetting& loss);
+  // Whether the copy has records of a deleted topic with the original's name.
+  TaskResult<bool> holds_former_topic(const std::string& topic);
   TaskResult<> admit(const std::set<std::string>& topics, const kafka::Results<std::string, kafka::Settings>& originals,
                      const kafka::Results<std::string, kafka::Settings>& copies);
   TaskResult<> note_problem(const std::string& topic, Side side, const kafka::Error& error);
@@ -64,7 +80,7 @@ class Copies {
   mirroring::Clusters& clusters_;
   const ReplicationPolicy policy_;
   const mirroring::NameFilter filter_;
-  const bool copies_heartbeats_;
+  const bool copies_heartbeats_, is_tolerant_;
   const std::int16_t replicas_;
   mirroring::SettingCopier settings_;
   Schedule refresh_, sync_settings_, sync_acls_;
@@ -81,6 +97,7 @@ class Copies {
   std::set<std::string> pending_;  // of originals_, to create or adjust
   std::map<std::string, ReadyTopic> ready_;
   std::map<std::string, std::string> problems_, warnings_;
+  std::map<std::string, std::set<Origin>> origins_;  // also of originals that are deleted
   std::string outage_;
 };
 

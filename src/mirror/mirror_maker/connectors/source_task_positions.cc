@@ -9,11 +9,6 @@
 #include "mirror/mirror_maker/connectors/source_task.h"
 
 namespace highwater::connect::mirror_maker {
-namespace {
-
-bool differ(const std::string& id, const std::string& other) { return !id.empty() && !other.empty() && id != other; }
-
-}  // namespace
 
 std::uint32_t MirrorSourceTask::stream_of(const kafka::Partition& partition) {
   const auto [entry, is_added] = indexes_.try_emplace(partition, static_cast<std::uint32_t>(streams_.size()));
@@ -60,7 +55,7 @@ TaskResult<kafka::Offsets> MirrorSourceTask::ends_of_replaced_copies() {
     for (std::int32_t partition = 0; partition < topic.partitions; ++partition) {
       if (!copies_.has_partition(name, partition)) continue;
       const Stream& stream = streams_[stream_of({name, partition})];
-      if (differ(stream.copy_id, copy_id(topic))) replaced.insert({stream.copy, partition});
+      if (ids_differ(stream.copy_id, copy_id(topic))) replaced.insert({stream.copy, partition});
     }
   }
   kafka::Offsets ends;
@@ -91,7 +86,7 @@ bool MirrorSourceTask::admit(std::uint32_t index, const ReadyTopic& topic, const
       return false;
     if (machine.state().has_begun() && end->second == 0) context_.log().warn("{}; it is copied again", text);
     start_over(index);
-  } else if (differ(stream.topic_id, topic.id)) {
+  } else if (ids_differ(stream.topic_id, topic.id)) {
     if (!machine.on_other_source() && !tolerate(stream, recreation(stream.partition.topic, "source"))) return false;
     start_over(index);
   }
