@@ -28,9 +28,13 @@ std::optional<OffsetPair> SyncSchedule::take_held() {
 }
 
 bool SyncHistory::add(OffsetPair sync) {
-  // A sync may be written twice.
   const auto later = std::ranges::lower_bound(syncs_, sync.upstream, {}, &OffsetPair::upstream);
-  if (later != syncs_.end() && *later == sync) return true;
+  // Either a producer repeats it, and then those behind it too, or a new copy begins as the old one did.
+  if (later != syncs_.end() && *later == sync) {
+    const bool is_newest = sync == syncs_.back();
+    syncs_.erase(std::next(later), syncs_.end());
+    return is_newest;
+  }
   const bool is_continued = syncs_.empty() || sync.downstream > syncs_.back().downstream;
   // After a restart, records are copied again from an earlier offset. What precedes that stays true.
   syncs_.erase(is_continued ? later : syncs_.begin(), syncs_.end());

@@ -94,6 +94,33 @@ TEST_CASE("nobody gains a right on a copy or may write to it, and readers with a
   }
 }
 
+TEST_CASE("a translated offset skips no record of a copy that has replaced another one") {
+  for (unsigned seed = 1; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    SyncHistory history;
+    std::vector<std::int64_t> copy;  // the source's offsets
+    // The second copy lacks what compaction has removed meanwhile.
+    for (const unsigned widest_step : {1u, 3u}) {
+      copy.assign(1, 0);
+      for (auto count = 1 + (random() % 40); count > 0; --count)
+        copy.push_back(copy.back() + 1 + static_cast<std::int64_t>(random() % widest_step));
+      SyncSchedule schedule;
+      std::vector<OffsetPair> due;
+      for (std::size_t at = 0; at < copy.size(); ++at)
+        schedule.on_copied({copy[at], static_cast<std::int64_t>(at)}, 10, due);
+      if (const auto held = schedule.take_held()) due.push_back(*held);
+      // Only that voids the checkpoints of the old copy.
+      const bool is_first_copy = history.size() == 0;
+      bool is_continued = true;
+      for (const OffsetPair sync : due) is_continued &= history.add(sync);
+      REQUIRE(is_continued == is_first_copy);
+    }
+    for (std::int64_t offset = 0; offset <= copy.back() + 1; ++offset)
+      REQUIRE(history.translate(offset).value() <= std::ranges::lower_bound(copy, offset) - copy.begin());
+  }
+}
+
 TEST_CASE("a translated offset skips no record, with gaps on both sides and restarts") {
   for (unsigned seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
@@ -144,7 +171,7 @@ TEST_CASE("a copy that starts over voids the history") {
   SyncHistory history;
   history.add({10, 10});
   history.add({20, 20});
-  CHECK(history.add({10, 10}));
+  CHECK(history.add({20, 20}));
   CHECK(history.translate(25) == 21);
   CHECK_FALSE(history.add({15, 0}));
   CHECK(history.translate(12) == std::nullopt);
