@@ -281,7 +281,9 @@ void MirrorTask::follow_topic(const std::string& name, const FoundTopics& source
   if (is_missing || original == source.end() || !topic.source_id) return;
   const std::int32_t count = original->second.partitions;
   if (!topic.source_id->empty() && original->second.id != *topic.source_id) {
-    const auto is_unused = [](const mirror::Checkpoint& one) { return one.point && !one.has_begun() && !one.fault; };
+    const auto is_unused = [](const mirror::Checkpoint& one) {
+      return one.point && !one.has_begun() && (!one.fault || one.fault->kind == mirror::Fault::Kind::deleted);
+    };
     if (std::cmp_less(count, topic.partitions.size()) || !std::ranges::all_of(topic.partitions, is_unused)) return;
     context_.log().info("The source topic {} was recreated before any of its records were copied", name);
     return forget_topic(name);

@@ -253,6 +253,19 @@ class MirrorCopyTest(unittest.TestCase):
         self.assert_copied("again")
         self.target.wait_for_offsets("again-group", {0: 2})
 
+    def test_a_topic_that_is_recreated_before_it_had_records_is_copied(self) -> None:
+        self.source.create("unused-quick", "unused-slow")
+        mirror = self.mirror("unused")
+        for topic in "unused-quick", "unused-slow":
+            mirror.wait_for(topic, state="copying")
+            self.source.delete(topic)
+            if topic == "unused-slow":
+                mirror.wait_for(topic, fault="deleted")
+                mirror.wait("the conflict", lambda report: any(item["state"] == "conflict" for item in report["inventory"]))
+            self.source.create(topic)
+            self.source.write(topic, "a")
+            mirror.wait_for(topic, end=1, fault=None)
+
     def test_missed_tombstones_are_reported_but_other_compaction_is_not(self) -> None:
         def write(topic: str, key: bytes, value: bytes | None) -> None:
             self.source.append(topic, batch_of([Record(key, value, now_ms())]))
