@@ -64,8 +64,6 @@ client::admin::Client Copier::target_client() {
 // -- Partitions --
 
 void Copier::add_topic(const TopicPlan& plan, const std::vector<Checkpoint>& partitions) {
-  if (const PartitionPtr first = find({plan.name, 0}); first && first->topic->target_id != plan.target_id)
-    remove_topic(plan.name);
   Partitions& known = topics_[plan.name];
   auto topic = std::make_shared<TopicPlan>(plan);
   while (known.size() < partitions.size()) {

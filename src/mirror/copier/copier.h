@@ -62,7 +62,7 @@ class Copier {
   void set_owner(std::string owner) { owner_ = std::move(owner); }
   // Whether the mirror copies a group's offsets. A repartition topic keeps what its group still needs on the target.
   void set_group_filter(std::function<bool(const std::string&)> filter) { copies_group_ = std::move(filter); }
-  // Adds a topic, or the partitions that it lacks so far. Another target id replaces the topic.
+  // Adds a topic, or the partitions that it lacks so far.
   void add_topic(const TopicPlan& plan, const std::vector<Checkpoint>& partitions);
   // Appends that are under way may still succeed.
   void remove_topic(const std::string& topic);

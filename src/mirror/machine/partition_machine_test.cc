@@ -31,6 +31,26 @@ TEST_CASE("an accepted loss reaches to the source's start at that time, and no f
   }
 }
 
+TEST_CASE("many accepted losses are merged, and none is forgotten") {
+  PartitionMachine machine({.point = CopyPoint{5, 5}});
+  for (Offset start = 10; start <= 200; start += 10) {
+    REQUIRE(!machine.on_source_start(start, no_offset));
+    machine.accept_fault(0, 0);
+    machine.on_copied({start + 5, start + 5});
+  }
+  const std::vector<OffsetRange>& lost = machine.state().lost;
+  REQUIRE(lost.size() == Checkpoint::lost_ranges_max);
+  CHECK(lost.front() == OffsetRange{5, 50});
+  CHECK(lost.back() == OffsetRange{195, 200});
+}
+
+TEST_CASE("after an accepted truncation, the copy goes on where the logs diverge") {
+  PartitionMachine machine({.point = CopyPoint{9, 12, 3}});
+  REQUIRE(!machine.on_divergence(4));
+  machine.accept_fault(9, 0);
+  CHECK((!machine.state().fault && machine.state().point == CopyPoint{4, 4, no_epoch}));
+}
+
 TEST_CASE("only what the application has consumed of a repartition topic is a purge") {
   const auto passes = [](SourceFacts facts, Offset consumed) {
     PartitionMachine machine({.point = CopyPoint{5, 5}});

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.server
+import signal
 import tempfile
 import threading
 import time
@@ -196,6 +197,29 @@ class SingleNodes(MirrorTest):
         self.mirror("times").wait_for("times", end=3)
         self.assertEqual(self.target.records("times"), self.source.records("times"))
         wait_for_task(self.worker, self.mirror_maker("times"), lambda task: "imestamp" in task.get("last_error", ""))
+
+    def test_batches_that_wait_for_a_frozen_target_arrive_in_order(self) -> None:
+        self.source.create("frozen")
+        mirror = self.mirror("frozen")
+        mirror.wait_for("frozen", state="copying")
+        self.here.broker.send(signal.SIGSTOP)
+        try:
+            for end, value in enumerate("abcde", 1):
+                self.source.write("frozen", value)
+                mirror.wait_for("frozen", source_end=end)
+        finally:
+            self.here.broker.send(signal.SIGCONT)
+        mirror.wait_for("frozen", end=5)
+        self.assertEqual(self.target.batches("frozen"), self.source.batches("frozen"))
+
+    def test_a_promotion_is_refused_if_a_group_cannot_be_committed(self) -> None:
+        self.source.create("barred")
+        self.source.write("barred", "a")
+        self.source.commit("barred-group", "barred", {0: 1})
+        with denied(self.target, Op.READ, "barred-group", Kind.GROUP):
+            mirror = self.mirror("barred")
+            self.assertRegex(mirror.move("promote")["refused"] or "", "barred-group.*add it to groups.exclude")
+        self.assertEqual((mirror.move("promote")["state"], self.target.offsets("barred-group")), ("promoted", {0: 1}))
 
     def test_an_acl_that_the_target_refuses_keeps_no_revoked_permission_in_force(self) -> None:
         """The target is too old for an ACL with a network."""

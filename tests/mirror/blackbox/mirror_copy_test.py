@@ -12,6 +12,7 @@ from tests.harness import schema_registry
 from tests.harness.connect.connect_api import cluster_settings, path_of, produce, wait_for_states, wait_for_task
 from tests.harness.connect.mirrors import Mirror, Site
 from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
@@ -190,6 +191,18 @@ class MirrorCopyTest(unittest.TestCase):
         self.assertEqual(self.target.offsets("undo-reset"), {0: 1})
         self.assertEqual(second.end(False), 0)
 
+    def test_a_promotion_is_refused_while_a_consumer_without_a_membership_commits(self) -> None:
+        self.source.create("assigned")
+        self.source.write("assigned", *"abc")
+        self.source.commit("assigned-group", "assigned", {0: 1})
+        pending = self.transaction(self.source, "assigned", [b"open"], None)
+        mirror = self.mirror("assigned", {"mirror.state": "promote"})
+        mirror.wait("the groups", lambda report: report["groups_ms"])
+        self.source.commit("assigned-group", "assigned", {0: 2})
+        self.assertEqual(pending.end(False), 0)
+        report = mirror.wait("the outcome", lambda report: report["refused"] or report["state"] == "promoted")
+        self.assertIn("Group assigned-group still commits offsets of assigned", report["refused"] or "")
+
     def test_a_source_that_hides_all_groups_is_not_taken_for_one_without_groups(self) -> None:
         source = Site(self.enterContext(Platform(BINARY, BROKER)).node.port)
         source.create("hidden")
@@ -214,6 +227,21 @@ class MirrorCopyTest(unittest.TestCase):
             mirrors[topic].wait_for(topic, end=self.source.range(topic)[1])
             self.assertEqual(self.target.records(topic), [one for one in self.source.records(topic) if one[1] >= first])
             self.assertEqual(self.target.range(topic)[0], first)
+
+    def test_a_copy_that_starts_at_the_end_gets_all_of_later_partitions_and_topics(self) -> None:
+        self.source.create("recent")
+        self.source.write("recent", "old")
+        mirror = self.mirror("recent", {"mirror.start": "latest"})
+        mirror.wait_for("recent", state="copying", position=1)
+        with mirror.stopped():
+            self.source.write("recent", "a")
+            self.source.succeed(37, 3, {"Topics": [{"Name": "recent", "Count": 2, "Assignments": None}], "TimeoutMs": 60_000})
+            self.source.write("recent", "b", partition=1)
+            self.source.create("recent-new")
+            self.source.write("recent-new", "c")
+        for topic, partition in ("recent", 0), ("recent", 1), ("recent-new", 0):
+            mirror.wait_for(topic, partition, state="copying", lag=0)
+        self.assertEqual([one[3] for topic in ("recent", "recent-new") for one in self.target.records(topic)], [*"abc"])
 
     def test_a_source_that_overtakes_the_mirror_is_reported_until_the_loss_is_accepted(self) -> None:
         self.source.create("lost", partitions=2)
@@ -265,6 +293,22 @@ class MirrorCopyTest(unittest.TestCase):
             self.source.create(topic)
             self.source.write(topic, "a")
             mirror.wait_for(topic, end=1, fault=None)
+
+    def test_another_cluster_at_the_sources_address_is_not_copied(self) -> None:
+        other = Site(self.enterContext(Platform(BINARY, BROKER)).node.port)
+        other.create("moved", "moved-other")
+        other.write("moved", "a", "other")
+        self.source.create("moved")
+        self.source.write("moved", "a")
+        mirror = self.mirror("moved")
+        mirror.wait_for("moved", end=1)
+        mirror.change({"source.cluster.bootstrap.servers": other.bootstrap})
+        mirror.wait("the refusal", lambda report: "The source is now cluster" in (report["message"] or ""))
+        self.source.write("moved", "b")
+        mirror.change({"source.cluster.bootstrap.servers": self.source.bootstrap})
+        mirror.wait_for("moved", end=2, fault=None)
+        self.assert_copied("moved")
+        self.assertNotIn("moved-other", self.target.topics())
 
     def test_missed_tombstones_are_reported_but_other_compaction_is_not(self) -> None:
         def write(topic: str, key: bytes, value: bytes | None) -> None:
@@ -360,18 +404,21 @@ class MirrorCopyTest(unittest.TestCase):
         self.assertEqual(self.target.write_errors("crash-kept"), set())
 
     def test_other_data_loops_and_missing_rights_are_refused_before_anything_is_written(self) -> None:
-        self.source.create("no-data", "no-fine", "no-read", "no-alter")
+        self.source.create("no-data", "no-fine", "no-read", "no-alter", "no-configs", "no-owned", "no-wide")
         self.source.create("no-loop", settings={"highwater.mirror": "back cluster"})
         self.target.create("no-data", "no-loop")
+        self.target.create("no-owned", settings={"highwater.mirror": "other cluster"})
+        self.target.create("no-wide", partitions=2)
         self.target.write("no-data", "other")
-        for site, operation, topic in ((self.source, Op.READ, "no-read"), (self.target, Op.ALTER, "no-alter")):
+        for site, operation, topic in ((self.source, Op.READ, "no-read"), (self.target, Op.ALTER, "no-alter"), (self.target, Op.ALTER_CONFIGS, "no-configs")):
             create_acls(self.speaker(site), [Right(Op.ALL, Kind.TOPIC, topic).acl("*"), Right(operation, Kind.TOPIC, topic).acl("*", DENY)])
         create_acls(self.speaker(self.source), [Right(Op.ALL, Kind.GROUP, "no-group").acl("*", DENY)])
         refusal = self.mirror("no", {"groups": "no-group"}).wait_for_failure()
         for words in ("no-data-0 ends at offset 1", "loop of mirrors", "source needs the READ permission on topic no-read",
-                      "target needs the ALTER permission on topic no-alter", "DESCRIBE permission on group no-group"):
+                      "target needs the ALTER permission on topic no-alter", "DESCRIBE permission on group no-group",
+                      "target needs the ALTER_CONFIGS permission on topic no-configs", "no-owned belongs to another mirror", "no-wide has 2 partitions"):
             self.assertIn(words, refusal)
-        self.assertEqual({topic for topic in self.target.topics() if topic.startswith("no-")}, {"no-data", "no-loop"})
+        self.assertEqual({topic for topic in self.target.topics() if topic.startswith("no-")}, {"no-data", "no-loop", "no-owned", "no-wide"})
         self.assertNotIn("highwater.mirror", self.target.settings("no-loop"))
         self.assertIn("the same cluster", self.mirror("same", source=self.target.bootstrap).wait_for_failure())
 
@@ -380,10 +427,8 @@ class MirrorCopyTest(unittest.TestCase):
         self.source.write("reset", "a")
         mirror = self.mirror("reset")
         mirror.wait_for("reset", end=1)
-        self.worker.put(path_of("reset", "stop"))
-        wait_for_states(self.worker, "reset", "STOPPED")
-        self.assertEqual(self.worker.delete(path_of("reset", "offsets")).status, 200)
-        self.worker.put(path_of("reset", "resume"))
+        with mirror.stopped():
+            self.assertEqual(self.worker.delete(path_of("reset", "offsets")).status, 200)
         # A worker of another group runs the same mirror, as one that was cut off would.
         other = self.here.start("connect", cluster_settings("stale"))
         self.addCleanup(other.kill)
@@ -397,6 +442,21 @@ class MirrorCopyTest(unittest.TestCase):
         self.source.write("reset", "late")
         stale.wait_for("reset", state="waiting", source_end=9)
         self.assertEqual(self.target.range("reset"), (0, 8))
+
+    def test_a_failover_without_state_and_source_releases_its_own_topics_and_no_others(self) -> None:
+        self.source.create("blank", "blank-fenced")
+        self.source.write("blank", *"ab")
+        mirror = self.mirror("blank")
+        mirror.wait_for("blank", end=2)
+        mirror.wait_for("blank-fenced", state="copying")
+        with mirror.stopped():
+            self.assertEqual(self.worker.delete(path_of("blank", "offsets")).status, 200)
+            self.target.configure("blank-fenced", "highwater.mirror", self.target.settings("blank")["highwater.mirror"] + " (stopped)")
+            self.target.create("blank-foreign", settings={"highwater.mirror": "blanket cluster"})
+            mirror.change({"mirror.state": "failover", "source.cluster.bootstrap.servers": f"127.0.0.1:{free_port()}"})
+        report = mirror.wait("the failover", lambda report: report["state"] == "failed_over")
+        self.assertEqual({one["topic"]: one["partitions"][0]["end"] for one in report["topics"]}, {"blank": 2, "blank-fenced": 0})
+        self.assertEqual([self.target.write_errors(topic) for topic in ("blank", "blank-fenced", "blank-foreign")], [set(), set(), {POLICY_VIOLATION}])
 
     def test_the_source_needs_only_rights_to_read(self) -> None:
         self.source.create("rights")

@@ -456,6 +456,23 @@ class Rights(TwoSites):
         self.b.wait_for_offset(self.topic, self.copy, 2)
         self.assertNotRegex(process.output, "WARN|ERROR")
 
+    def test_refused_syncs_are_written_later_and_a_refused_group_holds_back_no_other(self):
+        syncs = f"mm2-offset-syncs.{self.alias}.internal"
+        self.a.create(self.topic)
+        self.a.write(self.topic, numbered(0, 50))
+        barred, free = f"{self.topic}-barred", f"{self.topic}-free"
+        for group, offset in (barred, 50), (free, 50), (self.topic, 30):
+            self.a.commit(group, self.topic, offset)
+        self.deny(self.b, ["Read"], "--group", barred)
+        self.deny(self.b, ["Write"], "--topic", syncs)
+        process = self.start(GROUPS | {"offset-syncs.topic.location": "target"})
+        process.wait_for("Cannot write offset syncs")
+        self.b.wait_for(self.copy, numbered(0, 50))
+        self.b.tool("acls", "--remove", "--force", "--topic", syncs)
+        self.assertEqual(self.b.wait_for_offset(free, self.copy, 50), 50)
+        self.assertLessEqual(self.b.wait_for_offset(self.topic, self.copy, 0), 30)
+        process.wait_for(f"The offsets of group {barred} are not copied")
+
     def test_acls_follow_without_the_right_to_write(self):
         self.a.create(self.topic)
         for rights in (["--allow-principal=User:ANONYMOUS", "--operation=All"], ["--allow-principal=User:writer", "--operation=Write"],

@@ -19,7 +19,7 @@ from tests.harness.services import Platform, Service, write_properties
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import access_control
 from tests.harness.wire.access_control import CREATE_ACLS, DELETE_ACLS, DENY, Kind, Op, Right, fields
-from tests.harness.wire.group_client import ClassicMember, Speaker, gather
+from tests.harness.wire.group_client import ClassicMember, Speaker, find_coordinator, gather
 from tests.harness.wire.share_session import ACCEPT, ShareSession
 from tests.harness.wire.txn_client import Producer
 
@@ -154,6 +154,8 @@ class MoveTest(unittest.TestCase):
         """TOPIC-group, at the start of ten records."""
         self.source.create(topic)
         self.source.write(topic, *"0123456789")
+        with contextlib.closing(Speaker(self.source.port)) as speaker:
+            find_coordinator(speaker, f"{topic}-group")
         self.source.succeed(91, 0, {"GroupId": f"{topic}-group", "Topics": [{"TopicName": topic, "Partitions": [{"StartOffset": 0}]}]})
 
     def accept_all(self, site: Site, topic: str) -> None:
@@ -172,6 +174,29 @@ class MoveTest(unittest.TestCase):
         self.assertEqual(share_offsets(self.target, "jobs-group")[0]["StartOffset"], 10)
         until(PATIENCE, "the setting", lambda: group_setting(self.target, "jobs-group", "share.auto.offset.reset") == "earliest")
         self.assertEqual(self.findings("jobs", status=0), {})
+
+    def test_a_share_group_holds_up_a_promotion_while_it_has_members_and_follows_its_deletion(self) -> None:
+        def heartbeat(epoch: int) -> None:
+            self.source.succeed(76, 1, {"GroupId": "queue-group", "MemberId": "member", "MemberEpoch": epoch, "RackId": None,
+                                        "SubscribedTopicNames": ["queue"] if epoch == 0 else None})
+
+        self.start_share_group("queue")
+        self.create("queue")
+        self.wait_for_item("queue", "group", "queue-group")
+        heartbeat(0)
+        self.assertIn("Group queue-group still reads queue-0 on the source", self.mirror("promote", "queue", status=1))
+        heartbeat(-1)
+        self.assertEqual(share_offsets(self.target, "queue-group")[0]["StartOffset"], 0)
+        self.source.succeed(42, 2, {"GroupsNames": ["queue-group"]})
+        until(PATIENCE, "the deletion", lambda: not share_offsets(self.target, "queue-group"))
+
+    def test_a_group_setting_that_only_the_target_has_stays_and_holds_up_a_promotion(self) -> None:
+        self.start_share_group("own")
+        configure_group(self.source, "own-group", "share.auto.offset.reset", "earliest")
+        configure_group(self.target, "own-group", "share.isolation.level", "read_committed")
+        self.create("own")
+        self.assertRegex(self.mirror("promote", "own", status=1), "not promoted.*set only on the target")
+        self.assertEqual(group_setting(self.target, "own-group", "share.isolation.level"), "read_committed")
 
     def test_what_a_drill_has_read_is_read_again_also_while_the_cut_waits(self) -> None:
         self.start_share_group("drill")
