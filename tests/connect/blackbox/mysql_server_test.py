@@ -6,7 +6,7 @@ import signal
 import subprocess
 import unittest
 
-from tests.connect.support.mysql_capture import IS_MARIADB, CaptureTest
+from tests.connect.support.mysql_capture import COPY, IS_MARIADB, CaptureTest
 from tests.connect.support.refused_queries import QueryRefuser
 from tests.harness.connect.connect_api import wait_for_states
 from tests.harness.databases.mysql import MySql
@@ -63,10 +63,11 @@ class Servers(CaptureTest):
         self.resume(name)
 
     @unittest.skipUnless(IS_MARIADB, "MySQL cuts off a torn event when it starts")
-    def test_a_torn_event_is_passed_only_if_no_commit_is_lost(self):
+    def test_a_torn_event_is_passed_with_a_gap_unless_a_commit_is_likely_lost(self):
         server = self.enterContext(MySql(options=["--sync-binlog=1"]))
         self.tear_binlog("torn", server)
         self.assertEqual(self.ids("torn", 3), [1, 2, 3])
+        self.has_gap("torn", "*", "ends within an event")
         self.wait_for_offset("torn", server)
         self.stop("torn")
         server.sql("XA COMMIT 'x'")
@@ -87,6 +88,31 @@ class Servers(CaptureTest):
         self.resume("unsure")
         wait_for_states(self.lab.worker, "unsure", "RUNNING", "RUNNING")
         self.lab.wait("the snapshot", lambda: ("r", {"id": 3, "n": 0}) in self.rows("unsure", 1))
+
+    @unittest.skipUnless(IS_MARIADB, "MySQL cuts off a torn event when it starts")
+    def test_commits_behind_a_damaged_event_are_not_skipped_silently(self):
+        """The server's recovery stops at that event, so the next file's GTIDs lack the commits behind it."""
+        server = self.enterContext(MySql(options=["--sync-binlog=1", "--max-allowed-packet=1M"]))
+        server.sql("CREATE TABLE filler (text text)")
+
+        def damage(name, length, filler_rows=0, config=None):
+            self.follow(name, server=server, config=config)
+            self.stop(name)
+            file, start = server.position()
+            server.sql(f"INSERT INTO {name} VALUES (2, 0);" + "INSERT INTO filler VALUES (repeat('x', 60000));" * filler_rows + "FLUSH ENGINE LOGS")
+            server.kill()
+            with open(f"{server.folder}/data/{file}", "r+b") as binlog:
+                binlog.seek(start + 9)
+                binlog.write(length.to_bytes(4, "little"))
+            server.start()
+            self.resume(name)
+
+        damage("zeroed", 0)
+        self.fails("zeroed", "bogus data", "reset the connector's offsets")
+        damage("distant", 2_000_000, filler_rows=20)
+        self.fails("distant", "truncated in the middle of event", "reset the connector's offsets")
+        damage("near", 500_000, config=COPY)  # it looks like a tear
+        self.lab.wait("the lost row", lambda: ("r", {"id": 2, "n": 0}) in self.rows("near", 1))
 
     def test_settings_that_do_not_sync_commits_are_reported(self):
         self.follow("unsynced")

@@ -94,6 +94,12 @@ TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {
     temporary_tables_.on_restart(server_id);
     offset_.temporary_tables = temporary_tables_.all();
   }
+  // Nothing proves that no commit is lost: sync_binlog may have changed, and a damaged length looks like a tear.
+  if (const auto torn = reader_.take_torn_end())
+    HW_TRY(incremental_.on_unknown_write(
+        fmt::format("The binlog after {} ends within an event, as after a crash, so the rest of that file was skipped. "
+                    "Commits may be missing if the file is damaged or the server did not have sync_binlog=1 then",
+                    torn->text())));
   // After a failover, the new server's binlog can have delivered transactions after others.
   const bool is_delivered = transaction.gtid && position.gtids && !reader_.log().server().dialect.mariadb &&
                             position.gtids->contains(*transaction.gtid);

@@ -27,6 +27,9 @@ std::uint32_t event_checksum(std::string_view bytes) {
 // The server ends an older stream with the same id. This one is in the upper half, which people rarely use.
 std::uint32_t lookup_server_id() { return crypto::crc32c(as_bytes(crypto::secure_random(4))) | 1U << 31U; }
 
+// Foreign text: the server has one code for all that keeps it from reading its binlog.
+bool tells_of_torn_event(std::string_view message) { return message.contains("truncated in the middle of event"); }
+
 // The server counts modulo 2^32, and one transaction can make a file larger.
 std::uint64_t end_of(const mysql_binlog::Header& header, std::uint64_t previous_end) {
   const std::uint64_t least = previous_end + header.size;
@@ -80,6 +83,7 @@ TaskResult<> LogReader::start(const Position& position, Role role) {
 }
 
 // A file begins with the GTIDs of all earlier commits. Without sync_binlog=1, the tables may have further ones.
+// Recovery also misses those behind a damaged event, so the unread rest must be small enough for one event.
 TaskResult<std::optional<Coordinates>> LogReader::find_continuation(const Coordinates& unfinished) {
   if (!server_.dialect.mariadb || may_skip_after(unfinished) || unfinished.position > UINT32_MAX) return std::nullopt;
   HW_TRY(connect());
@@ -89,10 +93,11 @@ TaskResult<std::optional<Coordinates>> LogReader::find_continuation(const Coordi
   if (server.identity != server_.identity || files.end() - torn < 2) return std::nullopt;
   const Coordinates next{torn[1].file};
   HW_ASSIGN(const mysql::Rows facts,
-            connection_->query(fmt::format("SELECT BINLOG_GTID_POS({}, {}), BINLOG_GTID_POS({}, {}), @@sync_binlog",
-                                           mysql::quote_text(unfinished.file), unfinished.position,
-                                           mysql::quote_text(next.file), next.position)));
+            connection_->query(fmt::format(
+                "SELECT BINLOG_GTID_POS({}, {}), BINLOG_GTID_POS({}, {}), @@sync_binlog, @@max_allowed_packet",
+                mysql::quote_text(unfinished.file), unfinished.position, mysql::quote_text(next.file), next.position)));
   if (facts.is_null(0, 0) || facts.is_null(0, 1) || facts.integer(0, 2) != 1) return std::nullopt;
+  if (torn->position > end_.position + static_cast<std::uint64_t>(facts.integer(0, 3))) return std::nullopt;
   const auto before = GtidSet::parse(facts.text(0, 0));
   const auto after = GtidSet::parse(facts.text(0, 1));
   if (!before || !after || *before != *after) return std::nullopt;
@@ -100,6 +105,7 @@ TaskResult<std::optional<Coordinates>> LogReader::find_continuation(const Coordi
 }
 
 TaskResult<> LogReader::skip_torn_end(const Coordinates& unfinished, const TaskError& gap) {
+  if (!tells_of_torn_event(gap.text)) return std::unexpected(gap);
   const auto next = find_continuation(unfinished);
   has_gap_ = next ? !next->has_value() : !next.error().is_retriable();
   if (has_gap_) return std::unexpected(gap);

@@ -25,8 +25,8 @@ class LogReader {
   TaskResult<const mysql_binlog::Event*> next(Milliseconds wait);
   // After an error: whether the server does not have the binlog from the position on.
   bool has_gap() const { return has_gap_; }
-  // MariaDB keeps an event that a crash has torn, and sends nothing beyond it. Continues with the next file if no
-  // transaction from `unfinished` on was committed in this one. Otherwise it returns `gap`, the error of next().
+  // MariaDB keeps an event that a crash has torn, and sends nothing beyond it. Continues with the next file unless
+  // something shows that this one has commits from `unfinished` on. Then it returns `gap`, the error of next().
   TaskResult<> skip_torn_end(const Coordinates& unfinished, const TaskError& gap);
 
   const Server& server() const { return server_; }

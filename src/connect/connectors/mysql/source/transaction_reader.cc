@@ -21,7 +21,9 @@ TaskResult<TransactionReader> TransactionReader::open(const Position& position, 
 TaskResult<TransactionReader::Step> TransactionReader::read(Milliseconds wait) {
   const TaskResult<const mysql_binlog::Event*> next = log_.next(wait);
   if (!next && log_.has_gap()) {
-    HW_TRY(log_.skip_torn_end(builder_.is_open() ? transaction().content.start : log_.end(), next.error()));
+    Coordinates unfinished = builder_.is_open() ? transaction().content.start : log_.end();
+    HW_TRY(log_.skip_torn_end(unfinished, next.error()));
+    torn_end_ = std::move(unfinished);
     return Step::within;
   }
   HW_ASSIGN(const mysql_binlog::Event* event, next);

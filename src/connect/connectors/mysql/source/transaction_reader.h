@@ -31,12 +31,15 @@ class TransactionReader {
   const LogReader& log() const { return log_; }
   // The id of a server whose start the binlog has shown since the last call; otherwise 0.
   std::uint32_t take_restarted_server() { return std::exchange(restarted_server_, 0); }
+  // Where the rest of a file was skipped since the last call.
+  std::optional<Coordinates> take_torn_end() { return std::exchange(torn_end_, std::nullopt); }
   void keep_parents(std::set<TableId> parents) { builder_.keep_parents(std::move(parents)); }
 
  private:
   LogReader log_;
   TransactionBuilder builder_;
   std::uint32_t restarted_server_ = 0;
+  std::optional<Coordinates> torn_end_;
   bool is_skipping_;  // after a start by GTID, the coordinates can still precede transactions that were delivered
 };
 
