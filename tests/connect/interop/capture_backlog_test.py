@@ -28,16 +28,22 @@ class SlowLink(Relay):
 
 class Backlog:
     binary = BINARY
+    name = "slow"
 
     def states(self):
-        return [json.loads(record["payload"])["state"] for record in self.lab.consume(STATUS_TOPIC) if record["key"].startswith("state:")]
+        statuses = [json.loads(record["payload"]) for record in self.lab.consume(STATUS_TOPIC) if record["key"].startswith("state:")]
+        return [status["state"] for status in statuses if status["connector"] == self.name]
 
     def wait_for_state(self, state):
         self.lab.wait(f"the state {state}", lambda: self.states()[-1:] == [state], interval=0.2)
 
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        subprocess.run([BINARY, "topic", "create", STATUS_TOPIC, "--bootstrap-server", cls.lab.bootstrap], check=True, capture_output=True)
+
     def check(self, config, write_backlog, position):
         """The backlog takes minutes to read."""
-        subprocess.run([BINARY, "topic", "create", STATUS_TOPIC, "--bootstrap-server", self.lab.bootstrap], check=True, capture_output=True)
         self.stream("slow", config=config)
         self.wait_for_state("current")
         self.stop("slow")
@@ -58,11 +64,24 @@ class Postgres(Backlog, postgres_capture.CaptureTest):
 
 
 class MySql(Backlog, mysql_capture.CaptureTest):
+    def setUp(self):
+        self.database.sql("CREATE TABLE IF NOT EXISTS slow (id int PRIMARY KEY); CREATE TABLE IF NOT EXISTS other (text text)")
+        self.config = {"database.port": self.enterContext(contextlib.closing(SlowLink(self.database.port, 0))).port}
+
+    def write(self, count, size):
+        """Transactions of an hour ago."""
+        self.database.sql("SET timestamp = unix_timestamp() - 3600;" + f"INSERT INTO other VALUES (repeat('x', {size}));" * count)
+
     def test_a_backlog_that_arrives_more_slowly_than_it_is_read(self):
-        self.database.sql("CREATE TABLE slow (id int PRIMARY KEY); CREATE TABLE other (text text)")
-        link = self.enterContext(contextlib.closing(SlowLink(self.database.port, 0)))
-        an_hour_ago = "SET timestamp = unix_timestamp() - 3600;"
-        self.check({"database.port": link.port}, lambda: self.database.sql(an_hour_ago + "INSERT INTO other VALUES (repeat('x', 30000));" * 1000), "pos")
+        self.check(self.config, lambda: self.write(1000, 30000), "pos")
+
+    def test_a_later_backlog_and_then_a_steady_load_without_heartbeats(self):
+        self.name = "later"
+        self.stream(self.name, "shop.slow", config=self.config)
+        self.wait_for_state("current")
+        self.write(130, 30000)
+        self.wait_for_state("behind")
+        self.lab.wait("the state current", lambda: self.write(1, 1) or self.states()[-1] == "current", interval=0.1)
 
 
 if __name__ == "__main__":

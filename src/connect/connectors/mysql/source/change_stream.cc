@@ -18,6 +18,7 @@ using mysql_schema::Effect;
 using Step = TransactionReader::Step;
 
 constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
+constexpr std::int64_t log_end_interval_ms = 3000;
 constexpr std::size_t steps_between_clocks = 64;
 constexpr std::size_t max_bindings = 1024;
 
@@ -35,7 +36,9 @@ ChangeStream::ChangeStream(LogReader log, Offset offset, const Server& server, S
       offset_(std::move(offset)),
       temporary_tables_(offset_, server.dialect, options),
       cascades_(server, schemas, incremental, options, gaps, context),
-      logged_statements_(schemas, cascades_, incremental, options, context) {
+      logged_statements_(schemas, cascades_, incremental, options, context),
+      log_end_(reader_.log().end_at_start()),
+      log_end_ms_(monotonic_ms()) {
   if (!options.transaction_topic.empty()) bounds_.emplace(options.transaction_topic);
   // Other filters count other changes, so the whole transaction is delivered again.
   if (offset_.open_filter != options.filter_checksum) offset_.open_changes = 0;
@@ -68,8 +71,7 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
     if (steps % steps_between_clocks == 0 && std::chrono::steady_clock::now() > deadline) break;
     HW_ASSIGN(const Step step, reader_.read(Milliseconds(batch.records.empty() ? 0 : 1)));
     if (step == Step::ended) HW_TRY(on_transaction(reader_.transaction()));
-    if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle && !reader_.log().has_backlog())
-      current_ms_ = monotonic_ms();
+    if (std::exchange(has_heard_, step != Step::idle) && step == Step::idle) on_pause();
     if (step != Step::idle) continue;
     if (batch.records.empty()) batch.idle_socket = reader_.log().socket();
     break;
@@ -82,6 +84,19 @@ TaskResult<> ChangeStream::read(SourceBatch& batch, const std::optional<Coordina
     has_moved_ = true;
   }
   return {};
+}
+
+// The socket is also empty within a backlog that arrives slowly. Without heartbeats and recent commits, only the
+// server can tell that from a steady load whose timestamps are old, as on a replica.
+void ChangeStream::on_pause() {
+  const std::int64_t now_ms = monotonic_ms();
+  if (reader_.log().is_after_heartbeat()) current_ms_ = now_ms;
+  if (current_ms_ < log_end_ms_ && reader_.log().end() >= log_end_) current_ms_ = log_end_ms_;
+  if (current_ms_ < log_end_ms_ || now_ms - *current_ms_ < log_end_interval_ms) return;
+  // If the server refuses a further connection, the stream goes on, and the next pause counts as the end.
+  if (auto connection = mysql::Connection::open(options_.connection, context_))
+    if (const auto end = read_log_end(*connection)) log_end_ = end->at;
+  log_end_ms_ = now_ms;
 }
 
 TaskResult<> ChangeStream::on_transaction(Transaction& transaction) {

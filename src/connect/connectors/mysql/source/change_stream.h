@@ -48,6 +48,7 @@ class ChangeStream {
     bool has_signals = false;
   };
 
+  void on_pause();
   TaskResult<> on_transaction(Transaction& transaction);
   TaskResult<> begin_delivery(Transaction& transaction);
   TaskResult<> deliver(std::vector<Record>& records);
@@ -88,6 +89,8 @@ class ChangeStream {
   bool has_moved_ = false;
   bool has_heard_ = false;  // an event or a heartbeat, since the log was last idle
   std::optional<std::int64_t> current_ms_;
+  Coordinates log_end_;  // the server's at this time:
+  std::int64_t log_end_ms_;
   std::int64_t transactions_ = 0;
   std::string resumed_transaction_;  // an earlier task has delivered this many of its changes:
   std::int64_t resumed_changes_ = 0;

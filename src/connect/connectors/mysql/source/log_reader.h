@@ -39,9 +39,10 @@ class LogReader {
   const Coordinates& end() const { return end_; }
   std::uint64_t event_start() const { return event_start_; }
   Fingerprint fingerprint() const;
-  // Whether events are unread that the server had at the start. An encrypted file is longer than its events, so a
-  // heartbeat also shows that none is.
-  bool has_backlog() const { return !is_after_heartbeat_ && end_ < end_at_start_; }
+  // Of the server's binlog. It may be beyond the events: an encrypted file is longer.
+  const Coordinates& end_at_start() const { return end_at_start_; }
+  // The server sends one only when it has no further event.
+  bool is_after_heartbeat() const { return is_after_heartbeat_; }
 
  private:
   TaskResult<> connect();

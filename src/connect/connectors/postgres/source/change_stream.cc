@@ -155,7 +155,8 @@ std::unexpected<TaskError> ChangeStream::diverged(Lsn lsn) {
 }
 
 TaskResult<> ChangeStream::handle_keepalive() {
-  // The server sends one by itself at its start and at the end of its log. It answers a ping also within a backlog.
+  // The server answers a ping also within a backlog. By itself, it sends one at its start and at the end of its log,
+  // and with synchronous standbys after each transaction that it skips, which cannot be told from that end.
   const bool is_answer = std::exchange(awaits_ping_answer_, false);
   const bool is_idle = std::exchange(keepalive_lsn_, message_.lsn) == message_.lsn;
   if (commit_lsn_ == 0) {
