@@ -253,6 +253,26 @@ class Copies(unittest.TestCase):
         self.lab.wait("the end of the removal", lambda: proxy.seen("DELETE /_search/scroll"))
         self.expect("SELECT * FROM f", topic)
 
+    def test_a_search_that_has_timed_out_is_repeated(self):
+        def timed_out(request):
+            page = json.loads(self.forward(request)[1])
+            return 200, page | {"timed_out": True, "hits": page["hits"] | {"hits": []}}
+
+        self.postgres.run("CREATE TABLE s (id int PRIMARY KEY)")
+        topic, proxy = self.capture("s"), self.enterContext(Mock(self.forward, []))
+        self.copy("slow", topic, TRUNCATES | {"connection.url": proxy.url})
+        self.assertEqual(self.verify("slow"), ("equal",))
+        self.search.put(f"/{topic}/_doc/0", {"id": 0})
+        proxy.faults.append((r"_search\?scroll", timed_out))
+        self.assertEqual(self.verify("slow"), ("different", "id=0: only in the copy"))
+        self.search.delete(f"/{topic}/_doc/0")
+        self.postgres.run("INSERT INTO s SELECT generate_series(1, 1200)")
+        self.expect("SELECT * FROM s", topic)
+        proxy.faults.append(("POST /_search/scroll", timed_out))
+        self.postgres.run("TRUNCATE s")
+        self.expect("SELECT * FROM s", topic)
+        self.assertEqual(proxy.faults, [])
+
     def test_a_repeated_write_does_not_undo_a_delete_that_the_index_has_forgotten(self):
         def throttle_first(request):
             rest = self.search.post("/_bulk?refresh", request.body.split(b"\n", 2)[2]).json()["items"]

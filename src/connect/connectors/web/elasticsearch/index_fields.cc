@@ -142,8 +142,7 @@ class FormSearch {
     HW_ASSIGN(const http::Response response, servers_.call("POST", index_path_ + "/_search", query.dump()));
     if (!response.ok()) return FieldSample{.is_refused = true};
     const Json found = body_of(response);
-    if (found["_shards"]["successful"] != found["_shards"]["total"])
-      return repeatable("Some shards of an index are not available");
+    HW_TRY(check_complete(found, "an index"));
     FieldSample sample;
     for (const Json& hit : found["hits"]["hits"].items()) sample.add(hit["_source"]);
     return sample;

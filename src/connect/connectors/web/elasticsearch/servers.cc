@@ -42,14 +42,13 @@ TaskResult<> Servers::scroll(const std::string& index, std::string_view query, s
   HW_TRY(checked_body(call("POST", path + "/_refresh"), on_failure));
   HW_ASSIGN(Json page, checked_body(call("POST", path + "/_search?scroll=5m", query), on_failure));
   TaskResult<> done = [&] -> TaskResult<> {
-    if (page["_shards"]["successful"] != page["_shards"]["total"])
-      return repeatable(fmt::format("Some shards of the index {} are not available", index));
-    while (page["hits"]["hits"].size() > 0) {
+    while (true) {
+      HW_TRY(check_complete(page, "the index " + index));
       HW_TRY(on_page(page["hits"]["hits"].items()));
+      if (page["hits"]["hits"].size() == 0) return {};
       const Json next = Json::object({{"scroll", "5m"}, {"scroll_id", page["_scroll_id"]}});
       HW_ASSIGN(page, checked_body(call("POST", "/_search/scroll", next.dump()), on_failure));
     }
-    return on_page({});
   }();
   // Otherwise it expires.
   if (page.contains("_scroll_id"))
@@ -65,6 +64,14 @@ TaskResult<Json> checked_body(const TaskResult<http::Response>& response, std::s
   if (response->ok() && body.is_object() && body["_shards"]["failed"].as_int().value_or(0) == 0) return body;
   std::string text = fmt::format("{}: {}", on_failure, web::describe(server, *response));
   return response->ok() || response->status == 404 ? repeatable(std::move(text)) : fatal(std::move(text));
+}
+
+TaskResult<> check_complete(const Json& found, std::string_view searched) {
+  if (found["_shards"]["successful"] != found["_shards"]["total"])
+    return repeatable(fmt::format("Some shards of {} are not available", searched));
+  if (found["timed_out"] == true)
+    return repeatable(fmt::format("A search of {} has exceeded the cluster's search.default_search_timeout", searched));
+  return {};
 }
 
 Json mapping_in(const http::Response& response) {

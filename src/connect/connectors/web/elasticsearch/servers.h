@@ -40,6 +40,8 @@ class Servers {
 Json body_of(const http::Response& response);
 // Unless the request or a shard has failed. The error then begins with `on_failure`.
 TaskResult<Json> checked_body(const TaskResult<http::Response>& response, std::string_view on_failure);
+// A search also has the status 200 if its hits are partial.
+TaskResult<> check_complete(const Json& found, std::string_view searched);
 // In the response to a GET of /INDEX/_mapping. Of an alias, that of the newest index, which has the highest number.
 Json mapping_in(const http::Response& response);
 std::string item_error(const Json& item);
