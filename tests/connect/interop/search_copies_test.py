@@ -199,6 +199,32 @@ class Copies(unittest.TestCase):
         self.expect("""SELECT 1 AS id, '{"scale": 3, "value": "MDk="}'::json AS price, 2 AS day, 1000000 AS at""", "o.public.o")
         self.lab.wait_for_trouble("encoded", "The number price is written as an object")
 
+    def test_a_time_keeps_the_form_that_the_documents_of_its_index_have(self):
+        self.postgres.run("""CREATE TABLE p (id int PRIMARY KEY, day date, at timestamp, coarse timestamp(3), price numeric(9, 2));
+                             INSERT INTO p VALUES (1, '1970-01-03', '1970-01-01 00:00:01', '1970-01-01 00:00:01', 1.5)""")
+        topic, columns, date = self.capture("p", times="adaptive"), ("day", "at", "coarse"), {"type": "date"}
+        day, second, converted = "1970-01-03T00:00:00.000000Z", "1970-01-01T00:00:01.000000Z", {"day": "1970-01-06", "at": 5}
+        self.assertEqual(self.search.put("/_ingest/pipeline/own", {"processors": []}).status, 200)
+        # The mapping, the pipeline, an earlier document, and what the sink writes.
+        cases = {"unused": (date, None, {}, [2 * DAY_MS, second, 1000]),
+                 "days": (date, None, {"day": 5}, [2, second, 1000]),
+                 "timestamps": (date, None, {"day": [5, 1_700_000_000_001]}, [2 * DAY_MS, second, 1000]),
+                 "texts": (date, None, dict.fromkeys(columns, second), [day, second, second]),
+                 "piped": (date, "own", converted, [2, 1_000_000, 1000]),
+                 "unpiped": (date, "_none", converted, [2 * DAY_MS, second, 1000]),
+                 "keywords": ({"type": "keyword"}, None, {"at": 5}, [day, 1_000_000, second]),
+                 "seconds": (date | {"format": "epoch_second"}, None, {}, [2, 1_000_000, 1000])}
+        for index, (mapping, pipeline, earlier, expected) in cases.items():
+            with self.subTest(index):
+                self.search.put(f"/{index}", {"mappings": {"properties": dict.fromkeys(columns, mapping)}, "settings": {"index.default_pipeline": pipeline}})
+                self.assertEqual(self.search.put(f"/{index}/_doc/0?refresh", earlier).status, 201)
+                self.copy(index, topic, routed(".*", index))
+                document = self.lab.wait("the row", lambda index=index: self.search.documents(index).get("1"), interval=0.3)
+                self.assertEqual([document[column] for column in columns], expected)
+                price = self.search.get(f"/{index}/_mapping").json()[index]["mappings"]["properties"]["price"]
+                self.assertEqual(price["type"], "float" if pipeline == "own" else "double")
+        self.lab.wait_for_trouble("days", "is written in days")
+
     def test_a_key_of_several_columns_gives_a_document_for_each_row(self):
         self.postgres.run(r"""CREATE TABLE k (sale text, line text, at timestamp DEFAULT '2024-01-01', n int, PRIMARY KEY (sale, line, at));
                               INSERT INTO k VALUES ('a', '1'), ('a', '2'), ('a:b', 'c'), ('a', 'b:c'), ('a\', 'b:c'), ('', ''), (repeat('x', 600), '1'), (repeat('x', 600), '2')""")

@@ -37,8 +37,11 @@ TaskResult<bool> has_pipeline(Servers& servers, const std::string& index_path, b
   if (!response.ok()) return if_refused;
   const Json indexes = body_of(response);
   return std::ranges::any_of(indexes.members(), [](const Json::Member& index) {
-    const Json& settings = index.value["settings"];
-    return settings.contains("index.default_pipeline") || settings.contains("index.final_pipeline");
+    const auto names_one = [&](const char* key) {
+      const Json& name = index.value["settings"][key];
+      return name.is_string() && name.text() != "_none";
+    };
+    return names_one("index.default_pipeline") || names_one("index.final_pipeline");
   });
 }
 
