@@ -1,5 +1,6 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
+#include "connect/connectors/web/elasticsearch/mappings.h"
 #include "connect/connectors/web/elasticsearch/servers.h"
 #include "connect/connectors/web/elasticsearch/sink.h"
 #include "connect/verify/connector.h"
@@ -19,8 +20,27 @@ Kind kind_of(std::string_view type) {
   return type.starts_with("date") ? Kind::instant : Kind::other;
 }
 
+comparison::ColumnType type_of(const Json& property) {
+  const std::string& type = property["type"].text();
+  return {.kind = kind_of(type), .name = type.empty() ? "object" : type, .server = comparison::Server::search};
+}
+
 struct Index final : comparison::Table {
-  explicit Index(elasticsearch::Servers& cluster) : servers(cluster) {}
+  Index(elasticsearch::Servers& cluster, Json stored) : servers(cluster), mapping(std::move(stored)) {
+    for (const auto& [field, property] : mapping["properties"].members()) columns.push_back({field, type_of(property)});
+  }
+
+  // The mapping nests a name with dots, and omits new fields unless it is dynamic. The documents have both as written.
+  void add_unlisted_column(const std::string& column, const comparison::ColumnType& source) override {
+    if (std::ranges::count(columns, column, &comparison::Column::name) > 0) return;
+    if (const Json& property = elasticsearch::property_in(mapping, column); !property.is_null()) {
+      columns.push_back({column, type_of(property)});
+    } else if (mapping["enabled"] == false || (mapping.contains("dynamic") && mapping["dynamic"].text() != "true")) {
+      // Nothing tells how a time is encoded there.
+      const Kind kind = source.kind <= Kind::bytes ? Kind::text : Kind::other;
+      columns.push_back({column, {.kind = kind, .name = "unmapped", .server = comparison::Server::search}});
+    }
+  }
 
   TaskResult<> scan(std::span<const std::size_t> wanted, const comparison::OnRow& on_row) override {
     std::vector<comparison::Cell> cells(wanted.size());
@@ -43,6 +63,7 @@ struct Index final : comparison::Table {
   }
 
   elasticsearch::Servers& servers;
+  Json mapping;
 };
 
 class SearchTarget final : public Target {
@@ -69,15 +90,8 @@ class SearchTarget final : public Target {
     const auto response = servers_.call("GET", "/" + http::escape(name) + "/_mapping");
     if (!response || response->status != 404)
       HW_TRY(elasticsearch::checked_body(response, "The mapping of the index " + name + " cannot be read"));
-    auto index = std::make_shared<Index>(servers_);
+    auto index = std::make_shared<Index>(servers_, elasticsearch::mapping_in(*response));
     index->name = name;
-    const Json mapping = elasticsearch::mapping_in(*response);
-    for (const auto& [field, property] : mapping["properties"].members()) {
-      const std::string& type = property["type"].text();
-      index->columns.push_back(
-          {field,
-           {.kind = kind_of(type), .name = type.empty() ? "object" : type, .server = comparison::Server::search}});
-    }
     return index;
   }
 

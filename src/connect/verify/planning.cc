@@ -147,6 +147,9 @@ class Planner {
   void add_column(const std::string& name) {
     const bool is_key = plan_.columns.size() < plan_.key_count;
     plan_.columns.push_back({name});
+    for (const Trace& trace : traces_)
+      if (const auto marker = marker_of(trace, name))
+        plan_.copy.table->add_unlisted_column(name, trace.sample.table->columns[marker->column].type);
     plan_.copy.fields.push_back({.column = copy_column(name)});
     bool is_first = true;
     for (std::size_t i = 0; i < traces_.size(); ++i) {

@@ -90,6 +90,17 @@ class Copies(unittest.TestCase):
         self.assertEqual(self.verify("verified"), ("different", *findings))
         self.assertEqual(self.verify("verified", "--repair", "--delete-other-rows", "1"), ("equal", *(f"{text} (repaired)" for text in findings)))
 
+    def test_verify_reads_the_fields_that_the_mapping_does_not_list(self):
+        self.postgres.run("""CREATE TABLE u (id int PRIMARY KEY, "a.b" int, note text, ok bool, raw bytea, counts int[], stamp timestamptz, unset text);
+                             INSERT INTO u VALUES (1, 2, 'x', true, '\\x00ff', '{1,2}', now())""")
+        self.search.put("/unlisted", {"mappings": {"properties": {"id": {"type": "long"}}, "dynamic": False}})
+        topic = self.capture("u")
+        for index in ("dotted", "unlisted"):
+            self.copy(index, topic, routed(".*", index))
+            self.assertEqual(self.verify(index), ("equal",))
+            self.search.put(f"/{index}/_doc/1", self.search.documents(index)["1"] | {"a.b": 3, "unset": "stale"})
+            self.assertEqual(self.verify(index), ("different", "id=1: differs in a.b, unset"))
+
     def found(self, index, field, **bounds):
         self.search.post(f"/{index}/_refresh")
         return sorted(hit["_id"] for hit in self.search.post(f"/{index}/_search", {"query": {"range": {field: bounds}}}).json()["hits"]["hits"])

@@ -37,6 +37,8 @@ class Table {
                             std::span<const Key> /*keys*/, const OnRow& on_row) {
     return scan(wanted, on_row);
   }
+  // Appends a column of this name if the rows may have one although the definition does not list it.
+  virtual void add_unlisted_column(const std::string& /*column*/, const ColumnType& /*source*/) {}
 
   std::string name;
   std::vector<Column> columns;  // none if the table does not exist
