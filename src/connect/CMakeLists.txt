@@ -42,7 +42,8 @@ highwater_module(connect/connectors/iceberg/table PARSER
   COLD_FILES evolution manifest_list metadata name_mapping)
 highwater_module(connect/connectors/iceberg/scan PARSER
   DEPS common/foundation/json connect/api connect/connectors/iceberg/table serde/parquet_reader
-  LIBRARIES PkgConfig::XXHASH)
+  LIBRARIES PkgConfig::XXHASH
+  TEST_DEPS serde/avro serde/parquet)
 highwater_module(connect/connectors/postgres/client DEPS common/foundation/json connect/api serde/datetime LIBRARIES PkgConfig::PQ)
 highwater_module(connect/connectors/postgres/catalog COLD DEPS common/foundation/json connect/connectors/postgres/client)
 highwater_module(connect/connectors/web/client DEPS common/http common/http/client connect/api)

@@ -18,6 +18,8 @@ use_readers()
 
 import pyarrow as pa  # noqa: E402
 import pyarrow.parquet as pq  # noqa: E402
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat  # noqa: E402
+from pyiceberg.typedef import Record  # noqa: E402
 from pyiceberg.types import DoubleType, LongType, StringType  # noqa: E402
 
 logging.getLogger("pyiceberg").setLevel(logging.ERROR)  # it names each column without statistics
@@ -140,6 +142,22 @@ class Scan(unittest.TestCase):
         table.append(pa.table({"id": [3, 4], "a": [0.1, 0.2], "region": ["x", "z"], "c": ["new", "new"]}))
         table.delete("id = 4")
         self.assert_rows([[1, 0.5, "x", None], [2, None, "y", None], [3, 0.1, "x", "new"]])
+
+    def test_hives_timestamps_and_unsigned_integers(self):
+        table = self.catalog.pyiceberg.create_table(self.name, pa.schema({"id": pa.int64(), "at": pa.timestamp("us")}))
+
+        def add(ids, nanoseconds):
+            schema = pa.schema([pa.field("id", ids.type, metadata={"PARQUET:field_id": "1"}), pa.field("at", pa.timestamp("ns"), metadata={"PARQUET:field_id": "2"})])
+            path = f"{self.catalog.warehouse}/{ids.type}.parquet"
+            pq.write_table(pa.table([ids, nanoseconds], schema=schema), path, use_deprecated_int96_timestamps=True)
+            with table.transaction() as transaction, transaction.update_snapshot().fast_append() as append:
+                append.append_data_file(DataFile.from_args(content=DataFileContent.DATA, file_path=path, file_format=FileFormat.PARQUET, partition=Record(),
+                                                           record_count=len(ids), file_size_in_bytes=os.path.getsize(path)))
+
+        add(pa.array([1, 2**32 - 1], pa.uint32()), [-1, 1_700_000_000_123_456_789])
+        self.assert_rows([[1, -1], [2**32 - 1, 1_700_000_000_123_456]])
+        add(pa.array([2**63], pa.uint64()), [0])
+        self.assertIn("a value of id is out of range", self.scan().stderr)
 
     def delete_with_duckdb(self, version):
         sql = self.catalog.duckdb.execute

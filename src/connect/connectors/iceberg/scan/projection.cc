@@ -142,6 +142,7 @@ class Planner {
 
   bool matches(const Column& column, const Element& element) const {
     if (has_ids_) return element.field_id == column.id;
+    if (file_.identity_values.contains(column.id)) return false;  // the partition's value precedes a mapped name
     const auto [first, last] = names_.equal_range(column.id);
     return std::any_of(first, last, [&](const auto& entry) { return entry.second == element.name; });
   }
