@@ -87,6 +87,32 @@ class Verify(IcebergTest):
         result = self.verify("--repair")
         self.assertEqual((result[0], *result[-2:]), ("equal", "id=1: only in the copy (repaired)", "id=2: differs in place (repaired)"))
 
+    def test_the_least_change_of_each_type_is_a_difference(self):
+        columns = {"ok": ("bool", "true", "false"), "small": ("smallint", "-1", "1"), "large": ("bigint", "9007199254740992", "9007199254740993"),
+                   "single": ("real", "0.1", "0.10000001"), "double": ("float8", "0.1", "0.10000000000000002"), "nan": ("float8", "NaN", "Infinity"),
+                   "price": ("numeric(9, 2)", "-1.50", "-1.51"), "free": ("numeric", "1.5", "1.500000000000000001"), "day": ("date", "1969-12-31", "1970-01-01"),
+                   "clock": ("time", "00:01:00.000001", "00:01"), "at": ("timestamp", "1969-12-31 23:59:59.999999", "1969-12-31 23:59:59.999998"),
+                   "note": ("text", "é", "é "), "token": ("uuid", "8" * 32, "8" * 31 + "9"), "raw": ("bytea", r"\x00ff", r"\x00ff00"),
+                   "doc": ("jsonb", '{"a": [1, null]}', '{"a": [null, 1]}'), "counts": ("int[]", "{}", "{NULL}"), "tags": ("text[]", '{"a,b"}', "{a,b}"),
+                   "nulls": ("text[]", "{NULL}", '{"NULL"}'), "blobs": ("bytea[]", r'{"\\x00",NULL}', r'{"\\x01",NULL}'), "labels": ("hstore", "a=>1,b=>NULL", "a=>1")}
+        database = self.enterContext(Postgres())
+        database.run(f"""CREATE EXTENSION hstore; CREATE TABLE t (id int PRIMARY KEY, {", ".join(f"{name} {kind}" for name, (kind, _, _) in columns.items())});
+                         INSERT INTO t VALUES (1, {", ".join(f"'{value}'" for _, value, _ in columns.values())}); INSERT INTO t (id) VALUES (2)""")
+        self.lab.create("types", database.source("types", "public.t") | {"status.update.interval.ms": 100, "hstore.handling.mode": "map"})
+        self.create_sink({"topics": "types.public.t", "iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "true",
+                          "value.converter.schemas.enable": "true"})
+        self.assertEqual(self.verify(), ("equal",))
+        note = self.load().schema().find_field("note").field_id
+        self.update({"action": "set-properties", "updates": {"schema.name-mapping.default": json.dumps([{"field-id": note, "names": ["note", "remark"]}])}})
+        with self.load().update_schema() as update:
+            update.rename_column("note", "remark")
+        self.assertEqual(self.verify(), ("equal",))
+        database.run(f"""BEGIN; ALTER PUBLICATION types SET (publish = '');
+                         UPDATE t SET {", ".join(f"{name} = '{value}'" for name, (_, _, value) in columns.items())} WHERE id = 1;
+                         ALTER PUBLICATION types SET (publish = 'insert,update,delete,truncate'); COMMIT""")
+        result = self.verify()
+        self.assertEqual((result[0], result[-1]), ("different", "id=1: differs in " + ", ".join(columns)))
+
 
 if __name__ == "__main__":
     unittest.main(warnings="ignore")
