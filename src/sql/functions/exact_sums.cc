@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sql/functions/aggregate_definition.h"
+#include "sql/functions/counted_sum.h"
 
 namespace highwater::sql {
 namespace {
@@ -176,27 +177,9 @@ class ExactAggregate final : public Aggregate {
   Value undefined_;
 };
 
-class DecimalMean final : public Aggregate {
+class DecimalMean final : public CountedSum {
  public:
-  explicit DecimalMean(int scale)
-      : Aggregate({TypeKind::float64,
-                   Type::structure(
-                       {{"COUNT", TypeKind::bigint}, {"DECIMAL_SUM", Type::decimal(max_decimal_precision, scale)}}),
-                   true}),
-        scale_(scale) {}
-
-  Value initial() const override {
-    return Value::structure({Value::int64(0), Value::decimal(serde::Decimal(0, scale_))});
-  }
-  Result<void> add(Value& state, std::span<const Value> row) const override {
-    return row[0].is_null() ? Result<void>() : update(state, 1, row[0].as_decimal());
-  }
-  Result<void> undo(Value& state, std::span<const Value> row) const override {
-    return row[0].is_null() ? Result<void>() : update(state, -1, -row[0].as_decimal());
-  }
-  Result<void> merge(Value& state, const Value& later) const override {
-    return update(state, later[0].as_int(), later[1].as_decimal());
-  }
+  explicit DecimalMean(int scale) : CountedSum(TypeKind::float64, "DECIMAL_SUM", scale) {}
 
   Value result(const Value& state) const override {
     constexpr int exact_digits = std::numeric_limits<double>::digits10;
@@ -206,19 +189,6 @@ class DecimalMean final : public Aggregate {
     const serde::Decimal shift(1, -std::clamp(sum.scale(), 0, exact_digits));
     return Value::float64((sum * shift).to_double() / (serde::Decimal(state[0].as_int()) * shift).to_double());
   }
-
- private:
-  static Result<void> update(Value& state, std::int64_t rows, const serde::Decimal& term) {
-    const std::span<Value> parts = state.mutable_items();
-    const serde::Decimal sum = parts[1].as_decimal() + term;
-    if (sum.precision() > max_decimal_precision)
-      return failure("The sum of AVG has too many digits. CAST its argument to DOUBLE");
-    parts[0] = Value::int64(parts[0].as_int() + rows);
-    parts[1] = Value::decimal(sum);
-    return {};
-  }
-
-  int scale_;
 };
 
 template <Measure measure>

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "serde/datetime/calendar.h"
+#include "sql/functions/counted_sum.h"
 
 namespace highwater::sql {
 namespace {
@@ -110,26 +111,10 @@ constexpr auto interval_override_table = std::to_array<ScalarFunction>({
         interval_of_fields),
 });
 
-// The state has the number of values and their sum.
-class IntervalTotal final : public Aggregate {
+class IntervalTotal final : public CountedSum {
  public:
   explicit IntervalTotal(bool is_mean)
-      : Aggregate({calendar_interval_type(),
-                   Type::structure({{"COUNT", TypeKind::bigint},
-                                    {"SUM", Type::decimal(max_decimal_precision, calendar_interval_type().scale())}}),
-                   true}),
-        is_mean_(is_mean) {}
-
-  Value initial() const override { return Value::structure({Value::int64(0), calendar_interval({})}); }
-  Result<void> add(Value& state, std::span<const Value> row) const override {
-    return row[0].is_null() ? Result<void>() : update(state, 1, row[0].as_decimal());
-  }
-  Result<void> undo(Value& state, std::span<const Value> row) const override {
-    return row[0].is_null() ? Result<void>() : update(state, -1, -row[0].as_decimal());
-  }
-  Result<void> merge(Value& state, const Value& later) const override {
-    return update(state, later[0].as_int(), later[1].as_decimal());
-  }
+      : CountedSum(calendar_interval_type(), "SUM", calendar_interval_type().scale()), is_mean_(is_mean) {}
 
   // A sum that is out of range stays as it is, so that whatever reads it fails.
   Value result(const Value& state) const override {
@@ -140,13 +125,6 @@ class IntervalTotal final : public Aggregate {
   }
 
  private:
-  static Result<void> update(Value& state, std::int64_t rows, const serde::Decimal& terms) {
-    const std::span<Value> parts = state.mutable_items();
-    parts[0] = Value::int64(parts[0].as_int() + rows);
-    parts[1] = Value::decimal(parts[1].as_decimal() + terms);
-    return {};
-  }
-
   bool is_mean_;
 };
 
