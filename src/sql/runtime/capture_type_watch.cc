@@ -1,11 +1,14 @@
 #include "sql/runtime/capture_type_watch.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "common/io/linux/wait.h"
 #include "serde/cdc/types.h"
+#include "sql/engine/captured_types.h"
 #include "sql/formats/written_record_reader.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/types/database_type.h"
@@ -115,6 +118,8 @@ bool stands_for(const Type& declared, WrittenType written) {
   return true;
 }
 
+bool has_enum(const Source& table) { return std::ranges::any_of(table.columns, is_enum, &Column::type); }
+
 // Unlike describe_extent(), it gives up soon, so that absent brokers do not delay the server's stop.
 SqlResult<TopicExtent> offsets_to_sample(Clients& clients, const std::string& topic) {
   kafka::Admin admin = clients.admin().with({.timeout = type_sample_limit});
@@ -133,11 +138,12 @@ SqlResult<TopicExtent> offsets_to_sample(Clients& clients, const std::string& to
 
 }  // namespace
 
-CaptureTypeWatch::CaptureTypeWatch(const ServerSettings& settings, const CommandLog& commands,
-                                   PersistentQueries& queries, ClientsPtr clients)
+CaptureTypeWatch::CaptureTypeWatch(const ServerSettings& settings, CommandLog& commands, PersistentQueries& queries,
+                                   ClientsPtr clients, Logger log)
     : settings_(settings),
       commands_(commands),
       clients_(std::move(clients)),
+      log_(std::move(log)),
       task_(settings.runtime.create_task([this] { return step(); })) {
   queries.on_reconciled(task_.waker());
 }
@@ -179,7 +185,8 @@ kafka::Milliseconds CaptureTypeWatch::step() {
   std::set<std::string_view> topics;
   const Source* next = nullptr;
   for (const auto& [name, source] : sources) {
-    if (!source->has_envelope || !topics.insert(source->topic).second) continue;
+    if (!source->has_envelope) continue;
+    topics.insert(source->topic);
     const Instant due = sampled_[name].due;
     if (next == nullptr || due < sampled_[next->name].due) next = source.get();
   }
@@ -190,34 +197,61 @@ kafka::Milliseconds CaptureTypeWatch::step() {
   if (next == nullptr) return kafka::Task::until_woken;
   Sampled& sampled = sampled_[next->name];
   if (!io::has_passed(sampled.due)) return std::max(io::time_until(sampled.due), kafka::Milliseconds(1));
-  const SqlResult<void> done = sample(*next, state->engine, sampled);
+  const SourcePtr table = state->engine.latest_source(next->name);
+  const SqlResult<void> done = sample(table, state->engine, sampled);
+  if (!done && has_enum(*table) && done.error().text != sampled.failure && !is_stopping_)
+    log_.warn("Cannot look for new labels of the enums of {}: {}", table->name, done.error().text);
+  sampled.failure = done ? "" : done.error().text;
   const bool is_refused = !done && done.error().kind == ErrorKind::denied;
-  const kafka::Milliseconds interval = std::max(type_check_interval, type_check_per_table * std::ssize(topics));
+  // Queries fail while a label is unknown, so its table does not wait for the others.
+  const kafka::Milliseconds interval =
+      std::max(type_check_interval, type_check_per_table * (has_enum(*table) ? 1 : std::ssize(sampled_)));
   sampled.due = io::deadline_after(is_refused ? refused_sample_interval : interval);
   return kafka::Task::at_once;
 }
 
-SqlResult<void> CaptureTypeWatch::sample(const Source& table, const Engine& engine, Sampled& sampled) {
+SqlResult<void> CaptureTypeWatch::add_labels(const SourcePtr& table, const Columns& sampled) {
+  const std::optional<Source> changed = with_new_labels(*table, sampled);
+  if (!changed) return {};
+  HW_TRY(commands_.healthy());
+  bool is_outdated = false;  // as when another server was first; the new definition is sampled next
+  const auto done = commands_.submit([&](const Engine& current) -> SqlResult<Submission> {
+    is_outdated = current.latest_source(table->name) != table;
+    if (is_outdated) return unavailable("It was changed in the meantime.");
+    return Submission{fmt::format("table/{}/labels", table->name),
+                      Command{.source = std::make_shared<Source>(*changed), .format = Command::Format::postgres_sql}};
+  });
+  if (is_outdated) return {};
+  HW_TRY(done);
+  log_.info("Table {} now has the new labels of its enums", table->name);
+  return {};
+}
+
+SqlResult<void> CaptureTypeWatch::sample(const SourcePtr& source, const Engine& engine, Sampled& sampled) {
+  const Source& table = *source;
   RegistryPtr registry = settings_.registry;
   for (const auto& [id, query] : engine.queries())
     if (query.latest().plan->reads(table.name)) registry = settings_.registry_for(query.latest());
   HW_ASSIGN(const TopicExtent extent, offsets_to_sample(*clients_, table.topic));
   if (extent.starts == extent.ends) return {};
-  const bool is_new = [&] {
-    const MutexLock lock(mutex_);
-    return !histories_.contains(table.topic);
-  }();
+  const bool is_new = sampled.table != source;
   if (!is_new && sampled.ends == extent.ends) return {};
   // Readers see both samples at once, since the first events alone could show a type that has been changed back.
   std::map<std::string, History> columns;
-  if (const MutexLock lock(mutex_); !is_new) columns = histories_.at(table.topic);
+  if (const MutexLock lock(mutex_); histories_.contains(table.topic)) columns = histories_.at(table.topic);
   WrittenRecordReader reader(table, RecordPart::value, registry);
   bool lacks_registry = false;
+  Columns labeled;  // by the newest event
+  std::int64_t newest = -1;
   const auto note_types = [&](const kafka::Received& record) {
     if (lacks_registry) return;
     const auto event = reader.read(*record.value, record.headers);
     lacks_registry = !event && event.error().kind == serde::Error::Kind::unreachable;
     if (!event || !cdc::is_envelope(*event)) return;
+    if (has_enum(table) && record.timestamp >= newest) {
+      labeled = columns_as_captured(table, registry, *record.value, record.headers).value_or(Columns());
+      newest = record.timestamp;
+    }
     const serde::TypedValue row = cdc::member_named(*event, "after");
     if (row.value.is_null() || !cdc::has_members(row.value, row.schema)) return;
     for (std::size_t i = 0; i < row.value.size() && columns.size() < 2 * max_columns; ++i) {
@@ -239,9 +273,13 @@ SqlResult<void> CaptureTypeWatch::sample(const Source& table, const Engine& engi
     HW_TRY(visit_last_events(*clients_, table, first, type_sample_limit, note_types));
   HW_TRY(visit_last_events(*clients_, table, extent, type_sample_limit, note_types));
   if (lacks_registry) return unavailable("The registry cannot be reached.");
+  {
+    const MutexLock lock(mutex_);
+    histories_[table.topic] = std::move(columns);
+  }
+  HW_TRY(add_labels(source, labeled));
+  sampled.table = source;
   sampled.ends = extent.ends;
-  const MutexLock lock(mutex_);
-  histories_[table.topic] = std::move(columns);
   return {};
 }
 

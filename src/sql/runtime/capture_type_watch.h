@@ -1,5 +1,6 @@
 // Notices that the database has changed the type of a captured column, by comparing the first events of each table's
-// topic with the last ones, which it samples every few seconds. Thread-safe.
+// topic with the last ones, which it samples every few seconds. If those show labels that ALTER TYPE has added to an
+// enum, it appends a command that gives them to the table, and Replacements renews its readers. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -21,8 +22,8 @@ enum class WrittenType : std::uint8_t;
 
 class CaptureTypeWatch {
  public:
-  CaptureTypeWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-                   ClientsPtr clients);
+  CaptureTypeWatch(const ServerSettings& settings, CommandLog& commands, PersistentQueries& queries, ClientsPtr clients,
+                   Logger log);
 
   void stop();
   // Whether the events have shown several types for the column.
@@ -37,17 +38,21 @@ class CaptureTypeWatch {
     std::int64_t timestamp = 0;  // of `latest`
   };
   struct Sampled {
+    SourcePtr table;  // and the ends of its topic, at the last complete sample
     std::vector<std::int64_t> ends;
+    std::string failure;  // of the last attempt
     Instant due;
   };
 
   kafka::Milliseconds step();
-  SqlResult<void> sample(const Source& table, const Engine& engine, Sampled& sampled);
+  SqlResult<void> sample(const SourcePtr& source, const Engine& engine, Sampled& sampled);
+  SqlResult<void> add_labels(const SourcePtr& table, const Columns& sampled);
   const History* history_of(const std::string& topic, const std::string& column) const HW_REQUIRES(mutex_);
 
   const ServerSettings& settings_;
-  const CommandLog& commands_;
+  CommandLog& commands_;
   ClientsPtr clients_;
+  Logger log_;
   std::atomic<bool> is_stopping_ = false;
   std::map<std::string, Sampled> sampled_;  // only for the task; by table
 

@@ -75,7 +75,7 @@ kafka::Milliseconds Replacements::step() {
   const kafka::BlockingScope blocking;
   const LogStatePtr state = commands_.state();
   std::erase_if(watches_, [&](const auto& entry) { return !state->engine.queries().contains(entry.first); });
-  kafka::Milliseconds delay = labels_.step(state->engine, [this] { return is_leader(); });
+  kafka::Milliseconds delay = kafka::Task::until_woken;
   Properties texts;
   for (const auto& [id, query] : state->engine.queries()) {
     if (stop_.stop_requested()) break;

@@ -9,7 +9,6 @@
 
 #include "common/foundation/base/mutex.h"
 #include "sql/runtime/catch_up.h"
-#include "sql/runtime/label_watch.h"
 #include "sql/runtime/persistent_queries.h"
 
 namespace highwater::sql {
@@ -48,7 +47,6 @@ class Replacements {
   ClientsPtr clients_;
   Logger log_;
   std::stop_source stop_;
-  LabelWatch labels_{settings_, commands_, clients_, log_};
 
   // What the task knows of a query.
   struct Watch {

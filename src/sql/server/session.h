@@ -47,7 +47,7 @@ struct Backend {
   CaptureWatch captures{settings, commands, queries, own_clients,
                         [this](const std::string& topic) { answers.refill(topic); }};
   RoundingWatch rounding{settings, commands, queries, own_clients};
-  CaptureTypeWatch captured_types{settings, commands, queries, own_clients};
+  CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
   TextWarnings text_warnings;
   Stalls stalls;
   OpenQueries open_queries;
