@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cmath>
 
 #include "serde/cdc/column_types.h"
 #include "serde/cdc/headers.h"
@@ -76,6 +77,14 @@ bool loses_digits(const cdc::Member& member, const serde::Schema& target) {
     });
   const bool is_text = target.type() == serde::Type::timestamp && member.value.type() == serde::Type::string;
   return (is_text && microseconds_in(member.value.as_string()) != 0) || would_be_rounded(member, target);
+}
+
+// From 24 hours on, a length does not tell months, days and hours apart. It is also read in milliseconds.
+bool is_inexact_interval(const Value& microseconds) {
+  if (microseconds.type() == serde::Type::array) return std::ranges::any_of(microseconds.items(), is_inexact_interval);
+  if (microseconds.is_null()) return false;
+  const double length = microseconds.as_double();
+  return std::abs(length) >= 1000.0 * datetime::ms_per_day || std::fmod(length, 1000) != 0;
 }
 
 serde::Result<Value> convert_precise(const cdc::Member& member, const Type& type) {
@@ -304,7 +313,7 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       row[i] = std::move(value).value_or(Value());
       if (unwraps_) remove_padding(i, row[i]);
       if (unwraps_ && is_watched_[i] && !row[i].is_null() && !is_unavailable(row[i]) &&
-          loses_digits(member, fields[i].schema)) {
+          (is_interval_length(types_[i]) ? is_inexact_interval(row[i]) : loses_digits(member, fields[i].schema))) {
         is_watched_[i] = false;
         on_rounded_(topic_, fields[i].name);
       }
@@ -360,7 +369,12 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
 
 }  // namespace
 
+bool is_interval_length(const Type& type) {
+  return type.database_type().kind == DatabaseType::Kind::interval && !type.contains(TypeKind::string);
+}
+
 bool may_round_times(const Column& column) {
+  if (is_interval_length(column.type)) return true;
   const Type& type = column.type.is(TypeKind::array) ? column.type.element() : column.type;
   return column.role == ColumnRole::value && (type.is(TypeKind::timestamp) || type.is(TypeKind::time));
 }

@@ -10,9 +10,11 @@
 
 namespace highwater::sql {
 
-// Whether the column of a table with ENVELOPE drops the digits after a time's milliseconds.
+// Whether it has captured intervals as numbers of microseconds.
+bool is_interval_length(const Type& type);
+// Whether the column of a table with ENVELOPE drops the digits after a time's milliseconds, or an interval's parts.
 bool may_round_times(const Column& column);
-// Each copy of a codec calls it once for each such column, at the first value that has those digits. May be empty.
+// Each copy of a codec calls it once for each such column, at the first value that may lose them. May be empty.
 using OnRoundedTime = std::function<void(const std::string& topic, const std::string& column)>;
 
 // A value is a Row of `decoded`, followed by its ChangeFacts. The columns are those of the new row if the source

@@ -1,5 +1,6 @@
-// Learns in which captured columns a time has lost its microseconds: from this server's persistent queries, and once
-// from each table's last events. The command log keeps that for all servers and later starts. Thread-safe.
+// Learns in which captured columns a time has lost its microseconds, or an interval its parts: from this server's
+// persistent queries, and once from each table's last events. The command log keeps that for all servers and later
+// starts. Thread-safe.
 #pragma once
 
 #include <atomic>

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "serde/cdc/capture_status.h"
+#include "sql/formats/change_event_format.h"
 #include "sql/server/conditions.h"
 #include "sql/types/sort_keys.h"
 
@@ -75,46 +76,62 @@ std::string unknown_label_warning(const Session& session, const TextColumns& col
   return {};
 }
 
-// For the columns whose events lack something. Each sentence begins with a space.
-std::string loss_warnings(const Session& session, const TextColumns& columns) {
-  const auto lacks_months = [&](const TextColumn& it) {
-    const SourcePtr table = session.engine().catalog().find_source(it.table);
-    const Column* declared = table ? table->find(it.name) : nullptr;
-    return declared != nullptr && declared->type.database_type().kind == DatabaseType::Kind::interval &&
-           !declared->type.contains(TypeKind::string);
-  };
-  const auto has_gap = [&](const TextColumn& it) {
-    return session.backend.captures.column_gap(it.topic, it.name) && !lacks_months(it);
-  };
-  std::string text;
-  if (const std::string list = listed_columns(session, columns, TextRule::any_use, has_gap); !list.empty())
-    text += fmt::format(
-        " The answer may be wrong. A connector has not sent all values exactly, and has listed a gap for {}. Its "
-        "status "
-        "has the remedy.",
-        list);
-  if (const std::string list = listed_columns(session, columns, TextRule::any_use, lacks_months); !list.empty())
-    text +=
-        fmt::format(" The answer depends on {}, whose intervals the connector sends without their months and days. {}.",
-                    list, cdc::exact_intervals_remedy);
-  return text;
-}
-
-// The captured tables as the query and the views behind it read them. A view keeps the types that it was created with.
+// The sources as the query and the views behind it read them. A view keeps the types that it was created with.
 std::vector<SourcePtr> declarations_behind(const Session& session, const std::vector<Relation>& named) {
-  std::vector<SourcePtr> pending, tables;
+  std::vector<SourcePtr> pending, sources;
   pending.reserve(named.size());
   for (const Relation& from : named) pending.push_back(session.engine().catalog().find_source(from.name));
   for (std::set<std::string> followed; !pending.empty();) {
     const SourcePtr source = std::move(pending.back());
     pending.pop_back();
     if (!source) continue;
-    if (source->has_envelope) tables.push_back(source);
+    sources.push_back(source);
     const PersistentQuery* writer = session.engine().query_of(source->name);
     if (writer == nullptr || !followed.insert(source->name).second) continue;
     for (const AliasedSource& read : writer->plan->analysis.sources) pending.push_back(read.source);
   }
-  return tables;
+  return sources;
+}
+
+// Whether RoundingWatch may not know all values of the answer. Those of a push query are still to come, and those of
+// an older plan may have been read by a release that did not report them.
+bool has_unwatched_values(const Session& session, const Query& query, const std::vector<Relation>& named) {
+  const auto has_older_plan = [&](const SourcePtr& source) {
+    const PersistentQuery* writer = session.engine().query_of(source->name);
+    return writer != nullptr && !writer->plan->rules.follows_captured_rows;
+  };
+  return query.emit != Emit::none || std::ranges::any_of(declarations_behind(session, named), has_older_plan);
+}
+
+// For the columns whose events lack something. Each sentence begins with a space.
+std::string loss_warnings(const Session& session, const TextColumns& columns, const Query& query,
+                          const std::vector<Relation>& named) {
+  const auto has_lengths = [&](const TextColumn& it) {
+    const SourcePtr table = session.engine().catalog().find_source(it.table);
+    const Column* declared = table ? table->find(it.name) : nullptr;
+    return declared != nullptr && is_interval_length(declared->type);
+  };
+  const auto is_listed = [&](const TextColumn& it) {
+    return session.backend.captures.column_gap(it.topic, it.name).has_value();
+  };
+  const auto has_gap = [&](const TextColumn& it) { return is_listed(it) && !has_lengths(it); };
+  const auto lacks_parts = [&](const TextColumn& it) {
+    return has_lengths(it) &&
+           (is_listed(it) || session.backend.rounding.is_rounded(it.topic, it.name, *session.state) ||
+            has_unwatched_values(session, query, named));
+  };
+  std::string text;
+  if (const std::string list = listed_columns(session, columns, TextRule::any_use, has_gap); !list.empty())
+    text += fmt::format(
+        " The answer may be wrong. A connector has not sent all values exactly, and has listed a gap for {}. Its "
+        "status has the remedy.",
+        list);
+  if (const std::string list = listed_columns(session, columns, TextRule::any_use, lacks_parts); !list.empty())
+    text += fmt::format(
+        " The answer depends on {}, whose intervals are read as a length, without their months, days and microseconds. "
+        "{}.",
+        list, cdc::exact_intervals_remedy);
+  return text;
 }
 
 // Each sentence begins with a space.
@@ -188,7 +205,8 @@ TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query)
   for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
     if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())
       texts.warning += (texts.warning.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
-  const std::string losses = changed_type_warnings(session, columns, named) + loss_warnings(session, columns);
+  const std::string losses =
+      changed_type_warnings(session, columns, named) + loss_warnings(session, columns, query, named);
   if (!losses.empty()) texts.warning += losses.substr(texts.warning.empty() ? 1 : 0);
   const auto is_rounded = [&](const TextColumn& it) {
     return session.backend.rounding.is_rounded(it.topic, it.name, *session.state);

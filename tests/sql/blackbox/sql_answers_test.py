@@ -347,7 +347,7 @@ class Captured(AnswersTest):
                                  ("SELECT SUM(cents) / 100, SUM(took), MAX(seen) FROM whole", None),
                                  ("SELECT * FROM terms ORDER BY id", f"SELECT id, {terms} FROM t ORDER BY id")):
                 expected = database.run(f"SET TIME ZONE '{zone}'; {theirs or ours.replace('whole', 't')}").replace("17.4800000000000000", "17.48")
-                eventually("the first fill", lambda ours=ours: "may be wrong" not in self.read(ours)[1])
+                eventually("the first fill", lambda ours=ours: not self.read(ours)[1])
                 self.assertEqual("\n".join("|".join(it or "" for it in row) for row in self.read(ours, zone)[0]), expected, (zone, ours))
 
 

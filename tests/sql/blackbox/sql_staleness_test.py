@@ -343,6 +343,25 @@ class Connectors(StalenessTest):
         self.assertNotIn(advice, capture("exact", {"highwater.copy": "true", "interval.handling.mode": "string"}))
         self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
 
+    def test_intervals_warn_only_once_one_may_have_lost_a_part(self):
+        database = self.enterContext(Postgres())
+        database.run("""CREATE TABLE t (id int PRIMARY KEY, long interval, fine interval, listed interval[], short interval);
+            INSERT INTO t VALUES (1, '23:59:59.999', '0.001 s', '{1 hour,NULL}', '-23 hours'), (2, NULL, NULL, NULL, NULL)""")
+        registry = self.platform.start("registry").url
+        self.start({"ksql.schema.registry.url": registry})
+        self.capture(database, "spans", "public.t", avro_converters(registry))
+        self.infer("t", "spans.public.t")
+        self.ksql("""CREATE MATERIALIZED VIEW spans AS SELECT * FROM t; CREATE TABLE older_plan AS SELECT id, short FROM t;
+            CREATE MATERIALIZED VIEW above AS SELECT * FROM older_plan;""")
+        self.await_answer("SELECT long, fine, cardinality(listed), short FROM spans WHERE id = 1", ["23:59:59.999", "00:00:00.001", "2", "-23:00:00"])
+        self.assertIn("T.SHORT, whose intervals", self.read("SELECT short FROM spans EMIT CHANGES LIMIT 0")[1])
+        for name in "older_plan", "above":
+            self.await_warning_of(f"SELECT short FROM {name}", "T.SHORT, whose intervals")
+        database.run("INSERT INTO t VALUES (3, '-24 hours', '0.000001 s', '{1 hour,1 mon}', '1 hour')")
+        for column in "long", "fine", "listed":
+            self.await_warning_of(f"SELECT {column} FROM spans", f"T.{column.upper()}, whose intervals")
+        self.await_answer("SELECT SUM(short) FROM spans", ["-22:00:00"])
+
     def test_another_order_of_text_reaches_the_readers_who_depend_on_it(self):
         database = self.enterContext(Postgres())
         database.run("""CREATE EXTENSION citext; CREATE TABLE t (id int PRIMARY KEY, name text COLLATE "en-x-icu", code text, mail citext);
