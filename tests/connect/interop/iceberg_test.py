@@ -234,6 +234,14 @@ class Tables(IcebergTest):
         self.assertEqual(table.refs()["audit"].min_snapshots_to_keep, 5)
         self.assertEqual(sorted(table.scan(snapshot_id=table.refs()["audit"].snapshot_id).to_arrow()["n"].to_pylist()), list(range(-1, 60)))
 
+    def test_buffered_records_outlast_their_topic_with_its_idle_partitions(self):
+        self.produce({"n": n} for n in range(10))
+        self.create_sink({"iceberg.control.commit.interval-ms": None})
+        self.lab.wait("all records", lambda: any("records_written" in series and self.name in series and value == 10 for series, value in self.lab.worker.metrics().items()))
+        self.platform.tool("topic", "delete", self.name, "--yes")
+        self.wait_for_rows(10)
+        self.assert_numbers(range(10))
+
     def test_memory_is_bounded_with_1000_open_partitions(self):
         count, draw = 500_000, random.Random(1)
         self.produce({"n": n, "key": n % 1000, "text": draw.randbytes(200).hex(), "price": draw.random(), "user": f"user-{draw.randrange(10_000)}"}

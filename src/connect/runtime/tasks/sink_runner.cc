@@ -292,7 +292,9 @@ class SinkRunner final : public WorkerSinkContext {
       if (!consumer_->lag(partition)) continue;  // position() could wait
       const auto offset = consumer_->position(partition);
       if (!offset) continue;
-      HW_ASSIGN(const bool stays, verify(partition, {consumer_->topic_id(partition), *offset}, Reading::idle));
+      // An error does not replace the task: if the topic was deleted, nobody else has the records that it buffers.
+      HW_ASSIGN(const bool stays,
+                as_repeatable(verify(partition, {consumer_->topic_id(partition), *offset}, Reading::idle)));
       if (!stays) return false;
     }
     return true;
