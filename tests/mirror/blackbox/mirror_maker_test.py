@@ -248,6 +248,25 @@ class Faults(TwoSites):
         self.b.wait_for(self.copy, numbered(0, 20, "new") + numbered(0, 30, "third"))
         self.assertEqual(self.b.settings(self.copy)["retention.bytes"], "1000000")
 
+    def test_the_settings_of_a_recreated_source_follow_if_the_former_one_was_empty(self):
+        self.a.create(self.topic)
+        self.start().wait_for("Copying 1 partitions")
+        self.b.write(self.copy, [b"as from a task that has seen the new topic first"])
+        self.a.delete(self.topic)
+        self.a.create(self.topic, 1, "retention.bytes=2000000")
+        until(PATIENCE, "the new setting", lambda: self.b.settings(self.copy).get("retention.bytes") == "2000000")
+
+    def test_a_task_without_records_keeps_the_settings_for_those_of_another_task(self):
+        self.a.create(self.topic, 2)
+        process = self.start({"tasks.max": 2, "offset.storage.partitions": 1})
+        process.wait_for("(?s)Copying 1 partitions.*Copying 1 partitions")
+        self.a.write(self.topic, numbered(0, 10), 1)
+        until(PATIENCE, "the stored offset", lambda: any(b'"offset":9' in value for _, value in self.b.records(f"mm2-offsets.{self.alias}.internal")))
+        self.a.delete(self.topic)
+        self.a.create(self.topic, 2, "retention.bytes=2000000")
+        process.wait_for("(?s)keeps its settings.*keeps its settings")
+        self.assertNotIn("retention.bytes", self.b.settings(self.copy))
+
     def test_a_source_that_was_restored_from_a_backup_is_noticed(self):
         with Site(os.path.join(self.folder, "restored"), BINARY) as self.a:
             def restart(change):

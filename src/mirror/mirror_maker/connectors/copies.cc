@@ -8,7 +8,6 @@
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/error_code.h"
 #include "mirror/mirror_maker/connectors/acls.h"
-#include "mirror/mirror_maker/connectors/formats.h"
 
 namespace highwater::connect::mirror_maker {
 namespace {
@@ -40,12 +39,19 @@ Copies::Copies(const Config& config, KafkaSourceContext& context, mirroring::Clu
       refresh_(config, "refresh.topics"),
       sync_settings_(config, "sync.topic.configs"),
       sync_acls_(config, "sync.topic.acls") {
-  for (const SourceOffset& stored : context.stored_offsets()) {
-    const CopyPosition position = CopyPosition::from_json(stored.offset);
-    if (stored.partition["cluster"].text() == policy_.source() && position.next > 0)
-      origins_[stored.partition["topic"].text()].insert(
-          {position.topic_id, position.copy_id, stored.partition["partition"].as_int().value_or(0)});
+  note_offsets(context.stored_offsets());
+}
+
+void Copies::note_offsets(const std::vector<SourceOffset>& offsets) {
+  for (const SourceOffset& stored : offsets) {
+    if (stored.partition["cluster"].text() != policy_.source()) continue;
+    const auto index = static_cast<std::int32_t>(stored.partition["partition"].as_int().value_or(0));
+    note_position({stored.partition["topic"].text(), index}, CopyPosition::from_json(stored.offset));
   }
+}
+
+void Copies::note_position(const kafka::Partition& partition, const CopyPosition& position) {
+  if (position.next > 0) origins_[partition.topic].insert({position.topic_id, position.copy_id, partition.index});
 }
 
 bool Copies::is_copied(const std::string& topic) const {
@@ -270,6 +276,13 @@ void Copies::warn_of_loss(const std::string& topic, const mirroring::LossySettin
 TaskResult<bool> Copies::holds_former_topic(const std::string& topic) {
   const std::string name = policy_.copy_of(topic);
   const mirroring::FoundTopic &original = originals_.at(topic), &copy = copies_.at(name);
+  if (context_.task_count() > 1 && ids_differ(last_ids_[topic], original.id)) {
+    // The records may all be in the partitions of other tasks.
+    const auto connector = context_.other_connector(context_.connector_name());
+    if (!connector) return retriable(connector.error().text);
+    note_offsets(connector->offsets);
+  }
+  last_ids_[topic] = original.id;
   std::set<Origin>& origins = origins_[topic];
   const auto is_former = [&](const Origin& one) {
     return one.partition < original.partitions && ids_differ(one.id, original.id) && !ids_differ(one.copy_id, copy.id);
@@ -284,7 +297,8 @@ TaskResult<bool> Copies::holds_former_topic(const std::string& topic) {
       return true;
     }
   }
-  origins = {{original.id, copy.id}};
+  std::erase_if(origins,
+                [&](const Origin& one) { return ids_differ(one.id, original.id) || ids_differ(one.copy_id, copy.id); });
   return false;
 }
 
@@ -303,7 +317,6 @@ TaskResult<> Copies::admit(const std::set<std::string>& topics,
     if (copy.partitions < original.partitions && !problems_.contains(topic)) check_within(propagation_ms);
     if (!facts) continue;
     copies_[facts->name] = copy;
-    origins_[topic].insert({original.id, copy.id});
     const SettingsResult& own = originals.at(topic);
     // If the original's settings are hidden, the copy's tell whether it is compacted.
     const bool uses_copy = !own && mirroring::is_denied(own.error()) && copies.contains(facts->name);

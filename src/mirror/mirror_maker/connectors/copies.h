@@ -6,9 +6,11 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "mirror/clusters/topics.h"
 #include "mirror/machine/source_topic.h"
+#include "mirror/mirror_maker/connectors/formats.h"
 #include "mirror/mirror_maker/connectors/tasks.h"
 
 namespace highwater::connect::mirror_maker {
@@ -37,6 +39,8 @@ class Copies {
   Milliseconds time_left() const;
   // Compares the known topics with both clusters within that time.
   void check_within(std::int64_t delay_ms);
+  // Tells from which original a copy has records.
+  void note_position(const kafka::Partition& partition, const CopyPosition& position);
 
   // By the name of the original.
   const std::map<std::string, ReadyTopic>& ready() const { return ready_; }
@@ -56,6 +60,7 @@ class Copies {
     auto operator<=>(const Origin&) const = default;
   };
 
+  void note_offsets(const std::vector<SourceOffset>& offsets);
   bool is_copied(const std::string& topic) const;
   TaskResult<> work();
   TaskResult<> list_topics();
@@ -98,6 +103,7 @@ class Copies {
   std::map<std::string, ReadyTopic> ready_;
   std::map<std::string, std::string> problems_, warnings_;
   std::map<std::string, std::set<Origin>> origins_;  // also of originals that are deleted
+  std::map<std::string, std::string> last_ids_;      // of the originals, when their settings were compared
   std::string outage_;
 };
 

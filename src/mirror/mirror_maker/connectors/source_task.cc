@@ -70,7 +70,9 @@ TaskResult<> MirrorSourceTask::poll(SourceBatch& batch) {
   }
   for (const std::uint32_t index : std::exchange(changed_, {})) {
     streams_[index].is_changed = false;
-    batch.offsets.push_back({partition_of(index), streams_[index].position().to_json()});
+    const CopyPosition position = streams_[index].position();
+    copies_.note_position(streams_[index].partition, position);
+    batch.offsets.push_back({partition_of(index), position.to_json()});
   }
   if (sync_writer_) batch.idle_time = std::min(batch.idle_time, sync_writer_->advance());
   batch.idle_time = std::min(batch.idle_time, copies_.time_left());
