@@ -537,6 +537,30 @@ class Rights(TwoSites):
         self.b.wait_for(self.copy, [b"one", b"two"])
 
 
+class RightsOnAllTopics(TwoSites):
+    broker = Rights.broker
+
+    def test_a_prefixed_denial_covers_each_copy_before_its_records_and_no_topic_of_the_target(self):
+        def denied():
+            listed = self.b.tool("acls", "--list").split("Current ACLs")
+            return {re.search(r"name=(\S+), patternType=(\w+)", one).groups() for one in listed if "operation=READ, permissionType=DENY" in one}
+
+        for site in (self.a, self.b):
+            site.tool("acls", "--add", "--allow-principal=User:ANONYMOUS", "--operation=All", "--topic=*")
+        self.a.tool("acls", "--add", "--allow-principal=User:*", "--operation=Read", "--topic=*")
+        self.a.tool("acls", "--add", "--deny-principal=User:bob", "--operation=All", "--topic=fin-", "--resource-pattern-type=prefixed")
+        for topic in ("fin-old", "fin-excluded", "open"):
+            self.a.create(topic)
+        self.start({"replication.policy.class": IDENTITY, "topics": ".*", "topics.exclude": "fin-excluded", "tasks.max": 2,
+                    "sync.topic.acls.interval.seconds": 600})
+        until(PATIENCE, "the permission", lambda: "principal=User:*" in self.b.tool("acls", "--list"))
+        self.assertEqual(denied(), {("fin-old", "LITERAL")})
+        self.a.create("fin-new")
+        self.a.write("fin-new", [b"secret"])
+        self.b.wait_for("fin-new", [b"secret"])
+        self.assertEqual(denied(), {("fin-old", "LITERAL"), ("fin-new", "LITERAL")})
+
+
 class CommandLine(unittest.TestCase):
     def test_the_sample_file_has_no_key_without_effect(self):
         with tempfile.TemporaryDirectory() as folder:

@@ -15,22 +15,16 @@ Acl::Operation implied_operation(Acl::Operation allowed) {
   return allowed == alter_configs ? describe_configs : allowed;
 }
 
-// Appends what a prefixed or wildcard denial takes from a permission, and no more: the mirror must be able to write.
-void add_denials_within(const Acl& allowed, const Acl& denied, const ReplicationPolicy& policy,
-                        std::vector<Acl>& acls) {
+// Appends what a wide denial takes from a permission on one topic, and no more: the mirror must be able to write.
+void add_denials_within(const Acl& allowed, const Acl& denied, const std::string& topic, std::vector<Acl>& acls) {
   constexpr std::string_view everyone = "User:*";
   if (denied.principal != allowed.principal && denied.principal != everyone && allowed.principal != everyone) return;
+  if (denied.pattern == Acl::Pattern::prefixed && !topic.starts_with(denied.name)) return;
   Acl denial = allowed;
+  denial.name = topic;
   denial.permission = Acl::Permission::deny;
   denial.host = denied.host;
   if (allowed.principal == everyone) denial.principal = denied.principal;
-  // Behind an alias, the wildcard is an ordinary name.
-  if (allowed.name == "*" && policy.keeps_names()) {
-    denial.name = denied.name;
-    denial.pattern = denied.pattern;
-  } else if (denied.pattern == Acl::Pattern::prefixed && !allowed.name.starts_with(denied.name)) {
-    return;
-  }
   for (const Acl::Operation operation : {allowed.operation, implied_operation(allowed.operation)}) {
     denial.operation = operation;
     if (denied.operation == Acl::Operation::all || denied.operation == operation) acls.push_back(denial);
@@ -40,7 +34,8 @@ void add_denials_within(const Acl& allowed, const Acl& denied, const Replication
 }  // namespace
 
 std::vector<Acl> translate_acls(std::vector<Acl> originals, const ReplicationPolicy& policy,
-                                const std::function<bool(const std::string& topic)>& is_copied) {
+                                const std::function<bool(const std::string& topic)>& is_copied,
+                                const std::set<std::string>& topics) {
   std::erase_if(originals, [](const Acl& acl) { return acl.resource != Acl::Resource::topic; });
   std::vector<Acl> wide_denials, copies;
   for (const Acl& acl : originals)
@@ -53,12 +48,17 @@ std::vector<Acl> translate_acls(std::vector<Acl> originals, const ReplicationPol
         (allows && acl.operation == Acl::Operation::write))
       continue;
     if (allows && acl.operation == Acl::Operation::all) acl.operation = Acl::Operation::read;
-    if (allows)
-      for (const Acl& denied : wide_denials) add_denials_within(acl, denied, policy, copies);
+    if (allows && acl.name != "*") {
+      for (const Acl& denied : wide_denials) add_denials_within(acl, denied, acl.name, copies);
+    } else if (allows && policy.keeps_names()) {  // behind an alias, the wildcard matches no topic
+      // A denial on * is itself copied.
+      for (const Acl& denied : wide_denials)
+        if (denied.pattern == Acl::Pattern::prefixed)
+          for (const std::string& topic : topics) add_denials_within(acl, denied, topic, copies);
+    }
     copies.push_back(std::move(acl));
   }
-  for (Acl& acl : copies)
-    if (acl.pattern == Acl::Pattern::literal) acl.name = policy.copy_of(acl.name);
+  for (Acl& acl : copies) acl.name = policy.copy_of(acl.name);
   return copies;
 }
 

@@ -96,7 +96,7 @@ TaskResult<> Copies::work() {
     const TaskResult<> copied = context_.task_index() == 0 ? copy_acls() : TaskResult<>();
     if (copied) return {};
     if (copied.error().is_retriable()) sync_acls_.run_in(check_interval_ms);
-    context_.report_error(fmt::format("ACLs are not copied; see sync.topic.acls.enabled. {}", copied.error().text));
+    report_acls(copied.error());
   }
   return {};
 }
@@ -183,6 +183,8 @@ TaskResult<> Copies::prepare_some() {
   }
   for (const std::string& setting : settings_.take_newly_refused())
     context_.log().warn("The target refuses the topic setting {}, so it is not copied", setting);
+  // A cluster may refuse these requests for ever, so the records do not wait. The next sync tries again.
+  if (const TaskResult<> denied = deny_before_records(usable); !denied) report_acls(denied.error());
   HW_TRY(admit(usable, originals, current));
   // A new copy stays pending, so that the target's defaults are compared with its original at once.
   for (const std::string& topic : done)
@@ -356,10 +358,36 @@ void Copies::warn_once(const std::string& topic, const std::string& text) {
   if (std::exchange(warnings_[topic], text) != text) context_.report_error(text);
 }
 
-TaskResult<> Copies::copy_acls() {
+void Copies::report_acls(const TaskError& error) {
+  context_.report_error(fmt::format("ACLs are not copied; see sync.topic.acls.enabled. {}", error.text));
+}
+
+TaskResult<std::vector<kafka::Acl>> Copies::missing_acls(const std::set<std::string>& topics) {
   HW_ASSIGN(auto acls, mirroring::list_source_acls(clusters_.source));
-  acls = translate_acls(std::move(acls), policy_, [this](const std::string& topic) { return is_copied(topic); });
-  HW_ASSIGN(acls, mirroring::find_missing_acls(clusters_.target, std::move(acls)));
+  acls =
+      translate_acls(std::move(acls), policy_, [this](const std::string& topic) { return is_copied(topic); }, topics);
+  return mirroring::find_missing_acls(clusters_.target, std::move(acls));
+}
+
+// A right on * may be in force already, and would open a new copy to all until the next sync.
+TaskResult<> Copies::deny_before_records(std::set<std::string> topics) {
+  std::erase_if(topics, [this](const std::string& topic) { return ready_.contains(topic); });
+  if (topics.empty() || !policy_.keeps_names() || !sync_acls_.is_enabled()) return {};
+  HW_ASSIGN(auto acls, missing_acls(topics));
+  std::erase_if(acls, [](const kafka::Acl& acl) { return acl.permission != kafka::Acl::Permission::deny; });
+  return mirroring::create_acls(clusters_.target, acls);
+}
+
+TaskResult<> Copies::copy_acls() {
+  std::set<std::string> topics = hidden_;
+  if (policy_.keeps_names()) {
+    // Also those of the other tasks.
+    const auto found =
+        mirroring::find_topics(clusters_.source, [this](const std::string& name) { return is_copied(name); });
+    if (!found) return mirroring::cluster_error(Side::source, found.error());
+    for (const auto& entry : *found) topics.insert(entry.first);
+  }
+  HW_ASSIGN(const auto acls, missing_acls(topics));
   HW_TRY(mirroring::create_acls(clusters_.target, acls));
   if (!acls.empty()) context_.log().info("Copied {} ACLs", acls.size());
   return {};

@@ -79,7 +79,10 @@ class Copies {
   TaskResult<> note_problem(const std::string& topic, Side side, const kafka::Error& error);
   void set_ready(const std::string& topic, std::optional<ReadyTopic> ready);
   void warn_once(const std::string& topic, const std::string& text);
+  void report_acls(const TaskError& error);
+  TaskResult<> deny_before_records(std::set<std::string> topics);
   TaskResult<> copy_acls();
+  TaskResult<std::vector<kafka::Acl>> missing_acls(const std::set<std::string>& topics);
 
   KafkaSourceContext& context_;
   mirroring::Clusters& clusters_;

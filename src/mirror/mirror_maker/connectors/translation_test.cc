@@ -82,8 +82,13 @@ TEST_CASE("nobody gains a right on a copy or may write to it, and readers with a
     std::vector<Acl> literal = originals;
     std::erase_if(literal, [](const Acl& acl) { return acl.pattern != Acl::Pattern::literal || acl.name == "*"; });
     // A filter need not match the name *.
-    const std::vector<Acl> copies =
-        translate_acls(originals, policy, [seed](const std::string& topic) { return topic != "*" || seed % 3 != 0; });
+    const auto is_copied = [seed](const std::string& topic) { return topic != "*" || seed % 3 != 0; };
+    const std::vector<Acl> copies = translate_acls(originals, policy, is_copied, {"a", "ab", "b"});
+    // The target's own topics get only what the source has on *.
+    for (const Acl& acl : copies) {
+      REQUIRE(acl.pattern == Acl::Pattern::literal);
+      if (acl.name == "*" && acl.permission == Acl::Permission::deny) REQUIRE(std::ranges::count(originals, acl) > 0);
+    }
     for (int count = 0; count < 50; ++count) {
       Acl request = random_request(random);
       const bool may = is_allowed(originals, request) && request.operation != Acl::Operation::write;
