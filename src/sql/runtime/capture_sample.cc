@@ -17,18 +17,18 @@ namespace highwater::sql {
 
 namespace {
 
-constexpr kafka::Milliseconds sample_limit{20'000};
 constexpr kafka::Milliseconds warning_limit{2000};
 
 }  // namespace
 
 SqlResult<void> visit_last_events(Clients& clients, const Source& source, const TopicExtent& extent,
-                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit) {
+                                  kafka::Milliseconds limit, const std::function<void(const kafka::Received&)>& visit,
+                                  std::function<bool()> should_stop) {
   const std::string context = fmt::format("Cannot read the last events of topic '{}'", source.topic);
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer({{"auto.offset.reset", "earliest"},
                                                              {"isolation.level", "read_uncommitted"},
                                                              {"fetch.max.wait.ms", "20"}}));
-  kafka::TopicRead read{.time_limit = limit};
+  kafka::TopicRead read{.time_limit = limit, .should_stop = std::move(should_stop)};
   for (std::size_t index = 0; index < extent.ends.size(); ++index)
     read.ranges[{source.topic, static_cast<std::int32_t>(index)}] = {
         std::max(extent.starts[index], extent.ends[index] - sampled_offsets), extent.ends[index], extent.id};

@@ -269,15 +269,20 @@ SqlResult<void> CaptureTypeWatch::sample(const SourcePtr& source, const Engine& 
   TopicExtent first = extent;
   for (std::size_t i = 0; i < first.ends.size(); ++i)
     first.ends[i] = std::min(first.ends[i], first.starts[i] + sampled_offsets);
-  if (is_new && first.ends != extent.ends)
-    HW_TRY(visit_last_events(*clients_, table, first, type_sample_limit, note_types));
-  HW_TRY(visit_last_events(*clients_, table, extent, type_sample_limit, note_types));
+  const auto should_stop = [&] { return is_stopping_.load(); };
+  // The first events may be in slow storage. Labels do not need them, and the next sample tries again.
+  const bool lacks_first = is_new && first.ends != extent.ends &&
+                           !visit_last_events(*clients_, table, first, type_sample_limit, note_types, should_stop);
+  const kafka::Milliseconds limit = has_enum(table) ? sample_limit : type_sample_limit;
+  HW_TRY(visit_last_events(*clients_, table, extent, limit, note_types, should_stop));
+  if (is_stopping_) return {};
   if (lacks_registry) return unavailable("The registry cannot be reached.");
   {
     const MutexLock lock(mutex_);
     histories_[table.topic] = std::move(columns);
   }
   HW_TRY(add_labels(source, labeled));
+  if (lacks_first) return {};
   sampled.table = source;
   sampled.ends = extent.ends;
   return {};

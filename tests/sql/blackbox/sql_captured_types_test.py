@@ -3,6 +3,7 @@
 import unittest
 
 from tests.harness.databases.postgres import PASSWORD, USER
+from tests.harness.faults import damage
 from tests.sql.support.captured_types import FIRST_ID, CapturedTypesTest
 from tests.sql.support.postgres_client import Client
 from tests.sql.support.postgres_port import Wire, needs_psql
@@ -103,6 +104,22 @@ class CapturedTypes(CapturedTypesTest):
         self.start(self.settings)
         self.ours = Client(self, self.port)
         self.await_equal([*ORDERED, *reads])
+
+
+@needs_psql
+class UnreadableStart(CapturedTypesTest):
+    def test_labels_are_learned_without_the_first_events(self):
+        self.capture_tickets()
+        self.database.run("INSERT INTO tickets (id, n) SELECT md5(n::text)::uuid, n FROM generate_series(6, 45) n")
+        self.assert_rows("SELECT n FROM tickets WHERE n = 45;", [[45]])
+        self.platform.broker.stop()
+        damage.flip([damage.last_byte(damage.batches(self.platform.node, "desk.public.tickets-0")[0])])
+        self.platform.start_broker()
+        # The first label changes the table, so its first events are sampled again.
+        for count, label in enumerate(("urgent", "overdue"), 1):
+            self.database.run(f"ALTER TYPE priority ADD VALUE '{label}'")
+            self.database.run(f"UPDATE tickets SET rank = '{label}' WHERE n = 5")
+            eventually(label, lambda count=count: self.server.output.count("now has the new labels") == count)
 
 
 if __name__ == "__main__":
