@@ -310,6 +310,20 @@ class Copies(unittest.TestCase):
         self.expect("SELECT * FROM s", topic)
         self.assertEqual(proxy.faults, [])
 
+    def test_the_default_timeout_of_the_cluster_does_not_apply(self):
+        def with_short_default(request):
+            status, body = self.forward(request)
+            if request.path.endswith("/_search") and "timeout" not in request.target and b'"timeout"' not in request.body:
+                return status, json.loads(body) | {"timed_out": True}
+            return status, body
+
+        self.postgres.run("CREATE TABLE o (id int PRIMARY KEY, day date); INSERT INTO o VALUES (1, '2024-03-04')")
+        topic, proxy = self.capture("o"), self.enterContext(Mock(with_short_default, []))
+        self.search.put(f"/{topic}", {"mappings": {"properties": {"day": {"type": "date"}}}})
+        self.copy("patient", topic, {"connection.url": proxy.url})
+        self.assertEqual(self.verify("patient"), ("equal",))
+        self.assertTrue(proxy.seen("/_search$") and proxy.seen(r"/_search\?scroll"))
+
     def test_a_repeated_write_does_not_undo_a_delete_that_the_index_has_forgotten(self):
         def throttle_first(request):
             rest = self.search.post("/_bulk?refresh", request.body.split(b"\n", 2)[2]).json()["items"]

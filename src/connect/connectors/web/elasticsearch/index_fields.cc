@@ -140,6 +140,7 @@ class FormSearch {
 
   TaskResult<FieldSample> sample_at(const std::string& path) const {
     const Json query = Json::object({{"size", sampled_documents},
+                                     {"timeout", search_timeout},
                                      {"_source", path},
                                      {"query", Json::object({{"exists", Json::object({{"field", path}})}})}});
     HW_ASSIGN(const http::Response response, servers_.call("POST", index_path_ + "/_search", query.dump()));

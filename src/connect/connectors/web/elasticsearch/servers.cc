@@ -40,7 +40,8 @@ TaskResult<> Servers::scroll(const std::string& index, std::string_view query, s
                              const std::function<TaskResult<>(std::span<const Json>)>& on_page) {
   const std::string path = "/" + http::escape(index);
   HW_TRY(checked_body(call("POST", path + "/_refresh"), on_failure));
-  HW_ASSIGN(Json page, checked_body(call("POST", path + "/_search?scroll=5m", query), on_failure));
+  const std::string search = fmt::format("{}/_search?scroll=5m&timeout={}", path, search_timeout);
+  HW_ASSIGN(Json page, checked_body(call("POST", search, query), on_failure));
   TaskResult<> done = [&] -> TaskResult<> {
     while (true) {
       HW_TRY(check_complete(page, "the index " + index));
@@ -70,7 +71,7 @@ TaskResult<> check_complete(const Json& found, std::string_view searched) {
   if (found["_shards"]["successful"] != found["_shards"]["total"])
     return repeatable(fmt::format("Some shards of {} are not available", searched));
   if (found["timed_out"] == true)
-    return repeatable(fmt::format("A search of {} has exceeded the cluster's search.default_search_timeout", searched));
+    return repeatable(fmt::format("A search of {} has timed out in the cluster", searched));
   return {};
 }
 

@@ -15,6 +15,8 @@
 namespace highwater::connect::elasticsearch {
 
 inline constexpr std::string_view server = "Elasticsearch";
+// Replaces the cluster's search.default_search_timeout, which a search might exceed at every attempt.
+inline constexpr std::string_view search_timeout = "1h";
 
 class Servers {
  public:
