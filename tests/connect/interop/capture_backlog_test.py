@@ -14,7 +14,17 @@ STATUS_TOPIC = "__highwater_captures"
 
 
 class SlowLink(Relay):
-    """At most 200 kB/s."""
+    """At most 200 kB/s. Once `unanswered` is a list, it gets the new connections."""
+
+    unanswered = None
+
+    def serve(self, client):
+        if self.unanswered is None:
+            super().serve(client)
+            return
+        self.unanswered.append(client)
+        with client, contextlib.suppress(OSError):
+            client.recv(1)
 
     @staticmethod
     def write(chunks, sink):
@@ -66,7 +76,8 @@ class Postgres(Backlog, postgres_capture.CaptureTest):
 class MySql(Backlog, mysql_capture.CaptureTest):
     def setUp(self):
         self.database.sql("CREATE TABLE IF NOT EXISTS slow (id int PRIMARY KEY); CREATE TABLE IF NOT EXISTS other (text text)")
-        self.config = {"database.port": self.enterContext(contextlib.closing(SlowLink(self.database.port, 0))).port}
+        self.link = self.enterContext(contextlib.closing(SlowLink(self.database.port, 0)))
+        self.config = {"database.port": self.link.port}
 
     def write(self, count, size):
         """Transactions of an hour ago."""
@@ -82,6 +93,17 @@ class MySql(Backlog, mysql_capture.CaptureTest):
         self.write(130, 30000)
         self.wait_for_state("behind")
         self.lab.wait("the state current", lambda: self.write(1, 1) or self.states()[-1] == "current", interval=0.1)
+
+    def test_the_stream_goes_on_while_new_connections_hang(self):
+        self.name = "hanging"
+        self.stream(self.name, "shop.slow", config=self.config)
+        self.wait_for_state("current")
+        self.link.unanswered, positions = [], set()
+        self.lab.wait("a probe", lambda: self.write(1, 1) or self.link.unanswered, interval=0.1)
+        self.lab.wait("three further offsets", lambda: self.write(1, 1) or positions.add(self.offset(self.name)["pos"]) or len(positions) > 3, interval=0.1)
+        self.assertEqual(len(self.link.unanswered), 1)
+        self.write(130, 30000)
+        self.wait_for_state("behind")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "common/foundation/base/try.h"
@@ -19,6 +20,9 @@ using Step = TransactionReader::Step;
 
 constexpr Milliseconds longest_batch{20};  // while transactions follow each other without a pause
 constexpr std::int64_t log_end_interval_ms = 3000;
+// The stream rests while it asks for the end of the log.
+constexpr Milliseconds probe_timeout{2000};
+constexpr std::int64_t failed_probe_interval_ms = 30'000;
 constexpr std::size_t steps_between_clocks = 64;
 constexpr std::size_t max_bindings = 1024;
 
@@ -92,10 +96,15 @@ void ChangeStream::on_pause() {
   const std::int64_t now_ms = monotonic_ms();
   if (reader_.log().is_after_heartbeat()) current_ms_ = now_ms;
   if (current_ms_ < log_end_ms_ && reader_.log().end() >= log_end_) current_ms_ = log_end_ms_;
-  if (current_ms_ < log_end_ms_ || now_ms - *current_ms_ < log_end_interval_ms) return;
-  // If the server refuses a further connection, the stream goes on, and the next pause counts as the end.
-  if (auto connection = mysql::Connection::open(options_.connection, context_))
-    if (const auto end = read_log_end(*connection)) log_end_ = end->at;
+  if (current_ms_ < log_end_ms_ || now_ms - *current_ms_ < log_end_interval_ms || now_ms < next_probe_ms_) return;
+  mysql::Settings settings = options_.connection;
+  settings.connect_timeout = settings.silence_limit = std::min(settings.connect_timeout, probe_timeout);
+  auto connection = mysql::Connection::open(std::move(settings), context_);
+  const TaskResult<Position> end = connection ? read_log_end(*connection) : std::unexpected(connection.error());
+  next_probe_ms_ = monotonic_ms() + (end ? log_end_interval_ms : failed_probe_interval_ms);
+  // Without an answer, the stream goes on, and only a heartbeat or a recent commit shows that it is current.
+  if (!end) return;
+  log_end_ = end->at;
   log_end_ms_ = now_ms;
 }
 

@@ -91,6 +91,7 @@ class ChangeStream {
   std::optional<std::int64_t> current_ms_;
   Coordinates log_end_;  // the server's at this time:
   std::int64_t log_end_ms_;
+  std::int64_t next_probe_ms_ = 0;  // the earliest time to ask for log_end_ again
   std::int64_t transactions_ = 0;
   std::string resumed_transaction_;  // an earlier task has delivered this many of its changes:
   std::int64_t resumed_changes_ = 0;
