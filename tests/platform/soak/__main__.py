@@ -132,7 +132,7 @@ class Soak:
         begun = time.time()
         for action in "change guests", "change guests", "upgrade" if EARLIER else "rolling restart":
             self.take(Step(action))
-        self.take_until(begun + schedule.EARLY_SHARE * seconds, schedule.steps(seed, self.kinds, is_late=False))
+        self.take_until(begun + schedule.early_seconds(seconds), schedule.steps(seed, self.kinds, is_late=False))
         self.findings.say(f"from now on, only these are ended: {', '.join(schedule.mortal_members(seed, self.kinds))}")
         half = max(begun + seconds / 2, time.time())
         self.half = half - self.findings.begun

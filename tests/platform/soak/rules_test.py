@@ -71,6 +71,9 @@ class Schedule(unittest.TestCase):
         self.assertEqual(self.steps(1, False), self.steps(1, False))
         self.assertNotEqual(self.steps(1, False), self.steps(2, False))
 
+    def test_the_early_period_leaves_time_to_warm_up(self):
+        self.assertEqual([schedule.early_seconds(60 * minutes) / 60 for minutes in (5, 20, 40, 60)], [2, 2, 12, 22])
+
     def test_the_late_period_spares_a_member_of_each_kind(self):
         for seed in range(20):
             steps = self.steps(seed, is_late=True)

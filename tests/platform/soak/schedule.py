@@ -5,7 +5,9 @@ A restart hides a leak. So in the late period, only one member of each kind is e
 import random
 from typing import NamedTuple
 
-EARLY_SHARE = 0.4  # of the run; the processes that go on from there have warmed up when the second half begins
+from tests.platform.soak.level import SHORTEST_HALF_SECONDS
+
+WARM_UP_SECONDS = 480  # for so long after its start, the memory of a node or a SQL server rises steeply
 
 
 class Step(NamedTuple):
@@ -15,6 +17,11 @@ class Step(NamedTuple):
 
     def __str__(self):
         return " ".join(filter(None, (self.action, self.member, self.seconds and f"for {self.seconds} s")))
+
+
+def early_seconds(seconds):
+    """In a run that is judged, the processes that outlive the early period have warmed up when the second half begins."""
+    return seconds / 2 - WARM_UP_SECONDS if seconds / 2 >= SHORTEST_HALF_SECONDS else 0.4 * seconds
 
 
 def mortal_members(seed, kinds):
