@@ -76,8 +76,15 @@ std::vector<std::string> column_warnings(const Source& table, const Columns& col
   std::map<std::string_view, std::string> names;
   for (const Column& column : columns) {
     if (is_interval_text(column.type)) continue;
-    const std::string_view difference = difference_of(column.type.database_type().kind);
-    if (!difference.empty()) names[difference] += ", " + quote_identifier(column.name);
+    std::string_view difference = difference_of(column.type.database_type().kind);
+    if (difference.empty()) continue;
+    // The table has the type, and only the query's rules lack it.
+    if (const Column* declared = table.find(column.name);
+        declared != nullptr && is_captured_type(declared->type) && !is_captured_type(column.type))
+      difference =
+          "the database compares these values by their type, but this query compares them as text. To compare them as "
+          "the database does, create a new materialized view. A replaced view keeps the rules of its release.";
+    names[difference] += ", " + quote_identifier(column.name);
   }
   std::vector<std::string> warnings;
   for (const auto& [difference, list] : names)

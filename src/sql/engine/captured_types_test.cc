@@ -60,6 +60,23 @@ TEST_CASE("a captured table of 1.3.0 keeps its types when it is replaced, but le
   CHECK(is_enum(fixture.engine.catalog().find_source("T")->find("MOOD")->type));
 }
 
+TEST_CASE("a query whose rules compare an enum as text advises a new view") {
+  CapturedFixture fixture;
+  fixture.apply(fixture.declare().to_json());
+  const auto advises_view = [&](const std::string& create, const std::string& name, bool is_earlier = false) {
+    Command command = fixture.prepare(create + " " + name + " AS SELECT id, seats FROM t WHERE mood > 'sad';");
+    if (is_earlier) command.format = Command::Format::postgres_types;
+    fixture.apply(command.to_json());
+    return std::ranges::any_of(captured_input_warnings(*fixture.engine.query_of(name)->plan), [](const auto& warning) {
+      return warning.contains("MOOD of T") && warning.contains("create a new materialized view");
+    });
+  };
+  CHECK(advises_view("CREATE TABLE", "PLAIN"));
+  CHECK(advises_view("CREATE MATERIALIZED VIEW", "EARLIER", true));
+  CHECK(advises_view("CREATE OR REPLACE MATERIALIZED VIEW", "EARLIER"));
+  CHECK(!advises_view("CREATE MATERIALIZED VIEW", "FRESH"));
+}
+
 TEST_CASE("a new label renews the readers of an enum, and rebuilds only those that order it") {
   CapturedFixture fixture;
   fixture.apply(fixture.declare().to_json());
