@@ -155,8 +155,8 @@ void UseMap::add_reports(Evidence& evidence) {
       for (Dependent& dependent : report.dependents) add(std::move(dependent));
     }
     if (gaps_.size() == gaps_before && !traces.empty())
-      add_gap(fmt::format("{} {} uses this cluster{}, but {}. {} it with {}", has_local_report ? "another" : "a",
-                          installation_of(service), traces.example(),
+      add_gap(fmt::format("{} {} uses or has used this cluster{}, but {}. {} it with {}",
+                          has_local_report ? "another" : "a", installation_of(service), traces.example(),
                           names_other_cluster && !has_local_report ? "the one at the given URL serves another cluster"
                                                                    : "its URL is not known",
                           has_local_report ? "Also name" : "Name", evidence.settings[service]));
