@@ -15,8 +15,16 @@ from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
 from tests.harness.paths import BINARY
 from tests.harness.storage.targets import Search
 
+DAY_MS = 86_400_000
+INFINITY_MS = "9223372036825200"
+
 
 def time_text(value, kind):
+    """A field that is mapped as a date has milliseconds instead of days, and also for infinity."""
+    if value == INFINITY_MS:
+        return "infinity"
+    if kind == "date" and isinstance(value, int) and value % DAY_MS == 0:
+        value //= DAY_MS
     if isinstance(value, str):
         return value.removesuffix("Z").replace("T", " ")
     moment = datetime.datetime(1970, 1, 1) + (datetime.timedelta(days=value) if kind == "date" else datetime.timedelta(microseconds=value))
