@@ -136,16 +136,19 @@ Json end_row(const Json& topic, const Json& partition) {
   const auto end = partition["end"].as_int();
   const auto source_end = partition["source_end"].as_int();
   const auto seen_ms = partition["source_end_ms"].as_int();
+  // After these faults, the source's offsets no longer count the same records.
+  const std::string& fault = partition["fault"].text();
+  const bool is_countable = end && source_end && fault != "recreated" && fault != "truncated";
   return Json::object({{"topic", topic["topic"]},
                        {"partition", partition["partition"]},
                        {"end", partition["end"]},
                        {"source_end", partition["source_end"]},
                        {"source_seen", seen_ms ? Json(datetime::format_iso_timestamp(*seen_ms) + 'Z') : Json()},
-                       {"missing", end && source_end ? Json(std::max<Offset>(0, *source_end - *end)) : Json()}});
+                       {"missing", is_countable ? Json(std::max<Offset>(0, *source_end - *end)) : Json()}});
 }
 
-// The new task knows only the source's ends that the old one had stored.
-void add_source_ends(const Json& earlier, Json& report) {
+// The new task knows only the source's ends and the faults that the old one had stored.
+void add_earlier_findings(const Json& earlier, Json& report) {
   std::map<std::string, const Json*> known;
   for (const Json& topic : earlier["topics"].items())
     for (const Json& partition : topic["partitions"].items()) known[partition_name(topic, partition)] = &partition;
@@ -155,6 +158,8 @@ void add_source_ends(const Json& earlier, Json& report) {
       const auto found = known.find(partition_name(topic, partition));
       if (found == known.end()) continue;
       const Json& seen = *found->second;
+      if (partition["fault"].is_null())
+        for (const char* key : {"fault", "fault_offset"}) partition.set(key, seen[key]);
       const auto source_end = seen["source_end"].as_int();
       if (source_end < partition["end"].as_int() || source_end <= partition["source_end"].as_int()) continue;
       for (const char* key : {"source_end", "source_end_ms"}) partition.set(key, seen[key]);
@@ -195,6 +200,10 @@ int print_ends(const Invocation& call, const Selection& selection, const Json& r
       if (!partition["fault"].is_null())
         notes.push(fmt::format("{}: copying had stopped at offset {} ({})", partition_name(topic, partition),
                                partition["fault_offset"].text(), partition["fault"].text()));
+      if (partition["fault"].text() == "recreated") {
+        notes.push(partition_name(topic, partition) + ": no record of the source's new topic was copied");
+        is_complete = false;
+      }
     }
   }
   using enum mirroring::ItemState;
@@ -243,7 +252,7 @@ Result<int> switch_over(const Invocation& call, std::string_view state) {
   if (state == "failover") HW_TRY(services::confirm(call.arguments, failover_consequence(view)));
   HW_ASSIGN(const MirrorView latest, mirror.view());
   HW_ASSIGN(Json report, end_topics(call, mirror, latest, selection, state));
-  if (state == "failover") add_source_ends(latest.report, report);
+  if (state == "failover") add_earlier_findings(latest.report, report);
   return print_ends(call, selection, report);
 }
 

@@ -183,6 +183,18 @@ void tell_set_aside(const Json& earlier, const Json& report) {
   }
 }
 
+// Only a mirror that has ended as a whole restarts.
+void warn_of_ended_topics(const Json& report) {
+  if (has_ended(report)) return;
+  std::vector<std::string> ended;
+  for (const Json& topic : report["topics"].items())
+    if (has_ended(topic)) ended.push_back(topic["topic"].text());
+  if (ended.empty()) return;
+  print_warnings({fmt::format(
+      "These topics are promoted or failed over, and stay so: {}. To copy one again, create another mirror for it.",
+      fmt::join(ended, ", "))});
+}
+
 void print_worker_warnings(const Invocation& call, const Properties& config) {
   Json body = Json::object({{"name", call.name}});
   for (const auto& [key, value] : config) body.set(key, value);
@@ -286,6 +298,7 @@ Result<int> start(const Invocation& call, const Arguments& worker_options, Prope
     }
   }
   tell_set_aside(earlier, *report);
+  warn_of_ended_topics(*report);
   const char* const changed = restarts ? "Restarted" : "Updated";
   const int status = tell_done(call, existing ? changed : "Created", " with " + counted(accepted, "topic"));
   tell_left_out(mirror, worker_options);

@@ -44,7 +44,7 @@ std::string describe_fault(std::string_view topic, std::int32_t partition, const
   const std::string name = fmt::format("{}-{}", topic, partition);
   const std::string accept = fmt::format("add {} to mirror.accept.loss", acceptance_of(topic, partition, fault));
   constexpr std::string_view copy_or_keep =
-      "Delete the target topic to copy it again, or fail the topic over to keep the copy";
+      "To copy it again, stop its consumers and delete the target topic. Or fail the topic over to keep the copy";
   switch (fault.kind) {
     case Fault::Kind::truncated:
       return fmt::format(
@@ -59,7 +59,7 @@ std::string describe_fault(std::string_view topic, std::int32_t partition, const
     case Fault::Kind::tombstones:
       return fmt::format(
           "The source removed tombstones of {} before they were copied, so the copy keeps deleted keys, the first at "
-          "offset {}. Delete the target topic to copy it again, or, to keep those keys, {}",
+          "offset {}. To copy it again, stop its consumers and delete the target topic. Or, to keep those keys, {}",
           name, fault.offset, accept);
     case Fault::Kind::corrupt:
       return fmt::format("The source's batch at offset {} of {} is corrupt. Repair the source, then restart the task",

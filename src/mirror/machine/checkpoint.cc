@@ -16,7 +16,8 @@ std::string_view Fault::name() const { return fault_names.at(static_cast<std::si
 Json Checkpoint::to_json() const {
   Json json = Json::object();
   if (point) json = Json::object({{"end", point->end}, {"position", point->position}, {"epoch", point->epoch}});
-  json.add("source_end", source_end);
+  // That fault is not stored, and the new topic's end says nothing about what the copy lacks.
+  json.add("source_end", fault && fault->kind == Fault::Kind::recreated ? no_offset : source_end);
   json.add("source_end_ms", source_end_ms);
   json.add("complete_ms", complete_ms);
   json.add("safe_ms", safe_ms);

@@ -243,6 +243,29 @@ class Commands(MirrorTest):
         self.assertEqual(self.findings("site"), ["offsets 3 to 7: 3 records on the source but never copied",
                                                  "offset 9: never copied, and not readable until a transaction on the source ends"])
 
+    def test_a_failover_does_not_count_a_recreated_topic_by_the_old_offsets(self) -> None:
+        self.start("reborn")
+        self.source.tool("topic", "delete", "reborn")
+        self.source.tool("topic", "create", "reborn", "--partitions", "1")
+        produce(self.source.bootstrap, "reborn", list("vwxyz"))
+        self.wait_for_status("reborn", state="failed", source_end=5)
+        result = self.json_of("failover", "reborn", "--yes", status=1)
+        self.assertEqual([(row["end"], row["missing"]) for row in result["partitions"]], [(3, None)])
+        self.assertIn("reborn-0: no record of the source's new topic was copied", result["notes"])
+        self.assertEqual([row["missing"] for row in self.json_of("failover", "reborn")["partitions"]], [None])
+
+    def test_a_replace_names_the_topics_that_stay_failed_over(self) -> None:
+        self.start("drilled")
+        self.mirror("failover", "drilled", "--topic", "drilled", "--yes")
+        produce(self.target.bootstrap, "drilled", ["drill"])
+        produce(self.source.bootstrap, "drilled", ["d", "e"])
+        options = ("--source", self.source_file, "--topics", "drilled", "--set-aside")
+        self.assertRegex(self.mirror("create", "drilled", *options, "--replace"), "failed over, and stay so: drilled. .*another mirror")
+        self.mirror("create", "drilled-again", *options)
+        self.addCleanup(self.mirror, "delete", "drilled-again", "--yes")
+        self.wait_for_status("drilled-again", copied=5, lag=0)
+        self.assertEqual(self.findings("drilled-again", status=0), [])
+
     def test_one_topic_is_promoted_and_comes_back(self) -> None:
         self.start("moved")
         self.source.tool("topic", "create", "stays", "--partitions", "1")

@@ -147,7 +147,8 @@ bool MirrorSourceTask::tolerate(Stream& stream, const std::string& fault, std::o
     return true;
   }
   stream.fault = fmt::format(
-      "{}. This partition has stopped: delete topic {} on the target to copy it again, or set {}=all to continue",
+      "{}. This partition has stopped: to copy it again, stop its consumers and delete topic {} on the target. Or set "
+      "{}=all to continue",
       fault, stream.copy, missing_records_key);
   context_.log().error("{}", stream.fault);
   if (stream.is_assigned) reassign(stream);
