@@ -92,6 +92,18 @@ std::vector<std::string> column_warnings(const Source& table, const Columns& col
   return warnings;
 }
 
+// Whether the enum has each of these labels, in the same order.
+bool orders_all_labels(const Type& type, std::string_view labels) {
+  if (labels == type.database_type().labels) return true;
+  std::string previous;
+  for (const auto label : std::views::split(labels, ',')) {
+    const auto key = sort_key_of(Value::string({label.begin(), label.end()}), type);
+    if (!key || key->as_string() < previous) return false;
+    previous = key->as_string();
+  }
+  return true;
+}
+
 }  // namespace
 
 SqlResult<void> add_database_types(Source& table, const Source* existing, Environment& environment) {
@@ -137,11 +149,7 @@ std::optional<Source> with_new_labels(const Source& table, const Columns& sample
     const Column& column = table.columns[i];
     const auto now = std::ranges::find(sampled, column.name, &Column::name);
     if (now == sampled.end() || !is_enum(column.type) || !is_enum(now->type)) continue;
-    const auto is_known = [&](const auto& label) {
-      return sort_key_of(Value::string({label.begin(), label.end()}), column.type).has_value();
-    };
-    if (std::ranges::all_of(std::views::split(std::string_view(now->type.database_type().labels), ','), is_known))
-      continue;
+    if (orders_all_labels(column.type, now->type.database_type().labels)) continue;
     if (!changed) changed = table;
     changed->columns[i].type = now->type;
   }

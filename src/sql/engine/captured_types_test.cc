@@ -86,6 +86,8 @@ TEST_CASE("a new label renews the readers of an enum, and rebuilds only those th
   CHECK(fixture.count_captured("BEST") == 2);
   const Source table = *fixture.engine.catalog().find_source("T");
   CHECK(!with_new_labels(table, {{"MOOD", enum_of("sad")}}));
+  CHECK(!with_new_labels(table, table.columns));
+  CHECK(with_new_labels(table, {{"MOOD", enum_of("glad,sad")}}));
   const auto changed = std::make_shared<Source>(with_new_labels(table, {{"MOOD", enum_of("sad,calm,glad")}}).value());
   fixture.apply(Command{.source = changed, .format = Command::Format::postgres_sql}.to_json());
   for (const std::string name : {"COUNTS", "BEST"}) {

@@ -71,7 +71,7 @@ class CapturedTypes(CapturedTypesTest):
             except AssertionError:
                 self.assertEqual(self.answer(query), expected, query)
 
-    def test_answers_equal_those_of_the_database_also_after_a_new_label(self):
+    def test_answers_equal_those_of_the_database_also_after_a_new_label_or_order(self):
         self.capture_tickets()
         self.ours, self.theirs = Client(self, self.port), Client(self, self.database.port, user=USER, password=PASSWORD)
         for query in (*PULLS, *ORDERED):
@@ -98,6 +98,12 @@ class CapturedTypes(CapturedTypesTest):
         self.await_equal(reads)
         self.database.run("ALTER TYPE priority ADD VALUE 'urgent' BEFORE 'normal'")
         self.database.run("UPDATE tickets SET rank = 'urgent' WHERE n = 5")
+        self.await_equal([*ORDERED, *reads])
+        self.database.run("DROP VIEW " + ", ".join(VIEWS) + "; ALTER TYPE priority RENAME TO former;"
+                          "CREATE TYPE priority AS ENUM ('low', 'normal', 'so, so', 'high', 'urgent');"
+                          "ALTER TABLE tickets ALTER rank TYPE priority USING rank::text::priority;"
+                          + "".join(f"CREATE VIEW {name} AS {select};" for name, (select, _) in VIEWS.items()))
+        self.database.run("UPDATE tickets SET seats = seats + 1 WHERE n = 2")
         self.await_equal([*ORDERED, *reads])
         eventually("no warning", lambda: all(self.answer(it) and not self.ours.notices for it in (*ORDERED, *reads)))
         self.server.stop()
