@@ -55,10 +55,10 @@ void ConsumerGroups::refresh_patterns(const ConsumerGroup& group, const LastLook
   if (group.patterns().empty() || resolving_.contains(group.id())) return;
   const bool was_clock_ahead = now.wall.ms < before.at_ms;  // when the patterns were last resolved
   if (before.patterns > 0 && !was_clock_ahead) {
-    const auto since = Duration::from_ms(now.wall.ms - before.at_ms);
-    if (since <= book_.settings.regex_refresh_interval_min) return;
+    const auto is_within = [&](Duration interval) { return before.at_ms >= now.wall.ms - interval.ms(); };
+    if (is_within(book_.settings.regex_refresh_interval_min)) return;
     if (!before.has_new && group.patterns().size() == before.patterns && before.image_offset >= newest_topics_at() &&
-        since <= book_.settings.regex_refresh_interval) {
+        is_within(book_.settings.regex_refresh_interval)) {
       return;
     }
   }

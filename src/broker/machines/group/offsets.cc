@@ -213,7 +213,8 @@ void Offsets::on_commit(RequestId request, const Caller& caller, const OffsetCom
   need_group(group);  // also where every offset is refused below, as in Kafka
   OffsetCommitValue value;
   value.commit_timestamp = now.wall.ms;
-  if (what.retention_time_ms != -1) value.expire_timestamp = now.wall.ms + what.retention_time_ms;
+  if (what.retention_time_ms != -1)
+    value.expire_timestamp = now.wall.ms + std::min(what.retention_time_ms, INT64_MAX - now.wall.ms);
   OffsetCommitResponse response;
   response.topics.reserve(what.topics.size());
   for (const auto& asked : what.topics) {
@@ -367,7 +368,7 @@ bool Offsets::expire(const Group& group, Now now) {
       if (is_unknown) return;
       const bool has_own_time = committed.extra && committed.extra->expires_at != -1;
       const bool is_over =
-          has_own_time ? now.expiry().ms >= committed.extra->expires_at : now.expiry().ms - *idle_since >= retention;
+          has_own_time ? now.expiry().ms >= committed.extra->expires_at : *idle_since <= now.expiry().ms - retention;
       if (is_over && !is_pending(group.id(), name, committed.partition)) {
         expired.emplace_back(name, committed.partition);
       } else {

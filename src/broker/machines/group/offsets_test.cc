@@ -220,6 +220,14 @@ TEST_CASE("an old client says how long its offset is kept") {
   }
 }
 
+TEST_CASE("the longest retention time does not wrap into the past") {
+  Node node;
+  node.start();
+  node.commit({.offset = 1, .retention_ms = INT64_MAX, .version = 4});
+  node.pass(a_day * 8);
+  CHECK(node.committed("alpha", 0) == 1);
+}
+
 TEST_CASE("offsets do not expire because the wall clock jumped ahead") {
   Node node;
   node.start();
