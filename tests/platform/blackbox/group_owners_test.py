@@ -185,9 +185,11 @@ class GroupOwners(unittest.TestCase):
         eventually("the copy", lambda: company.committed("copied").split() == ["one", "two"])
         source.tool("topics", "--delete", "--topic", "copied")
         source.tool("produce", "copied", input="other\n")
+        eventually("the recreation", lambda: "created again" in mirror("admin", "status", "site")[1])
         self.assertIn("copied", eventually("the problem", lambda: self.connect.get("/connectors/site/report").json().get("problem"))["cause"])
         with company.stopped_directory():
-            self.assertEqual(mirror("admin", "failover", "site", "--yes")[0], 0)
+            code, output = mirror("admin", "failover", "site", "--yes")
+            self.assertEqual((code, "no record of the source's new topic" in output, "can now be written to" in output), (1, True, True), output)
         eventually("the directory", lambda: self.connect.as_user(("bob", "secret")).get("/connectors").status == 200)
         self.assertEqual(status(self.connect, "site")["owner"], "Group:platform")
 

@@ -187,10 +187,13 @@ class Proxy(ProxyTest):
         self.fails(self.rest.post(f"{path}/positions", {"timestamps": [partition | {"partition": 1, "timestamp": "2021-01-01T00:00:00Z"}]}), 40903)
 
     def test_consumers_are_limited_and_expire(self):
+        full = self.start_proxy({"highwater.rest.max.consumers": 1})
+        self.ok(full.post("/consumers/g"))
+        self.assertEqual(full.post("/consumers/g").status, 503)
         rest = self.start_proxy({"highwater.rest.max.consumers": 1, "consumer.instance.timeout.ms": 1})
         self.ok(rest.post("/consumers/g"))
-        until(PATIENCE, "the limit", lambda: rest.post("/consumers/g").status == 503)
         until(PATIENCE, "the expiry", lambda: rest.metrics()["highwater_rest_consumers"] == 0)
+        self.ok(rest.post("/consumers/g"))
 
     def test_a_stop_commits_and_leaves_the_group(self):
         rest, topic = self.start_proxy({}), self.topic()
