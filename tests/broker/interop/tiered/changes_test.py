@@ -39,7 +39,8 @@ from tests.harness.wire.kafka_wire import Connection, delete_records, record_bat
 from tests.harness.wire.sasl_client import jaas
 from tests.harness.wire.txn_client import Producer
 
-TOPIC, METADATA, CREATE_PARTITIONS, DAY_MS = "history", "__remote_log_metadata", 37, 86_400_000
+TOPIC, METADATA, DAY_MS = "history", "__remote_log_metadata", 86_400_000
+METADATA_REQUEST, CREATE_PARTITIONS = 3, 37
 SMALL_SEGMENTS = TIERED_TOPIC | {"internal.segment.bytes": 4000}
 SETTINGS = intervals(50) | {"rlmm.config.remote.log.metadata.topic.num.partitions": 1, "remote.log.manager.task.retry.backoff.ms": 50,
                             "remote.log.manager.task.retry.backoff.max.ms": 200, "rsm.config.storage.s3.api.call.timeout": 2000}
@@ -375,6 +376,14 @@ class ThreeBrokers(Changes):
     def wait_in_sync(self, *brokers):
         until(PATIENCE, f"the ISR {brokers}", lambda: sorted(placement_of(self.cluster, TOPIC).in_sync) == list(brokers))
 
+    def wait_electable(self):
+        """A replica that has lost records joins the ISR before the controller learns that it may lead again."""
+        def has_offline_replicas():
+            return self.log.call(METADATA_REQUEST, 5, {"Topics": [{"Name": TOPIC}]})["Topics"][0]["Partitions"][0]["OfflineReplicas"]
+
+        self.wait_in_sync(1, 2, 3)
+        until(PATIENCE, "all replicas online", lambda: not has_offline_replicas())
+
     def wait_local_segments(self, broker, *bases):
         folder = Path(self.cluster.nodes[broker].data, f"{TOPIC}-0")
         until(PATIENCE, f"the segments {bases} on {broker}", lambda: sorted(int(path.stem) for path in folder.glob("*.log")) == list(bases))
@@ -401,7 +410,7 @@ class ThreeBrokers(Changes):
         third.format(self.cluster.cluster_id)
         self.cluster.start([3])
         for leader, successor in ((1, 2), (2, 1)):
-            self.wait_in_sync(1, 2, 3)
+            self.wait_electable()
             self.cluster.end(leader)
             self.cluster.start([leader])
             self.log = self.on(successor)
