@@ -49,7 +49,11 @@ class FlattenedTypes(VerifyTest):
         self.postgres.run("""ALTER TABLE grown ALTER n TYPE numeric, ALTER day TYPE date USING day::date, ADD at timestamp;
                              INSERT INTO grown VALUES (2, 2.5, '2024-03-01', '2024-01-01 12:00:00.25')""")
         for sink in ("grown_copy", "grown_mysql"):
-            self.assertEqual(self.result(sink), ("equal",), sink)
+            # PostgreSQL has rewritten the table, so the source replaces it.
+            self.lab.wait_for_trouble(sink, "drops truncate events")
+            result, gap = self.result(sink)
+            self.assertEqual(result, "equal", sink)
+            self.assertIn("drops truncate events", gap)
         self.assertEqual(self.postgres_types("grown_copy"), "integer,numeric,text,timestamp without time zone")
 
     def test_a_time_column_takes_mysqls_durations(self):
