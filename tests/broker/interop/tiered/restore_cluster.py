@@ -40,9 +40,14 @@ def tool(cluster: Cluster, command: str, *options: str) -> list[dict[str, object
 
 
 def wait_saved(minio: Minio, committed: str) -> None:
+    """A restore needs an object of every coordinator, and each saves at its own time."""
+    def has_group(path: str) -> bool:
+        entries = json.loads(minio.read(path))["offsets"]
+        return [entry[3] for entry in entries if entry[0] == "readers"] == [int(word) for word in committed.split()]
+
     def is_saved() -> bool:
-        saved = [json.loads(minio.read(path))["offsets"] for path in minio.paths("tiered/highwater/groups")]
-        return any([entry[3] for entry in entries if entry[0] == "readers"] == [int(word) for word in committed.split()] for entries in saved)
+        folders = [os.path.dirname(path) for path in minio.paths("tiered/highwater/groups") if has_group(path)]
+        return any(len(minio.paths(folder)) == CLUSTER["offsets.topic.num.partitions"] for folder in folders)
 
     until(PATIENCE, "the saved offsets of the group", is_saved)
 
