@@ -49,7 +49,9 @@ class FlattenedTypes(VerifyTest):
         self.postgres.run("""ALTER TABLE grown ALTER n TYPE numeric, ALTER day TYPE date USING day::date, ADD at timestamp;
                              INSERT INTO grown VALUES (2, 2.5, '2024-03-01', '2024-01-01 12:00:00.25')""")
         for sink in ("grown_copy", "grown_mysql"):
-            # PostgreSQL has rewritten the table, so the source replaces it.
+            self.assertEqual(self.result(sink)[0], "equal", sink)
+        # PostgreSQL has rewritten the table, so the source replaces it.
+        for sink in ("grown_copy", "grown_mysql"):
             self.lab.wait_for_trouble(sink, "drops truncate events")
             result, gap = self.result(sink)
             self.assertEqual(result, "equal", sink)
