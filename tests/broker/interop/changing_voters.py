@@ -21,6 +21,7 @@ from tests.broker.interop.mixed_quorum import (
     check_snapshots,
     stop_and_compare,
     tree,
+    wait_for_snapshots,
     without_leftovers,
 )
 from tests.cli.interop.tools import Runner
@@ -113,6 +114,7 @@ def play(quorum: Cluster, folder: str, runner: Runner, log: TextIO) -> str:
         check_descriptions(quorum, runner)
         tell(f"node {GUEST} votes no more")
         maker.more(max(5, TOPICS - len(maker.there) - len(maker.gone)))
+        wait_for_snapshots(quorum, maker)
     finally:
         maker.stop()
     whole, end = stop_and_compare(quorum, maker)

@@ -14,6 +14,7 @@ import sys
 import threading
 import time
 from collections.abc import Mapping
+from functools import partial
 from typing import TextIO
 
 from tests.broker.interop.log_files import batches
@@ -188,14 +189,26 @@ def without_leftovers(said: list[str]) -> list[str]:
     return [line for line in said if not line.startswith("/image/configs/TOPIC:") or line.split("/")[3].removeprefix("TOPIC:") in topics]
 
 
+def snapshots_of(member: Node) -> dict[str, int]:
+    """The end offset of each by its path, without the one that formatting wrote."""
+    ends = {path: int(os.path.basename(path)[:20]) for path in sorted(glob.glob(f"{member.metadata}/*.checkpoint"))}
+    return {path: end for path, end in ends.items() if end > 0}
+
+
+def wait_for_snapshots(quorum: Cluster, maker: TopicMaker) -> None:
+    """Apache Kafka counts the bytes until its next snapshot from its start, so a node that was restarted may have none yet."""
+    for member in quorum.nodes.values():
+        until(PATIENCE, f"a snapshot of node {member.number} ({member.kind})", partial(snapshots_of, member))
+    maker.more()
+
+
 def check_snapshots(quorum: Cluster, whole: dict[int, bytes], folder: str) -> int:
     """How many snapshots there are; each says the same as the log up to its end, whoever wrote it."""
     count = 0
     for member in quorum.nodes.values():
         before = count
-        for path in sorted(glob.glob(f"{member.metadata}/*.checkpoint")):
-            end = int(os.path.basename(path)[:20])
-            if end == 0 or end > max(whole):
+        for path, end in snapshots_of(member).items():
+            if end > max(whole):
                 continue
             log = os.path.join(folder, f"{end:020}.log")
             with open(log, "wb") as file:
@@ -235,6 +248,7 @@ def play(quorum: Cluster, folder: str, runner: Runner, log: TextIO) -> str:
             let_lead(quorum, maker, member.number)
             check_descriptions(quorum, runner)
             tell(f"node {member.number} ({member.kind}) has led")
+        wait_for_snapshots(quorum, maker)
     finally:
         maker.stop()
     whole, end = stop_and_compare(quorum, maker)
