@@ -167,8 +167,9 @@ def observe(nodes, http, seconds):
 
 
 def level_of(name, samples):
-    """A compaction or a backlog read takes memory for a moment. A leak raises the median."""
-    return statistics.mean(samples) if name.startswith("disk") else statistics.median(samples)
+    """The allocator keeps the pages of a compaction or a backlog read for ten seconds. That affects about half of the samples, so the
+    median would jump between two levels. A leak raises the lower quartile too."""
+    return statistics.mean(samples) if name.startswith("disk") else statistics.quantiles(samples, n=4)[0]
 
 
 def add_tls_listener(node, authority, port):
