@@ -108,10 +108,10 @@ def balance(cluster: MaintainedCluster, _: Settle) -> str:
     """Adds the fourth broker, unless an earlier operation did."""
     cluster.extra_broker()
     before = cluster.placements()
-    cluster.tool("balance", "--execute")
+    plan = cluster.tool("balance", "--execute")
     cluster.await_health()
     after = cluster.placements()
-    assert after != before and all(led_by(cluster, number) for number in cluster.nodes), f"the cluster was not balanced: {after}"
+    assert after != before and all(led_by(cluster, number) for number in cluster.nodes), f"the cluster was not balanced:\n{plan}"
     return describe_moves(name for name in before if before[name].leader != after[name].leader)
 
 
