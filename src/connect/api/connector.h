@@ -214,6 +214,12 @@ struct ConnectorClass {
   // changes nothing there. Called for a validation request, and before a configuration is stored. An error, such as an
   // outage, becomes a warning. The context is cancelled after a few seconds.
   TaskResult<> (*check_server)(Config& config, TaskContext& context) = nullptr;
+  // Optional, for a class whose defaults have changed: the settings with which `given` does what it did in release 1.4
+  // and on Apache's worker. They are written once into the configuration of a stored or migrated connector, except for
+  // the keys that it has. `given` is the whole configuration as stored, without defaults, and may be invalid.
+  Properties (*former_defaults)(const Properties& given) = nullptr;
+  // A sink that writes the times of serde/plain/avro_logical_type.h as times. It also gets Protobuf's in that form.
+  bool keeps_microseconds = false;
 
   bool is_sink() const { return start_sink != nullptr; }
 };
