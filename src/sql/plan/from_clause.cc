@@ -453,7 +453,7 @@ void FromClause::add_domain() {
   names_.add_alias(alias);
   for (std::size_t i = 0; i < outer_->correlated.size(); ++i) {
     names_.add(alias, outer_->correlated[i]->text);
-    names_.add_outer(*outer_->domain_names[i], outer_->correlated[i]);
+    names_.add_outer(*outer_->domain_names[i], outer_->domain_values[i]);
   }
   if (std::ranges::any_of(query_.joins, keeps_right_rows)) {
     inputs_.push_back({alias, outer_->domain});

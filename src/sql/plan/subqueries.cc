@@ -4,8 +4,19 @@
 
 #include <algorithm>
 
+#include "sql/types/database_type.h"
+#include "sql/types/planner_casts.h"
+
 namespace highwater::sql {
 namespace {
+
+// A subquery can tell equal values of these types apart, such as 1.0 and 1 in a jsonb, or one day and 24 hours. So it
+// runs once for each text. Returns the name of the type, or nothing for other types.
+std::string_view type_passed_as_text(const Type& type, const Rules& rules) {
+  if (!rules.expressions.captured_types) return {};
+  if (is_json_text(type)) return is_jsonb(type) ? "JSONB" : "JSON";
+  return is_calendar_interval(type) ? "INTERVAL" : "";
+}
 
 // A walk of the tree visits a shared node once for each reader.
 constexpr std::size_t max_walked_nodes = 10'000;
@@ -258,8 +269,16 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
   Enclosing enclosing{.correlated = split.inner, .is_expression = true};
   if (result.has_domain) {
     result.is_plain_aggregate = false;
+    std::vector<std::string_view> types;
+    for (ExprPtr& column : result.outer) {
+      HW_ASSIGN(const BoundExpr bound, context_.bind(column, *rows_));
+      if (!types.emplace_back(type_passed_as_text(bound.type(), context_.rules)).empty())
+        column = cast_by_name(column, "STRING");
+    }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
-    enclosing.correlated = enclosing.domain->row.expressions();
+    enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();
+    for (std::size_t i = 0; i < types.size(); ++i)
+      if (!types[i].empty()) enclosing.domain_values[i] = cast_by_name(enclosing.correlated[i], types[i]);
     enclosing.domain_names = outer_columns;
     context.allows_cross_join = true;
   }

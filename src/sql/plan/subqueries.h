@@ -25,6 +25,7 @@ struct Enclosing {
   bool is_expression = false;  // then groups and OVER also apply within those values
   RelationPtr domain;          // has the columns `correlated`; may be null
   Exprs domain_names;          // what the subquery calls them
+  Exprs domain_values;         // their values, as expressions over those columns
   bool is_branch = false;      // of a union, which gives a NULL its type
 };
 

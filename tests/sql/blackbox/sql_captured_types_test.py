@@ -29,6 +29,10 @@ PULLS = [
     "SELECT seats FROM tickets UNION ALL SELECT n * 70000 FROM tickets ORDER BY 1",
     "SELECT x * x FROM (SELECT 1000 AS x UNION ALL SELECT seats FROM tickets WHERE n = 2) t ORDER BY 1",
     "SELECT (SELECT attrs FROM tickets b WHERE b.n = a.n + 1), SUM(seats) OVER (ORDER BY n) FROM tickets a ORDER BY n",
+    "SELECT n, (SELECT count(*) FROM jsonb_array_elements(attrs->'tags')), (SELECT max(key) FROM json_each(raw)) FROM tickets ORDER BY n",
+    "SELECT n, (SELECT min(e::text) FROM jsonb_array_elements(d) e) FROM (VALUES (1, '[1.0]'::jsonb), (2, '[1]'::jsonb)) v (n, d) ORDER BY n",
+    "SELECT n, (SELECT (min(b.n) * d)::text FROM tickets b WHERE d > interval '1 hour') "
+    "FROM (VALUES (1, interval '1 day'), (2, interval '24 hours'), (3, interval '-1 mon 0.001 sec')) v (n, d) ORDER BY n",
     "SELECT column_name::text, data_type::text FROM information_schema.columns WHERE table_name = 'tickets' AND column_name <> 'rank' ORDER BY ordinal_position"]
 ORDERED = [
     "SELECT n, rank FROM tickets ORDER BY rank DESC, n",
@@ -49,6 +53,7 @@ VIEWS = {
     "colors": ("SELECT attrs->'color' AS color, jsonb_agg(id ORDER BY n) AS ids, json_object_agg(n, seats ORDER BY n) AS seats FROM tickets "
                "WHERE attrs ? 'color' GROUP BY 1", "SELECT * FROM colors ORDER BY color"),
     "tags": ("SELECT tag, COUNT(*) AS n FROM tickets, jsonb_array_elements_text(attrs->'tags') tag GROUP BY tag", "SELECT * FROM tags ORDER BY n, tag"),
+    "tagged": ("SELECT n FROM tickets WHERE EXISTS (SELECT 1 FROM jsonb_array_elements(attrs->'tags') e WHERE e #>> '{}' = 'a')", "SELECT n FROM tagged ORDER BY n"),
     "members": ("SELECT key, COUNT(value) AS n FROM tickets, jsonb_each(attrs) GROUP BY key", "SELECT * FROM members ORDER BY key")}
 
 
