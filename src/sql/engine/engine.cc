@@ -57,11 +57,10 @@ struct VersionFormat {
   PlanVersion version;
   Command::Format format;
 };
-constexpr VersionFormat version_formats[] = {{PlanVersion::ordered, Command::Format::with_relations},
-                                             {PlanVersion::standard, Command::Format::standard_sql},
-                                             {PlanVersion::postgres, Command::Format::postgres_sql},
-                                             {PlanVersion::typed, Command::Format::postgres_types},
-                                             {PlanVersion::captured, Command::Format::captured_types}};
+constexpr VersionFormat version_formats[] = {
+    {PlanVersion::ordered, Command::Format::with_relations},  {PlanVersion::standard, Command::Format::standard_sql},
+    {PlanVersion::postgres, Command::Format::postgres_sql},   {PlanVersion::typed, Command::Format::postgres_types},
+    {PlanVersion::captured, Command::Format::captured_types}, {PlanVersion::quoted, Command::Format::quoted_values}};
 
 // The topic of an earlier release's view has that release's types, so its replacements keep its rules.
 Command::Format view_format(const SourcePtr& replaced) {
@@ -163,7 +162,7 @@ SqlResult<Command> Command::from_json(const Json& json) {
   const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
   if (!has_format(Format::original) && !has_format(Format::with_functions) && !has_format(Format::with_relations) &&
       !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql) &&
-      !has_format(Format::postgres_types) && !has_format(Format::captured_types))
+      !has_format(Format::postgres_types) && !has_format(Format::captured_types) && !has_format(Format::quoted_values))
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
@@ -322,7 +321,7 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
       return unsupported(
           "This statement has syntax that a view of an earlier release cannot use. Drop the view, and create it again.",
           statement.position);
-    command.format = Command::Format::captured_types;
+    command.format = std::max(command.format, Command::Format::captured_types);
   }
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")

@@ -52,6 +52,7 @@ struct Command {
     postgres_sql = 11,
     postgres_types = 13,
     captured_types = 15,
+    quoted_values = 17,
   };
 
   std::string statement;

@@ -67,7 +67,7 @@ TEST_CASE("a view of an earlier release keeps its types, also when it is replace
         name, more);
   };
   Command earlier = fixture.prepare(view("a", "")).value();
-  CHECK(earlier.format == Command::Format::captured_types);
+  CHECK(earlier.format == Command::Format::quoted_values);
   earlier.format = Command::Format::postgres_sql;
   REQUIRE(fixture.engine.apply(earlier));
   REQUIRE(fixture.run(view("b", "")) == "ok");
@@ -110,7 +110,7 @@ TEST_CASE("a view of 1.3.0 is replaced by a command that 1.3.0 can apply") {
   CHECK(fixture.prepare(view("a", ", MIN(v) AS m")).value().format == Command::Format::postgres_types);
   for (const char* name : {"a", "b"}) REQUIRE(fixture.run(view(name, ", MIN(v) AS m")) == "ok");
   CHECK(fixture.engine.query_of("A")->latest().plan->rules.version == PlanVersion::typed);
-  CHECK(fixture.engine.query_of("B")->latest().plan->rules.version == PlanVersion::captured);
+  CHECK(fixture.engine.query_of("B")->latest().plan->rules.version == PlanVersion::current);
 }
 
 TEST_CASE("a query with a subquery depends on its functions") {

@@ -403,6 +403,10 @@ class Binder {
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
+    if (rules_.subscripts_are_paths && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
+      operands[1] = postgres_conversion(operands[1], TypeKind::string, rules_.zone);
+      return call_json_function("JSON_EXTRACT_PATH", expr, operands);
+    }
     if (const std::string_view name = json_function_for(expr, operands); !name.empty())
       return call_json_function(name, expr, operands);
     adapt_database_operands(expr, operands);

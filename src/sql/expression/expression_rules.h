@@ -30,7 +30,8 @@ struct ExpressionRules {
   bool postgres_functions = false;  // its scalar functions and aggregates
 
   // The types of captured columns. See is_captured_type().
-  bool captured_types = false;  // json, jsonb, uuid and smallint
+  bool captured_types = false;        // json, jsonb, uuid and smallint
+  bool subscripts_are_paths = false;  // doc[7] finds the member "7" too, and doc['7'] an element
   bool orders_enums = false;
   // Set by the binder, for all copies of one query's rules, once a result depends on the order of an enum. May be null.
   std::shared_ptr<std::atomic<bool>> has_ordered_enum;

@@ -96,6 +96,38 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
   return types;
 }
 
+// A number gets no limit on its digits, so that it can widen the union's type.
+SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
+  if (is_json_text(type)) return cast_by_name(quoted, is_jsonb(type) ? "JSONB" : "JSON");
+  if (is_uuid(type) || is_smallint(type)) return cast_by_name(quoted, is_uuid(type) ? "UUID" : "SMALLINT");
+  if (is_interval_type(type)) return cast_by_name(quoted, "INTERVAL");
+  if (is_instant(type) || is_precise_instant(type)) return cast_by_name(quoted, "TIMESTAMPTZ");
+  if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");
+  if (is_real(type)) return cast_by_name(quoted, "REAL");
+  if (type.is(TypeKind::decimal)) return cast_by_name(quoted, "NUMERIC");
+  const bool stays = type.is(TypeKind::string) || type.is(TypeKind::null) || is_captured_type(type);
+  return stays ? quoted : cast_to(quoted, type);
+}
+
+// As in PostgreSQL, a quoted value takes the type of the other branches.
+SqlResult<std::vector<BoundQuery>> with_typed_quoted_values(std::vector<BoundQuery> branches,
+                                                            const RelationContext& context) {
+  if (!context.rules.types_quoted_branches) return branches;
+  std::vector<BoundQuery> others = branches;
+  for (BoundQuery& branch : others)
+    for (ResultColumn& column : branch.analysis.columns)
+      if (column.expr->kind == ExprKind::string_literal) column.expr = make_expr({});
+  HW_ASSIGN(const std::vector<Type> types, union_types(others, context));
+  for (BoundQuery& branch : branches) {
+    for (std::size_t i = 0; i < types.size(); ++i) {
+      ExprPtr& expr = branch.analysis.columns[i].expr;
+      if (expr->kind != ExprKind::string_literal) continue;
+      HW_ASSIGN(expr, quoted_value_as(expr, types[i]));
+    }
+  }
+  return branches;
+}
+
 // As far as the key of a table or an IS NOT NULL shows it.
 bool is_never_null(const RelationNode& node, const Expr& expr) {
   if (const auto* filter = std::get_if<RelationNode::Filter>(&node.operation)) {
@@ -150,7 +182,8 @@ SqlResult<RelationPtr> join_null_summary(const RelationPtr& input, const Relatio
 
 }  // namespace
 
-SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const RelationContext& context) {
+SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const RelationContext& context) {
+  HW_ASSIGN(const std::vector<BoundQuery> branches, with_typed_quoted_values(written, context));
   HW_ASSIGN(const std::vector<Type> types, union_types(branches, context));
   BoundQuery result{.analysis = {.columns = branches[0].analysis.columns}, .rules = context.rules};
   Exprs names;

@@ -67,7 +67,9 @@ constexpr Rule<Rules> query_rules[] = {{&Rules::is_view, &Dialect::view, PlanVer
                                        {&Rules::keys_like_values, &Dialect::view, PlanVersion::typed},
 
                                        {&Rules::aggregates_in_order, &Dialect::postgres, PlanVersion::captured},
-                                       {&Rules::has_further_clauses, &Dialect::any, PlanVersion::captured}};
+                                       {&Rules::has_further_clauses, &Dialect::any, PlanVersion::captured},
+
+                                       {&Rules::types_quoted_branches, &Dialect::postgres, PlanVersion::quoted}};
 
 constexpr Rule<ExpressionRules> expression_rules[] = {
     {&ExpressionRules::null_is_unknown, &Dialect::standard, PlanVersion::standard},
@@ -84,7 +86,9 @@ constexpr Rule<ExpressionRules> expression_rules[] = {
     {&ExpressionRules::postgres_functions, &Dialect::postgres, PlanVersion::typed},
 
     {&ExpressionRules::captured_types, &Dialect::postgres, PlanVersion::captured},
-    {&ExpressionRules::orders_enums, &Dialect::any, PlanVersion::captured}};
+    {&ExpressionRules::orders_enums, &Dialect::any, PlanVersion::captured},
+
+    {&ExpressionRules::subscripts_are_paths, &Dialect::postgres, PlanVersion::quoted}};
 
 Rules rules_of(const Dialect& dialect, PlanVersion version, std::string_view cause) {
   Rules rules{.version = version, .cause = cause};

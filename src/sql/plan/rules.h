@@ -24,7 +24,8 @@ enum class PlanVersion : std::uint8_t {
   postgres = 4,  // PostgreSQL's booleans and back references; a row for an aggregate of no input
   typed = 5,     // a view has PostgreSQL's types and functions
   captured = 6,  // and those of the columns that are captured from PostgreSQL
-  current = captured,
+  quoted = 7,    // a quoted value takes the type of a union's other branches, and a subscript is a step of a path
+  current = quoted,
 };
 
 struct Rules {
@@ -53,8 +54,9 @@ struct Rules {
   bool has_postgres_clauses = false;  // UNION, USING, CROSS JOIN, and the columns that a grouped primary key determines
   bool has_further_clauses =
       false;  // DISTINCT ON, OFFSET 0, several arrays in UNNEST, and a view's SELECT without FROM
-  bool aggregates_in_order = false;  // see subquery_order.h
-  bool finds_mixed_case = false;     // "authorId" is the column AUTHORID, which inference has made of it
+  bool aggregates_in_order = false;    // see subquery_order.h
+  bool types_quoted_branches = false;  // a quoted value takes the type of a union's other branches
+  bool finds_mixed_case = false;       // "authorId" is the column AUTHORID, which inference has made of it
   bool has_subqueries_as_values = false;
   bool explodes_tables = false;
   bool knows_event_time = false;  // besides ROWTIME; it bounds joins, closes windows and finds first rows

@@ -31,7 +31,7 @@ SqlResult<RelationPtr> over_relation(const RelationPtr& input, const Exprs& call
                                      const RelationContext& context);
 
 // relation_sets.cc
-SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& branches, const RelationContext& context);
+SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const RelationContext& context);
 // The rows of the result have at least the expressions.
 SqlResult<RelationPtr> distinct_relation(const RelationPtr& input, const Exprs& columns,
                                          const RelationContext& context);

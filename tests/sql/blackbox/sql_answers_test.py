@@ -202,7 +202,7 @@ class Rules(AnswersTest):
         self.assert_rows(terms + ";", [["!", 1]])
         self.await_answer(terms, [None, "2"])
         self.assertEqual(Wire(self, self.port).run("SELECT v * 1000000000 FROM kept"), ["22000"])
-        self.assertEqual(self.explain(view)["rules"], "PostgreSQL's, because it is a materialized view (plan version 6)")
+        self.assertEqual(self.explain(view)["rules"], "PostgreSQL's, because it is a materialized view (plan version 7)")
         self.assertIn("ksqlDB's, because", self.explain("SELECT * FROM kept EMIT CHANGES")["rules"])
         self.assertIn("because it was sent over PostgreSQL's protocol", str(self.read("EXPLAIN SELECT * FROM kept")[0]))
 

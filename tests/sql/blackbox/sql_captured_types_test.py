@@ -33,6 +33,10 @@ PULLS = [
     "SELECT n, (SELECT min(e::text) FROM jsonb_array_elements(d) e) FROM (VALUES (1, '[1.0]'::jsonb), (2, '[1]'::jsonb)) v (n, d) ORDER BY n",
     "SELECT n, (SELECT (min(b.n) * d)::text FROM tickets b WHERE d > interval '1 hour') "
     "FROM (VALUES (1, interval '1 day'), (2, interval '24 hours'), (3, interval '-1 mon 0.001 sec')) v (n, d) ORDER BY n",
+    """SELECT json_agg(x ORDER BY x) FROM (SELECT '{"a":1}'::jsonb x UNION ALL SELECT '{}' UNION ALL SELECT '10' UNION ALL SELECT '9') v""",
+    f"SELECT * FROM (VALUES (1, '{{\"a\":1}}', '{FIRST_ID.upper()}', '2024-01-31', '1 mon', '1.255', 't', '{{1}}'), "
+    f"('2', '[]'::jsonb, '{FIRST_ID}'::uuid, date '2024-02-01', interval '1 day', 2.5, false, ARRAY[2])) v ORDER BY 1",
+    """SELECT d[7], d['1'], d[-1], d[n] FROM (VALUES (1, '{"7": "x", "1": 2}'::jsonb), (0, '[4, 5]')) v (n, d) ORDER BY n""",
     "SELECT column_name::text, data_type::text FROM information_schema.columns WHERE table_name = 'tickets' AND column_name <> 'rank' ORDER BY ordinal_position"]
 ORDERED = [
     "SELECT n, rank FROM tickets ORDER BY rank DESC, n",
@@ -54,6 +58,8 @@ VIEWS = {
                "WHERE attrs ? 'color' GROUP BY 1", "SELECT * FROM colors ORDER BY color"),
     "tags": ("SELECT tag, COUNT(*) AS n FROM tickets, jsonb_array_elements_text(attrs->'tags') tag GROUP BY tag", "SELECT * FROM tags ORDER BY n, tag"),
     "tagged": ("SELECT n FROM tickets WHERE EXISTS (SELECT 1 FROM jsonb_array_elements(attrs->'tags') e WHERE e #>> '{}' = 'a')", "SELECT n FROM tagged ORDER BY n"),
+    "sizes": ("SELECT MAX(n) AS n, size FROM (SELECT n, attrs['size'] AS size FROM tickets UNION ALL SELECT n + 9, '9.0' FROM tickets) t GROUP BY size",
+              "SELECT n FROM sizes ORDER BY size"),
     "members": ("SELECT key, COUNT(value) AS n FROM tickets, jsonb_each(attrs) GROUP BY key", "SELECT * FROM members ORDER BY key")}
 
 
