@@ -66,7 +66,8 @@ highwater_module(common/object_store COLD
   LIBRARIES PkgConfig::ABSL_TIME
   TEST_DEPS common/http/server)
 highwater_module(common/program COLD)
-highwater_module(common/program/daemon COLD LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source})
+highwater_module(common/program/daemon COLD LIBRARIES Threads::Threads PkgConfig::ABSL_SYMBOLIZE GENERATED ${version_source}
+  TEST_DEPS common/io/linux)
 highwater_module(common/program/launcher COLD DEPS common/io/linux)
 
 target_include_directories(common_foundation_base PUBLIC ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated ${CMAKE_SOURCE_DIR}/include)

@@ -100,7 +100,11 @@ void DevServices::supervise() {
   process_ = 0;
   if (kill_at_ != Instant::never()) return;
   const bool restarts = WIFSIGNALED(status) && ++restarts_ <= service_restarts_max;
-  std::fprintf(stderr, "highwater: the services exited; %s\n", restarts ? "restarting them" : "running without them");
+  const std::string end = WIFSIGNALED(status)
+                              ? fmt::format("died of signal {} ({})", WTERMSIG(status), strsignal(WTERMSIG(status)))
+                              : "exited";
+  std::fprintf(stderr, "highwater: the services %s; %s\n", end.c_str(),
+               restarts ? "restarting them" : "running without them");
   if (restarts) spawn();
 }
 

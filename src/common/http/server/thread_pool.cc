@@ -12,6 +12,7 @@
 
 #include "common/http/server/usage.h"
 #include "common/io/linux/idle_threads.h"
+#include "common/io/linux/signal_stack.h"
 
 namespace highwater::http {
 
@@ -44,6 +45,7 @@ struct ThreadPool::State {
   }
 
   void work() {
+    const io::SignalStack signal_stack;
     of_this_thread = this;
     std::unique_lock lock(mutex);
     for (bool is_needed = true; !joining || !queue.empty();) {
