@@ -97,9 +97,12 @@ bool lacks_describe(const kafka::Error& error) {
   return error.code == api::wire_code(api::ErrorCode::cluster_authorization_failed);
 }
 
+bool lacks_authorizer(const kafka::Error& error) {
+  return error.code == api::wire_code(api::ErrorCode::security_disabled);
+}
+
 bool hides_acls(const kafka::Error& error) {
-  return error.kind == kafka::Error::Kind::unsupported ||
-         error.code == api::wire_code(api::ErrorCode::security_disabled) || lacks_describe(error);
+  return error.kind == kafka::Error::Kind::unsupported || lacks_authorizer(error) || lacks_describe(error);
 }
 
 // "READ on topic orders"
@@ -149,6 +152,30 @@ Result<void, OwnerRefusal> check_may_name(const User& caller, const std::string&
   return refused(OwnerRefusal::Kind::denied, std::move(text));
 }
 
+// Nobody can look up the groups of a token later, so a right that comes from one would outlast the membership. An
+// operator is exempt, because she can give herself any right.
+Result<void, OwnerRefusal> check_needs_no_token_group(const User& user, const AccessRules& rules,
+                                                      const OwnerGrants& owner,
+                                                      std::span<const Permission> permissions) {
+  if (is_group(owner.principal) || owner.account->is_in_directory || owner.account->groups.empty()) return {};
+  const auto allows = [&](std::vector<std::string> groups, const Permission& permission) {
+    return OwnerJudge(rules, owner, Account{.groups = std::move(groups)}).decide(permission).allowed;
+  };
+  if (allows(owner.account->groups, {AclOperation::alter, AclResource::cluster})) return {};
+  for (const Permission& permission : permissions) {
+    if (allows({}, permission)) continue;
+    const auto group =
+        std::ranges::find_if(owner.account->groups, [&](const std::string& it) { return allows({it}, permission); });
+    if (group == owner.account->groups.end()) continue;
+    return refused(
+        OwnerRefusal::Kind::denied,
+        fmt::format("{0} has {1} only through {2} in a token, so this service could not tell when that ends. "
+                    "Make the group the owner, with --owner {2} or SET 'highwater.owner' = '{2}'.",
+                    user.principal(), grant_text(as_grants({&permission, 1}).front()), printable(*group)));
+  }
+  return {};
+}
+
 }  // namespace
 
 struct OwnerRights::State {
@@ -179,6 +206,14 @@ struct OwnerRights::State {
     return AccessRules{owner_acls(bindings), policy};
   }
 
+  // For an error of rules_since() that hides the ACLs of an authorizer.
+  std::string remedy_for(const kafka::Error& error) const {
+    if (!lacks_describe(error))
+      return "Use a login that does not depend on the cluster's ACLs, such as highwater.login.password.file.";
+    return probe->principal().value_or(std::nullopt).value_or("The service's user") +
+           " needs DESCRIBE on the cluster. Granting it needs no restart.";
+  }
+
   Context& context;
   std::mutex mutex;
   std::unique_ptr<ClusterProbe> probe;
@@ -206,34 +241,34 @@ bool OwnerRights::applies_to(const std::string& principal, const Json& stored) c
   return !stored.is_null() || (has_cluster_login_ && !principal.empty());
 }
 
-Result<OwnerGrants> OwnerRights::record(const User& user, std::span<const Permission> permissions) {
+Result<OwnerGrants, OwnerRefusal> OwnerRights::record(const User& user, std::span<const Permission> permissions) {
   OwnerGrants owner{user.principal()};
   if (user.acts_as_service()) return owner;
-  HW_ASSIGN(owner.account, user.account());
+  const Result<Account> account = user.account();
+  if (!account) return no_answer(account.error().text);
+  owner.account = *account;
   accounts_.forget(owner.principal);
   const auto rules = state_->rules_since(io::read_monotonic());
-  if (!rules && (!hides_acls(rules.error()) || is_group(owner.principal))) return failure(rules.error().text);
-  if (!rules && !lacks_describe(rules.error())) return owner;
-  if (!rules) {
-    // The service may get its right later. A denial shows that the user's permissions depend on ACLs.
-    HW_ASSIGN(const AuthorizerFacts facts, probe_authorizer(user, {}));
-    owner.may_be_super_user = facts.may_be_super_user;
-    if (owner.may_be_super_user) return owner;
-    owner.allows_if_no_acl = true;
-    owner.grants = as_grants(permissions);
-    return owner;
+  if (!rules && lacks_authorizer(rules.error()) && !is_group(owner.principal)) return owner;
+  if (!rules && hides_acls(rules.error()) && !lacks_authorizer(rules.error())) {
+    return refused(OwnerRefusal::Kind::denied,
+                   "This service cannot list the ACLs, so it could not pause this work if its owner lost a right. " +
+                       state_->remedy_for(rules.error()));
   }
+  if (!rules) return no_answer(rules.error().text);
   if (rules->policy) {
     // A group is checked like its members, also after it has been taken out of super.users.
     if (!is_group(owner.principal) && std::ranges::count(rules->policy->super_users, owner.principal) > 0) return owner;
     owner.allows_if_no_acl = rules->policy->allow_if_no_acl;
+    HW_TRY(check_needs_no_token_group(user, *rules, owner, permissions));
   } else if (is_group(owner.principal)) {
-    return failure("The broker that responded does not support user groups. Try again.");
+    return no_answer("The broker that responded does not support user groups. Try again.");
   } else {
-    HW_ASSIGN(const AuthorizerFacts facts, probe_authorizer(user, *rules));
-    owner.may_be_super_user = facts.may_be_super_user;
+    const Result<AuthorizerFacts> facts = probe_authorizer(user, *rules);
+    if (!facts) return no_answer(facts.error().text);
+    owner.may_be_super_user = facts->may_be_super_user;
     if (owner.may_be_super_user) return owner;
-    owner.allows_if_no_acl = facts.may_allow_if_no_acl;
+    owner.allows_if_no_acl = facts->may_allow_if_no_acl;
   }
   // A permission that the user has just lost is recorded too, unless it may come from another authorizer's rules.
   const OwnerJudge judge(*rules, owner, owner.account);
@@ -282,11 +317,9 @@ Json OwnerRights::service_warning() {
   if (!has_cluster_login_) return {};
   const auto rules = state_->rules_since(io::read_monotonic(), state_->context.login_cache_time());
   if (rules) return {};
-  if (lacks_describe(rules.error())) {
-    const std::string own = state_->probe->principal().value_or(std::nullopt).value_or("The service's user");
+  if (lacks_describe(rules.error()))
     return work_problem("unchecked", "The service is not authorized to list the ACLs",
-                        own + " needs DESCRIBE on the cluster. Granting it needs no restart.");
-  }
+                        state_->remedy_for(rules.error()));
   if (rules.error().kind != kafka::Error::Kind::unsupported) return {};
   return work_problem(
       "unchecked", "The cluster does not list its ACLs",
@@ -329,8 +362,7 @@ Result<UserPtr, OwnerRefusal> OwnerRights::find_owner(const UserPtr& caller, con
   }
   if (!account) return unknown_owner(principal);
   auto rules = state_->rules_since(io::read_monotonic());
-  if (!rules && rules.error().code != api::wire_code(api::ErrorCode::security_disabled))
-    return no_answer(rules.error().text);
+  if (!rules && !lacks_authorizer(rules.error())) return no_answer(rules.error().text);
   return std::make_shared<AbsentUser>(OwnerGrants{.principal = principal, .account = std::move(account)},
                                       rules ? std::optional(std::move(*rules)) : std::nullopt);
 }

@@ -53,7 +53,8 @@ class OwnerRights {
   // A failure of these calls means that the cluster did not respond: change nothing, and send a 503.
 
   // Call it when `user` creates, replaces or takes over the object, with permissions that User::may() has confirmed.
-  Result<OwnerGrants> record(const User& user, std::span<const Permission> permissions);
+  // It refuses work whose owner's rights could not be checked later.
+  Result<OwnerGrants, OwnerRefusal> record(const User& user, std::span<const Permission> permissions);
   // The ACLs are cached for Context::login_cache_time(), so one call per object is cheap.
   Result<Review> review(const OwnerGrants& owner, Needs needs = {});
   // Review::loss, if there is one.

@@ -62,6 +62,12 @@ Submission owner_change(const std::string& query_id, std::string owner, Json gra
            .format = Command::Format::changes_owner}};
 }
 
+std::unexpected<Error> owner_error(const services::OwnerRefusal& error) {
+  using Kind = services::OwnerRefusal::Kind;
+  if (error.kind == Kind::unavailable) return unavailable(error.text);
+  return error.kind == Kind::invalid ? invalid(error.text) : refusal(error.text);
+}
+
 }  // namespace
 
 Owners::Owners(services::Context& context, const ServerSettings& settings, CommandLog& commands,
@@ -95,7 +101,7 @@ services::OwnerAccounts::Principals Owners::principals() const {
 
 SqlResult<Json> Owners::record(const services::User& user, const PersistentQuery& query) {
   const auto grants = rights_.record(user, permissions_of(query));
-  if (!grants) return unavailable(grants.error().text);
+  if (!grants) return owner_error(grants.error());
   return grants->to_stored_json();
 }
 
@@ -138,11 +144,7 @@ SqlResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller,
     HW_TRY(require(**found, settings_.command_permission, settings_.command_topic()));
     return *found;
   }
-  using Kind = services::OwnerRefusal::Kind;
-  const auto& [kind, text] = found.error();
-  if (kind == Kind::unavailable) return unavailable(text);
-  if (kind == Kind::invalid) return invalid(text);
-  return refusal(text);
+  return owner_error(found.error());
 }
 
 SqlResult<std::string> Owners::hand_over(const services::UserPtr& caller, const std::string& query_id,

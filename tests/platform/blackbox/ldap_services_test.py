@@ -88,11 +88,16 @@ class Teams(Departure):
         wait_for_states(connect, name, "RUNNING", "RUNNING")
         return connect
 
-    def test_a_deleted_scram_user_has_left_and_a_tokens_groups_stay_with_its_work(self):
+    def test_a_deleted_scram_user_has_left_and_a_tokens_groups_give_its_work_no_right(self):
         sam = self.company.add_user("sam")
         self.company.allow("sam", "All", "--topic", "b.", "--group", "connect-b.", "--resource-pattern-type", "prefixed")
         eventually("the ACL", lambda: self.company.services["connect"].as_user(sam).get("/connectors/b.scram").status == 404)
-        self.sink(token("tom", "team-b", "guests"), "b.token")
+        tom = token("tom", "team-b", "guests")
+        refusal = self.company.services["connect"].as_user(tom).put(
+            "/connectors/b.token/config", {"connector.class": "FileStreamSink", "topics": "b.in", "file": f"{self.company.files}/b.token/out"})
+        self.assertEqual((refusal.status, "--owner Group:team-b" in refusal.text), (403, True), refusal)
+        self.company.allow("tom", "All", "--topic", "b.", "--group", "connect-b.", "--resource-pattern-type", "prefixed")
+        self.sink(tom, "b.token")
         connect = self.sink(sam, "b.scram")
         self.company.tool("configs", "--alter", "--user", "sam", "--delete-config", SCRAM)
         eventually("the list", lambda: ok(connect.get("/connectors?orphaned=true")) == ["b.scram"])

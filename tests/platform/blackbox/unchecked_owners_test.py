@@ -1,4 +1,4 @@
-"""Work that was created while its service could not check the owner is checked as soon as the service can."""
+"""A service accepts no work whose owner it cannot check, and checks stored work as soon as it can."""
 
 import json
 import unittest
@@ -53,18 +53,23 @@ class UncheckedOwners(unittest.TestCase):
     def cluster_status(self, sql: Service, worker: Service) -> str:
         return str(run(self.platform, "status", "--sql", sql.url, "--connect", worker.url, "-o", "json").stdout)
 
-    def test_a_service_without_describe_is_reported_and_checks_once_it_has_the_right(self) -> None:
+    def test_a_service_without_describe_is_reported_and_accepts_work_once_it_has_the_right(self) -> None:
         self.platform.add_user("service")
         self.platform.allow("service", "All", "--topic", "*", "--group", "*", "--transactional-id", "*")
         sql, worker = self.start(SERVICE_LOGIN)
-        self.create_view(sql)
-        create(worker.as_user(self.ann), "a.sink", self.sink)
-        self.pay()
-        self.wait_for_copies(1)
+        ok(sql.as_user(self.ann).post("/ksql", {"ksql": stream("early", "b.pay")}))
+        for response in (sql.as_user(self.ann).post("/ksql", {"ksql": copy("unchecked", "a.unchecked", "early")}),
+                         worker.as_user(self.ann).put("/connectors/a.sink/config", self.sink)):
+            self.assertEqual((response.status, "User:service needs DESCRIBE on the cluster" in response.text), (403, True), response)
+        self.assertNotIn("a.unchecked", self.platform.tool("topics", "--list"))
         report = json.loads(self.cluster_status(sql, worker))
         self.assertLessEqual({each["code"] for each in report["problems"]}, {"slow_disks", "disks_almost_full"})  # those of the machine
 
         self.platform.allow("service", "Describe", "--cluster")
+        self.create_view(sql)
+        create(worker.as_user(self.ann), "a.sink", self.sink)
+        self.pay()
+        self.wait_for_copies(1)
         self.withdraw()
         self.wait_until_held(sql, worker)
         self.assertIn("owners", report["skipped"])

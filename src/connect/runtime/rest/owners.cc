@@ -83,6 +83,11 @@ std::vector<services::Permission> as_permissions(const Grants& grants) {
   return permissions;
 }
 
+auto refusal_error(const services::OwnerRefusal& refusal) {
+  using enum services::OwnerRefusal::Kind;
+  return api_error(refusal.kind == invalid ? 400 : refusal.kind == denied ? 403 : 503, refusal.text);
+}
+
 }  // namespace
 
 void Owners::check_before_jobs() {
@@ -174,8 +179,9 @@ ApiResult<> Owners::check_share(const std::string& user, const std::string& name
 }
 
 ApiResult<Owner> Owners::record(const services::User& user, std::span<const services::Permission> permissions) {
-  HW_ASSIGN(const auto recorded, or_status(503, rights_.record(user, permissions)));
-  return Owner{user.principal(), recorded.to_stored_json()};
+  const auto recorded = rights_.record(user, permissions);
+  if (!recorded) return refusal_error(recorded.error());
+  return Owner{user.principal(), recorded->to_stored_json()};
 }
 
 ApiResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller, const std::string& requested,
@@ -187,9 +193,7 @@ ApiResult<services::UserPtr> Owners::find_owner(const services::UserPtr& caller,
   auto found = rights_.find_owner(caller, requested.empty() ? before->owner.principal : requested,
                                   before != nullptr ? OwnerGrants::from_json(before->owner.grants) : OwnerGrants());
   if (found) return std::move(*found);
-  using enum services::OwnerRefusal::Kind;
-  const auto& [kind, text] = found.error();
-  return api_error(kind == invalid ? 400 : kind == denied ? 403 : 503, text);
+  return refusal_error(found.error());
 }
 
 ApiResult<> Owners::restrict_for_owner(const services::UserPtr& caller, const std::string& requested,
