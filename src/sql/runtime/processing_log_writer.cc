@@ -12,6 +12,8 @@ constexpr std::size_t max_queued_bytes = 8 << 20;
 constexpr std::size_t max_part_bytes = 256 << 10;  // of an entry's text and of its record
 constexpr kafka::Milliseconds warning_interval{10'000};
 constexpr kafka::Milliseconds batch_interval{100};
+constexpr std::string_view hidden_cause =
+    "The cause may quote the record. EXPLAIN shows the query's last one to users who may read its sources.";
 
 }  // namespace
 
@@ -43,6 +45,7 @@ void ProcessingLogWriter::add(const std::string& query_id, ProcessingError error
     ++*dropped_;
     return;
   }
+  if (!settings_.includes_causes) error.text = hidden_cause;
   queued_bytes_ += queue_.emplace_back(error.to_json(query_id, io::read_wall().ms).dump()).size();
   if (std::exchange(is_idle_, false)) task_.wake();
 }

@@ -169,6 +169,7 @@ ServerSettings ServerSettings::read(services::Context& context) {
     file.reject("ksql.service.id", "expected at most 60 ASCII letters, digits, '.', '_' or '-'");
   settings.read_only_topics = read_patterns(file, "ksql.readonly.topics");
   settings.processing_log = read_processing_log(file, settings.service_id);
+  settings.processing_log.includes_causes = settings.processing_log.includes_rows || !context.requires_login();
   if (file.choice("highwater.sql.command.permission", {"WRITE", "DESCRIBE"}) == "DESCRIBE")
     settings.command_permission = api::AclOperation::describe;
   settings.signs_commands = file.flag("highwater.sql.command.signing").value_or(context.requires_login());

@@ -19,6 +19,7 @@ struct ProcessingLogSettings {
   std::string stream;  // empty: none is created
   bool creates_topic = true;
   bool includes_rows = false;
+  bool includes_causes = true;  // they may quote records, and one topic has the errors of all users
   std::int32_t partitions = 1;
   std::int32_t replicas = -1;
 };

@@ -60,8 +60,7 @@ SqlResult<void> check_server_wide(const Session& session, const Statement& state
   std::string owner = statement.kind == Kind::drop_type ? engine.type_owner(statement.name) : "";
   if (statement.kind == Kind::drop_function || (statement.kind == Kind::create_function && statement.or_replace))
     owner = engine.function_owner(statement.name);
-  HW_ASSIGN(const bool is_owner, is_or_is_in(*session.user, owner));
-  if (statement.kind != Kind::alter_system && (owner.empty() || is_owner)) return {};
+  if (statement.kind != Kind::alter_system) return session.require_control(owner);
   return require(*session.user, Operation::alter_configs, session.backend.settings.command_topic());
 }
 

@@ -46,7 +46,8 @@ class DefinitionLister {
       HW_TRY(
           add(fmt::format("CREATE TYPE {} AS {};", quoted, type.text()), "TYPE " + quoted, engine_.type_owner(name)));
     }
-    for (const auto& [name, function] : engine_.catalog().functions)
+    HW_ASSIGN(const DefinedFunctions functions, session_.visible_functions());
+    for (const auto& [name, function] : functions)
       HW_TRY(add(function->statement, "FUNCTION " + quote_identifier(name), engine_.function_owner(name)));
     HW_TRY(add_sources());
     for (const auto& [id, query] : engine_.queries()) HW_TRY(add_query(query));

@@ -116,15 +116,19 @@ SqlResult<Json> show_functions(Session& session, const Statement& statement) {
   Json list = Json::array();
   for (const auto& [name, entry] : all_functions())
     list.push(Json::object({{"name", name}, {"type", type_of(entry)}, {"category", entry.category}}));
-  for (const auto& [name, function] : session.engine().catalog().functions)
+  HW_ASSIGN(const DefinedFunctions defined, session.visible_functions());
+  for (const auto& [name, function] : defined)
     HW_TRY(session.append(list, Json::object({{"name", name}, {"type", "SCALAR"}, {"category", "USER-DEFINED"}})));
   return list_entity("function_names", statement, "functions", std::move(list));
 }
 
 SqlResult<Json> describe_function(Session& session, const Statement& statement) {
   const DefinedFunctions& defined = session.engine().catalog().functions;
-  if (const auto found = defined.find(upper_case(statement.name)); found != defined.end())
-    return describe_defined(*found->second, session.engine().function_owner(found->first), statement);
+  if (const auto found = defined.find(upper_case(statement.name)); found != defined.end()) {
+    const std::string owner = session.engine().function_owner(found->first);
+    HW_TRY(session.require_control(owner));
+    return describe_defined(*found->second, owner, statement);
+  }
   HW_ASSIGN(const FunctionEntry* entry, find_function(statement.name, statement.position));
   Json overloads = Json::array();
   for (const Overload& overload : entry->overloads) overloads.push(describe_overload(overload.signature));

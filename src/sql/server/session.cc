@@ -127,6 +127,25 @@ http::Headers Session::forwarded_headers() const {
   return headers;
 }
 
+SqlResult<void> Session::require_control(const std::string& owner) const {
+  HW_ASSIGN(const bool is_owner, is_or_is_in(*user, owner));
+  if (owner.empty() || is_owner) return {};
+  return require(*user, api::AclOperation::alter_configs, backend.settings.command_topic());
+}
+
+SqlResult<DefinedFunctions> Session::visible_functions() const {
+  std::map<std::string, bool> by_owner;  // a group costs a request
+  DefinedFunctions visible;
+  for (const auto& [name, function] : engine().catalog().functions) {
+    const auto [entry, is_new] = by_owner.try_emplace(engine().function_owner(name));
+    if (is_new) {
+      HW_ASSIGN(entry->second, is_granted(require_control(entry->first)));
+    }
+    if (entry->second) visible.emplace(name, function);
+  }
+  return visible;
+}
+
 SqlResult<void> Session::require_command_permission() const {
   return require(*user, backend.settings.command_permission, backend.settings.command_topic());
 }

@@ -93,6 +93,10 @@ struct Session {
   Rights rights() const { return {*user, engine(), &backend.queries}; }
   // Every change of the catalog needs it.
   SqlResult<void> require_command_permission() const;
+  // For a type or a function, which has no topic whose ACLs could decide. The user must be its owner or an operator.
+  SqlResult<void> require_control(const std::string& owner) const;
+  // The functions whose definitions the user may read: those that she may change.
+  SqlResult<DefinedFunctions> visible_functions() const;
 };
 
 // Adds the properties of ALTER SYSTEM, and then those of the server's file. Removes owner_property.

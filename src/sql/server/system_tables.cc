@@ -18,7 +18,8 @@ SqlResult<void> add_sources(const Session& session, bool needs_rights, pg::Snaps
   for (std::size_t i = 0; i < sources.size(); ++i)
     snapshot.add({sources[i], needs_rights && (*reads)[i], needs_rights && (*writes)[i]},
                  session.engine().source_owner(sources[i]->name));
-  snapshot.add(session.engine().catalog().functions);
+  HW_ASSIGN(const DefinedFunctions functions, session.visible_functions());
+  snapshot.add(functions);
   snapshot.hides_sources = sources.size() < session.engine().catalog().sources.size();
   if (needs_rights) {
     HW_ASSIGN(snapshot.may_create, is_granted(session.require_command_permission()));

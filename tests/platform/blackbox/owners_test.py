@@ -182,6 +182,19 @@ class Owners(unittest.TestCase):
                                (self.worker, ("team-a", "/connectors/b.audited", "denied"))):
             eventually(str(words), lambda service=service, words=words: any(all(word in line for word in words) for line in service.output.splitlines()))
 
+    def test_a_team_sees_neither_the_functions_nor_the_records_of_another(self):
+        self.ksql("CREATE FUNCTION salt() RETURNS STRING RETURN 'pepper';", self.b)
+        for user, sees in ((self.a, False), (self.b, True), (self.platform.auth, True)):
+            self.assertEqual("SALT" in self.ksql("SHOW FUNCTIONS;", user).text, sees)
+            self.assertEqual("pepper" in self.ksql("DESCRIBE FUNCTION salt;", user, 200 if sees else 403).text, sees)
+            self.assertEqual("pepper" in json.dumps(ok(self.sql.as_user(user).get("/highwater/definitions"))), sees)
+        self.ksql(stream("pay", "b.pay") + "SET 'auto.offset.reset' = 'earliest';" + copy("paid", "b.paid", "pay"), self.b)
+        self.addCleanup(self.ksql, "DROP STREAM paid;", self.b)
+        self.write("b.pay", '{"v": "confidential"}')
+        eventually("the cause", lambda: "confidential" in self.ksql("SHOW QUERIES EXTENDED;", self.b).text)
+        logged = eventually("the entry", lambda: [line for line in self.read("mainksql_processing_log") if "PAID" in line])
+        self.assertNotIn("confidential", str(logged))
+
     def test_the_results_of_a_request_are_bounded(self):
         many = "DEFINE v = '" + "x" * 100_000 + "';" + "SHOW VARIABLES;" * 9000
         refusal = self.ksql(many, self.a, 413)

@@ -55,7 +55,8 @@ class Page(SharedInstallation):
             self.assertEqual(("sales." in listed, "stock." in listed), (True, False), listed)
 
         self.shell("highwater sql --profile stock -e 'CREATE FUNCTION stock_double(n INT) RETURNS INT RETURN n * 2;'")
-        self.assertIn("* 2", self.shell("highwater sql --profile sales -e 'DESCRIBE FUNCTION stock_double;'"))
+        self.assertIn("* 2", self.shell("highwater sql --profile stock -e 'DESCRIBE FUNCTION stock_double;'"))
+        self.assertNotIn("* 2", self.shell("highwater sql --profile sales -e 'DESCRIBE FUNCTION stock_double;'", 1))
         self.follow_the_checklist()
 
         # The services' own checks are no findings, and their users lack nothing.
