@@ -273,6 +273,8 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     return status_entity(statement, expected, "", session.state->sequence);
   }
   HW_TRY(check_server_may_run(session, first.query_id, copy));
+  // An owner that cannot be checked is refused before anything is created.
+  if (!first.query_id.empty()) HW_TRY(backend.owners.record(*first.owner, copy.queries().at(first.query_id).latest()));
   FormerRows former;
   if (statement.kind == Kind::create_as_select && session.engine().query_of(statement.name) == nullptr) {
     HW_ASSIGN(former, delete_former_rows(*copy.catalog().find_source(statement.name), backend.settings,
