@@ -105,7 +105,15 @@ SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
   if (is_precise_time(type)) return cast_by_name(quoted, "TIMESTAMP");
   if (is_real(type)) return cast_by_name(quoted, "REAL");
   if (type.is(TypeKind::decimal)) return cast_by_name(quoted, "NUMERIC");
-  const bool stays = type.is(TypeKind::string) || type.is(TypeKind::null) || is_captured_type(type);
+  if (type.is(TypeKind::array) && !is_enum(type.element())) {
+    HW_ASSIGN(const ExprPtr element, quoted_value_as(quoted, type.element()));
+    const TypeName array{.name = "[]", .arguments = {element == quoted ? TypeName{.name = "TEXT"} : *element->type}};
+    return make_expr({.kind = ExprKind::cast,
+                      .args = {quoted},
+                      .type = std::make_shared<TypeName>(array),
+                      .position = quoted->position});
+  }
+  const bool stays = type.is(TypeKind::string) || type.is(TypeKind::null) || type.is_nested();
   return stays ? quoted : cast_to(quoted, type);
 }
 

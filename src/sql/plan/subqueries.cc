@@ -273,7 +273,7 @@ SqlResult<KeyedSubquery> SubqueryPlanner::resolve(ExprKind kind, const OuterRefe
     for (ExprPtr& column : result.outer) {
       HW_ASSIGN(const BoundExpr bound, context_.bind(column, *rows_));
       if (!types.emplace_back(type_passed_as_text(bound.type(), context_.rules)).empty())
-        column = cast_by_name(column, "STRING");
+        column = cast_by_name(column, "TEXT");
     }
     HW_ASSIGN(enclosing.domain, domain_of(result.outer, context));
     enclosing.correlated = enclosing.domain_values = enclosing.domain->row.expressions();

@@ -35,7 +35,7 @@ PULLS = [
     "FROM (VALUES (1, interval '1 day'), (2, interval '24 hours'), (3, interval '-1 mon 0.001 sec')) v (n, d) ORDER BY n",
     """SELECT json_agg(x ORDER BY x) FROM (SELECT '{"a":1}'::jsonb x UNION ALL SELECT '{}' UNION ALL SELECT '10' UNION ALL SELECT '9') v""",
     f"SELECT * FROM (VALUES (1, '{{\"a\":1}}', '{FIRST_ID.upper()}', '2024-01-31', '1 mon', '1.255', 't', '{{1}}'), "
-    f"('2', '[]'::jsonb, '{FIRST_ID}'::uuid, date '2024-02-01', interval '1 day', 2.5, false, ARRAY[2])) v ORDER BY 1",
+    f"('2', '[]'::jsonb, '{FIRST_ID}'::uuid, date '2024-02-01', interval '1 day', 2.125, false, ARRAY[2])) v ORDER BY 1",
     """SELECT d[7], d['1'], d[-1], d[n] FROM (VALUES (1, '{"7": "x", "1": 2}'::jsonb), (0, '[4, 5]')) v (n, d) ORDER BY n""",
     "SELECT column_name::text, data_type::text FROM information_schema.columns WHERE table_name = 'tickets' AND column_name <> 'rank' ORDER BY ordinal_position"]
 ORDERED = [
