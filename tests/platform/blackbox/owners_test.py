@@ -188,7 +188,8 @@ class Owners(unittest.TestCase):
             self.assertEqual("SALT" in self.ksql("SHOW FUNCTIONS;", user).text, sees)
             self.assertEqual("pepper" in self.ksql("DESCRIBE FUNCTION salt;", user, 200 if sees else 403).text, sees)
             self.assertEqual("pepper" in json.dumps(ok(self.sql.as_user(user).get("/highwater/definitions"))), sees)
-        self.ksql(stream("pay", "b.pay") + "SET 'auto.offset.reset' = 'earliest';" + copy("paid", "b.paid", "pay"), self.b)
+        self.ksql(stream("pay", "b.pay", "(v STRING)") + """SET 'auto.offset.reset' = 'earliest';
+                  CREATE STREAM paid WITH (KAFKA_TOPIC='b.paid') AS SELECT CAST(v AS INT) AS n FROM pay;""", self.b)
         self.addCleanup(self.ksql, "DROP STREAM paid;", self.b)
         self.write("b.pay", '{"v": "confidential"}')
         eventually("the cause", lambda: "confidential" in self.ksql("SHOW QUERIES EXTENDED;", self.b).text)

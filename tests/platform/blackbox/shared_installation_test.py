@@ -78,7 +78,7 @@ class Page(SharedInstallation):
 
         acl("--remove", "--operation Create --operation Read --operation Write --topic stock. --resource-pattern-type prefixed")
         self.shell(r"""printf '%s\n' name=stock.sink connector.class=io.confluent.connect.http.HttpSinkConnector 'topics.regex=stock\\..*' \
-                       http.api.url=http://127.0.0.1:1/ > sink.properties; highwater connector create sink.properties --profile stock""")
+                       http.api.url=http://127.0.0.1:1/ > sink.properties; highwater connector create sink.properties --profile stock || true""")
         until_degraded("User:connect needs READ on topic stock.<any>")
         until_degraded("stock.pages")
         self.shell("for name in sink source; do highwater connector delete stock.$name --profile stock; done")

@@ -295,7 +295,7 @@ class Captured(AnswersTest):
         self.assertNotIn("retention.ms", self.platform.tool("configs", "--describe", "--topic", "__debezium-heartbeat.blog"))
         status = ("status", "--connect", worker.url)
         self.assertNotIn("Retention", self.platform.tool(*status))
-        self.platform.tool("topic", "alter", "blog.public.posts", "-c", "retention.ms=604800000")
+        self.platform.tool("topic", "alter", "blog.public.posts", "-c", "retention.ms=604800000", "--yes")
         remedy = eventually("the warning", lambda: re.search(r"connector blog: Retention deletes .* run: highwater (.*)", self.platform.tool(*status)))
         self.platform.tool(*remedy[1].split())
         eventually("no warning", lambda: "Retention" not in self.platform.tool(*status))
