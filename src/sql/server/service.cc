@@ -125,7 +125,7 @@ class SqlService final : public services::Service {
 
   void add_statement_routes(http::Router& router) {
     using http::ExchangePtr;
-    constexpr http::RouteOptions on_thread{.run = http::Run::thread, .audit = http::Audit::denials};
+    const http::RouteOptions on_thread{.run = http::Run::thread, .audit = http::Audit::denials};
     router.add_async(
         "POST", "/ksql", [this](const ExchangePtr& it) { it->respond(run_statements(backend_, it)); }, on_thread);
     for (const std::string_view path :

@@ -30,6 +30,15 @@ bool is_set_by_server(std::string_view name) {
 
 bool status_has_body(int status) { return status != 204 && status != 304; }
 
+std::optional<Rejection> check_input(const Route& route, const Request& request) {
+  if (route.options.accepts.parameters.empty() && route.options.accepts.members.empty()) return std::nullopt;
+  if (auto known = route.parameter_rules.check(request.query_parameters); !known)
+    return Rejection{400, std::move(known.error().text)};
+  if (auto known = route.member_rules.check(request.body); !known)
+    return Rejection{route.options.accepts.unknown_member_status, std::move(known.error().text)};
+  return std::nullopt;
+}
+
 }  // namespace
 
 Response json_error(int status, std::string_view message) {
@@ -225,6 +234,7 @@ Result<void, Rejection> Dispatcher::dispatch(const StreamPtr& stream, const Rout
 }
 
 void Dispatcher::run_handler(const StreamPtr& stream, const Route& route) const {
+  if (const auto rejection = check_input(route, stream->request())) return fail(*stream, *rejection);
   if (route.handler) return run_guarded(*stream, [&] { stream->respond(route.handler(stream->request())); });
   // The handler gets a reference count of its own, to notice when it drops an unfinished exchange.
   const ExchangePtr exchange(stream.get(), [owner = stream, format = options_.error_format](Stream*) mutable {

@@ -24,13 +24,6 @@ struct OpenContainer {
   }
 };
 
-// The position of the quote that ends the string, or the size of the text.
-std::size_t string_end(std::string_view text, std::size_t opening) {
-  for (std::size_t at = text.find('"', opening + 1); at != std::string_view::npos; at = text.find('"', at + 1))
-    if ((at - text.find_last_not_of('\\', at - 1)) % 2 == 1) return at;
-  return text.size();
-}
-
 Result<Json, Rejection> parse_reserved(std::string_view text, const Json::ParseOptions& options) {
   auto json = Json::parse(text, options);
   if (!json) return std::unexpected(Rejection{400, std::move(json.error().text)});
@@ -38,6 +31,12 @@ Result<Json, Rejection> parse_reserved(std::string_view text, const Json::ParseO
 }
 
 }  // namespace
+
+std::size_t json_string_end(std::string_view text, std::size_t opening) {
+  for (std::size_t at = text.find('"', opening + 1); at != std::string_view::npos; at = text.find('"', at + 1))
+    if ((at - text.find_last_not_of('\\', at - 1)) % 2 == 1) return at;
+  return text.size();
+}
 
 std::size_t json_memory_bytes(std::string_view text, const Json::ParseOptions& options) {
   std::vector<OpenContainer> open;
@@ -52,7 +51,7 @@ std::size_t json_memory_bytes(std::string_view text, const Json::ParseOptions& o
        ++at) {
     const char c = text[at];
     if (c == '"') {
-      at = string_end(text, at);
+      at = json_string_end(text, at);
     } else if (c == '[' || c == '{') {
       open.push_back({c == '{'});
       ++values;

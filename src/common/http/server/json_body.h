@@ -7,6 +7,9 @@
 
 namespace highwater::http {
 
+// The position of the quote that ends the string, or the size of the text.
+std::size_t json_string_end(std::string_view text, std::size_t opening);
+
 // An upper bound of the memory for parsing `text`, which has no comments, and for two further copies of its strings.
 std::size_t json_memory_bytes(std::string_view text, const Json::ParseOptions& options = {});
 

@@ -97,14 +97,16 @@ Router::~Router() = default;
 
 void Router::add(std::string_view method, std::string_view pattern, Handler handler, RouteOptions options) {
   HW_CHECK(options.body == Body::buffered);
-  insert({routes_.size(), std::string(method), std::string(pattern), options, std::move(handler)});
+  insert({routes_.size(), std::string(method), std::string(pattern), std::move(options), std::move(handler)});
 }
 
 void Router::add_async(std::string_view method, std::string_view pattern, AsyncHandler handler, RouteOptions options) {
-  insert({routes_.size(), std::string(method), std::string(pattern), options, {}, std::move(handler)});
+  insert({routes_.size(), std::string(method), std::string(pattern), std::move(options), {}, std::move(handler)});
 }
 
 void Router::insert(Route route) {
+  route.parameter_rules = ParameterRules(route.options.accepts.parameters);
+  route.member_rules = MemberRules(route.options.accepts.members);
   Node* node = root_.get();
   for (const std::string_view segment : split_list(route.pattern, '/')) {
     std::unique_ptr<Node>* child = segment.ends_with("...}") ? &node->rest : &node->parameter;

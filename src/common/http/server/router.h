@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/http/server/accepted_input.h"
 #include "common/http/server/exchange.h"
 
 namespace highwater::http {
@@ -44,6 +45,7 @@ struct RouteOptions {
   Access access = Access::authenticated;
   std::size_t body_bytes = 0;  // replaces Limits::body_bytes
   Audit audit = Audit::changes;
+  Accepts accepts;  // by default, no parameter and no body
 };
 
 struct Route {
@@ -54,6 +56,8 @@ struct Route {
   Handler handler;  // one of the two is set
   AsyncHandler async_handler;
   std::vector<std::string> parameter_names;
+  ParameterRules parameter_rules;
+  MemberRules member_rules;
 };
 
 class Router {
