@@ -39,7 +39,10 @@ class ScramAuthenticator final : public Authenticator {
     // The right to create tokens for Group:admin must not yield the identity User:admin.
     std::string_view owner = token->owner;
     if (!sasl::consume(owner, "User:")) return std::nullopt;
-    return sasl::Identity{std::string(owner), WallTime{std::min(token->expires_ms, token->max_ms)}, true};
+    return sasl::Identity{.user = std::string(owner),
+                          .expires = WallTime{std::min(token->expires_ms, token->max_ms)},
+                          .by_delegation_token = true,
+                          .token_id = user.name};
   }
 
   io::Task<sasl::ScramCredential> credential_of(io::Reactor& reactor, metadata::ImageHandle image,

@@ -1,5 +1,7 @@
 // AlterUserScramCredentials. The salted password of a request becomes two keys that prove but do not reveal it; neither
 // goes into any log line. Kafka: ScramControlManager (KIP-554).
+#include <set>
+#include <string>
 #include <utility>
 
 #include "broker/machines/controller/controller.h"
@@ -7,6 +9,7 @@
 #include "broker/machines/controller/refusals.h"
 #include "common/foundation/crypto/scram.h"
 #include "common/machines/metadata/features.h"
+#include "common/protocol/api/principal_text.h"
 #include "common/protocol/messages/alter_user_scram_credentials_request.h"
 #include "common/protocol/messages/alter_user_scram_credentials_response.h"
 
@@ -111,6 +114,23 @@ class Wishes {
   std::map<std::string_view, UserWish> users_;
 };
 
+// A user who loses her last credential must not live on in her delegation tokens.
+metadata::Records token_removals(const metadata::MetadataImage& image,
+                                 const std::map<std::string_view, UserWish>& users) {
+  std::set<std::string> deleted;
+  for (const auto& [user, wish] : users) {
+    if (wish.refused.has_value() || wish.deletion == nullptr) continue;
+    const std::int8_t other_mechanism = wish.deletion->mechanism == 1 ? 2 : 1;  // SCRAM-SHA-256 and SCRAM-SHA-512
+    if (!image.scram_credentials().contains(metadata::ScramKey{other_mechanism, std::string(user)}))
+      deleted.insert(api::principal_text("User", user));
+  }
+  metadata::Records records;
+  if (deleted.empty()) return records;
+  for (const auto& [id, token] : image.delegation_tokens())
+    if (deleted.contains(token.owner)) records.emplace_back(messages::RemoveDelegationTokenRecord{.token_id = id});
+  return records;
+}
+
 }  // namespace
 
 Decision<Response> Controller::alter_scram_credentials(const Request& request) const {
@@ -130,6 +150,9 @@ Decision<Response> Controller::alter_scram_credentials(const Request& request) c
     decision.answer = refused<Response>(request, {ErrorCode::unknown_server_error, std::nullopt});
     return decision;
   }
+  // The tokens come first: if only a part is written, the user still exists, and the operator asks again.
+  decision.records = token_removals(*image_, wishes.users());
+  if (!decision.records.empty()) decision.atomicity = Atomicity::divisible;
   for (auto& [user, wish] : wishes.users()) {
     auto& result = decision.answer.results.emplace_back();
     result.user = user;

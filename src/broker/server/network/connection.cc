@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/engine/replication/partition/fetch_memory.h"
 #include "broker/server/network/core_activity.h"
 #include "broker/server/network/limits.h"
@@ -130,9 +131,13 @@ ConnectionParts Connection::release() {
 }
 
 void Connection::finish() {
-  input_ended_ = true;
   // A parked fetch or a wait for the controller is the client's to repeat; a record on its way is worth the wait.
   if (in_flight_ > 0 && !only_produce_in_flight_) return close();
+  close_after_responses();
+}
+
+void Connection::close_after_responses() {
+  input_ended_ = true;
   for (const Waiting& request : waiting_) {
     waiting_bytes_ -= request.bytes();
     reserved_bytes_ -= request.reservation.bytes();
@@ -187,7 +192,24 @@ bool Connection::keeps_deleted_file(Instant now) {
   return unsent_.has_deleted_file();
 }
 
+void Connection::check_login(Instant now) {
+  if (closed_ || login_ == nullptr) return;
+  auto reason = login_->revocation(*room_.doors.metadata->image(), room_.reactor.wall_now());
+  // No request starts after a session's end, but a fetch waits for as long as its client has asked.
+  if (!reason && in_flight_ > 0 && is_fetch(last_started_) && now - login_->expires() > response_time_max)
+    reason = "its session has expired";
+  if (!reason) return;
+  // A user who deletes herself learns that it has worked.
+  if (in_flight_ > 0 && last_started_ != nullptr && last_started_->key == api::ApiKey::alter_user_scram_credentials)
+    return close_after_responses();
+  room_.refusals.note(peer_.address,
+                      fmt::format("the connection of {} is closed, because {}", shown(peer_.principal.name), *reason),
+                      now);
+  close();
+}
+
 void Connection::check_deadlines(Instant now) {
+  check_login(now);
   if (closed_) return;
   if (!follow_directory(peer_, now)) {
     room_.refusals.note(

@@ -93,6 +93,8 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   void close();
   // Closes when a deadline has passed. Called about once a second: no request costs a timer.
   void check_deadlines(Instant now);
+  // Closes if the credential of its login was deleted or has expired. Part of check_deadlines().
+  void check_login(Instant now);
 
   // Goes on reading and starting requests if there is room now.
   void try_again();
@@ -158,6 +160,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
   bool may_leave() const;
   void account();
   void abort();
+  void close_after_responses();
   bool keeps_deleted_file(Instant now);
 
   // In connection_input.cc.

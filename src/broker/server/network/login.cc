@@ -149,6 +149,7 @@ Login::Outcome Login::accept(RequestContext& context, const sasl::ServerReply& r
       session_.complete(*reply.identity, session_lifetime_.ms(), reactor.now(), reactor.wall_now());
   if (!lifetime_ms) return reject(context, lifetime_ms.error());
   exchange_.reset();
+  credential_ = auth::StoredCredential::of(session_.mechanism(), *reply.identity, *context.image);
   context.peer.principal = {"User",
                             reply.identity->user,
                             reply.identity->by_delegation_token,

@@ -8,6 +8,7 @@
 
 #include "broker/auth/group_sources.h"
 #include "broker/auth/sasl_listener.h"
+#include "broker/auth/stored_credential.h"
 #include "broker/server/network/answer.h"
 #include "broker/server/network/refusal_log.h"
 #include "common/machines/sasl/session.h"
@@ -26,6 +27,12 @@ class Login {
   // For every verdict but `serve`. On success, sets the peer's principal.
   io::Task<Answer> serve(sasl::Verdict verdict, RequestContext& context, RefusalLog& log);
 
+  Instant expires() const { return session_.expires(); }
+  // Returns why the credential of the last login no longer holds, or nothing while it does.
+  std::optional<std::string_view> revocation(const metadata::MetadataImage& image, WallTime now) const {
+    return credential_ ? credential_->revocation(image, now) : std::nullopt;
+  }
+
  private:
   struct Outcome {
     Answer answer;
@@ -40,6 +47,7 @@ class Login {
   std::shared_ptr<const auth::SaslListener> listener_;
   sasl::Session session_;
   Duration session_lifetime_;
+  std::optional<auth::StoredCredential> credential_;
   std::unique_ptr<auth::ServerExchange> exchange_;
   std::optional<std::string> announced_error_;  // sent as a challenge; the next message gets it as the failure
 };

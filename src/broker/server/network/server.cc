@@ -4,7 +4,6 @@
 #include <functional>
 #include <utility>
 
-#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/server/network/limits.h"
 #include "common/io/address_text.h"
 
@@ -65,6 +64,7 @@ Server::Server(const HandlerTable& handlers, Doors& doors, ServerOptions options
 }
 
 Server::~Server() {
+  if (follows_credentials_) room_.doors.metadata->unsubscribe(*this);
   for (ConnectionOwner* owner : owners()) owner->attach(options_.core, nullptr);
   if (options_.exchange != nullptr) options_.exchange->attach(options_.core, nullptr);
 }
@@ -95,6 +95,15 @@ Result<void> Server::listen() {
 void Server::serve() {
   for (Listening& listening : listening_) background_.spawn(accept(listening));
   background_.spawn(watch_deadlines());
+  follows_credentials_ =
+      std::ranges::any_of(options_.listeners, [](const ListenerSpec& spec) { return spec.info.sasl != nullptr; });
+  if (follows_credentials_) room_.doors.metadata->subscribe(*this);
+}
+
+// The periodic check alone would miss a user who is deleted and at once created again.
+void Server::on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) {
+  if (image->scram_credentials().is_same_as(delta.base()->scram_credentials())) return;
+  for (const Seat& seat : seats_) seat.connection->check_login(reactor_.now());
 }
 
 Result<void> Server::start() {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/engine/quorum/metadata_log/metadata_publisher.h"
 #include "broker/server/network/connection.h"
 #include "broker/server/network/connection_exchange.h"
 #include "broker/server/network/connection_owner.h"
@@ -44,7 +45,10 @@ struct ServerOptions {
   Instant (*metrics_clock)() = nullptr;    // null: no metrics
 };
 
-class Server final : private RoomMaker, private ConnectionTaker, private io::TurnEndHook {
+class Server final : private RoomMaker,
+                     private ConnectionTaker,
+                     private io::TurnEndHook,
+                     private engine::MetadataListener {
  public:
   // `handlers` and `doors` outlive the server.
   Server(const HandlerTable& handlers, Doors& doors, ServerOptions options, Logger log);
@@ -117,6 +121,7 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   void make_room(ConnectionOwner& owner, std::size_t count) override;
   std::vector<ConnectionOwner*> owners() const;
   void at_turn_end() override;
+  void on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) override;
   void shed_stalled_requests();
   void shed_stuck_answers();
   void shed_stuck_listings();
@@ -143,6 +148,7 @@ class Server final : private RoomMaker, private ConnectionTaker, private io::Tur
   io::tls::HandshakeQueue handshake_queue_{reactor_};
   std::size_t held_ = 0;
   bool stopping_ = false;
+  bool follows_credentials_ = false;  // it has subscribed to the metadata
   io::TaskGroup background_;
   io::TaskGroup serving_;  // last: its frames hold the connections and go first
 };

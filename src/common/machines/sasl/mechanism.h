@@ -28,6 +28,7 @@ struct Identity {
   bool by_delegation_token = false;
   // From a token's claim, if one is configured. A failure says why the token does not tell them.
   std::optional<Result<std::vector<std::string>>> groups = std::nullopt;
+  std::string token_id = {};  // of the delegation token
 };
 
 // Neither text contains a secret.

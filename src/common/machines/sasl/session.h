@@ -43,6 +43,7 @@ class Session {
 
   bool has_logged_in() const { return user_.has_value(); }
   bool expects(FrameKind frame) const { return state_ == State::exchanging && carrier_ == frame; }
+  Instant expires() const { return expires_; }
   Mechanism mechanism() const { return mechanism_; }
 
  private:

@@ -6,7 +6,8 @@ import unittest
 
 from tests.harness.cases.sasl_case import ACCOUNTS, PASSWORD_MECHANISMS, SaslTest
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.sasl_client import SCRAM, client_settings, password_settings
+from tests.harness.wire.kafka_wire import fetch_when_led
+from tests.harness.wire.sasl_client import APIS, SCRAM, Refused, client_settings, password_settings
 
 DISABLED, NOT_FOUND, OWNER_MISMATCH, NOT_ALLOWED, AUTHORIZATION_FAILED, EXPIRED, INVALID_PRINCIPAL_TYPE = range(61, 68)
 TOPIC_AUTHORIZATION_FAILED = 29
@@ -40,6 +41,57 @@ def error_codes(client, token):
 
 def login(token, mechanism=SCRAM[0]):
     return token["TokenId"], base64.b64encode(token["Hmac"]).decode(), mechanism, ",tokenauth=true"
+
+
+def start_long_fetch(client):
+    client.socket.sendall(APIS["Fetch"].frame(4, {"ReplicaId": -1, "MaxWaitMs": 3_600_000, "MinBytes": 1, "Topics": [
+        {"Topic": "idle", "Partitions": [{"Partition": 0, "FetchOffset": 0, "PartitionMaxBytes": 1000}]}]}, 0))
+    return client
+
+
+class Revocation(SaslTest):
+    def alter(self, user, *change, admin=("PLAIN", "node")):
+        self.tool("configs", password_settings(*admin), "--alter", "--user", user, *change)
+
+    def test_a_deleted_user_loses_her_connections_and_tokens_but_a_new_password_ends_nothing(self):
+        self.start()
+        node = self.connect().scram("node")
+        self.assertEqual(node.create_topic("idle", 1), 0)
+        fetch_when_led(node, "idle", 0, 0)
+        ann, other_mechanism = (self.connect().scram("ann", mechanism=mechanism) for mechanism in SCRAM)
+        waiting = start_long_fetch(self.connect().scram("ann"))
+        token, foreign = create(ann), create(node)
+        until(PATIENCE, "the tokens", lambda: len(visible(node)) == 2)
+        holder = self.connect().scram(*login(token))
+        self.alter("ann", "--add-config", f"{SCRAM[0]}=[password=new-secret]")
+        until(PATIENCE, "the new password", lambda: self.logs_in("ann", "new-secret"))
+        self.assertTrue(ann.is_served())
+
+        self.alter("ann", "--delete-config", SCRAM[0])
+        self.assertTrue(ann.closes_silently())
+        self.assertTrue(waiting.closes_silently())
+        self.assertTrue(other_mechanism.is_served() and holder.is_served())
+        self.alter("ann", "--delete-config", SCRAM[1], admin=(SCRAM[1], "ann"))
+        self.assertTrue(other_mechanism.closes_silently())
+        self.assertTrue(holder.closes_silently())
+        until(PATIENCE, "only the other user's token", lambda: visible(node) == [foreign["TokenId"]])
+
+    def logs_in(self, user, password):
+        try:
+            return self.connect().scram(user, password).is_served()
+        except Refused:
+            return False
+
+    def test_a_token_that_is_deleted_or_expires_loses_its_connections(self):
+        self.start()
+        ann = self.connect().scram("ann")
+        tokens = [create(ann) for _ in range(3)]
+        until(PATIENCE, "the tokens", lambda: len(visible(ann)) == 3)
+        deleted, expired, renewed = (self.connect().scram(*login(token)) for token in tokens)
+        self.assertEqual([renew(ann, tokens[2])["ErrorCode"], expire(ann, tokens[0])["ErrorCode"], expire(ann, tokens[1], 1)["ErrorCode"]], [0] * 3)
+        self.assertTrue(deleted.closes_silently())
+        self.assertTrue(expired.closes_silently())
+        self.assertTrue(renewed.is_served() and ann.is_served())
 
 
 class DelegationTokens(SaslTest):
