@@ -7,6 +7,7 @@
 
 #include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/machines/log/roll.h"
 
 namespace highwater::engine {
 
@@ -39,6 +40,16 @@ io::Task<void> roll_on_full_disk(LogStore& store) {
   if (bytes < bytes_min || std::cmp_less(budget->free_bytes() - budget->rewrite_floor(), needed)) co_return;
   budget->charge(needed);
   (void)co_await store.roll_at(store.end());
+}
+
+io::Task<void> roll_if_overdue(LogStore& store, WallTime now) {
+  const Segment& active = store.segments().holding(store.end());
+  const log::ActiveSegment state{.base_offset = active.base,
+                                 .size_bytes = static_cast<std::int64_t>(active.size),
+                                 .first_batch_timestamp = active.first_timestamp,
+                                 .created = active.created};
+  if (log::is_overdue_for_compaction(state, store.settings().max_compaction_lag_ms, now))
+    (void)co_await store.roll_at(store.end());
 }
 
 }  // namespace
@@ -116,6 +127,7 @@ io::Task<std::optional<log::DirtyPart>> LogCleaner::evaluate(TopicPartition id) 
   if (!may_begin) co_return std::nullopt;
   hosted->users.begin();
   co_await roll_on_full_disk(hosted->partition->store());
+  co_await roll_if_overdue(hosted->partition->store(), reactor_.expiry_now());
   const auto dirty = co_await find_due(*hosted->partition);
   hosted->users.end();
   co_return dirty;

@@ -22,6 +22,14 @@ RollReason decide_roll(const ActiveSegment& segment, const IncomingAppend& appen
   return RollReason::stay;
 }
 
+bool is_overdue_for_compaction(const ActiveSegment& segment, std::int64_t max_lag_ms, WallTime now) {
+  // Records with old timestamps are overdue as they arrive, and must not cause a segment and a pass each.
+  constexpr std::int64_t age_min_ms = 600'000;
+  if (segment.size_bytes == 0 || now.ms - segment.created.ms < std::min(max_lag_ms, age_min_ms)) return false;
+  const bool timed = segment.first_batch_timestamp && *segment.first_batch_timestamp >= 0;
+  return now.ms - (timed ? *segment.first_batch_timestamp : segment.created.ms) > max_lag_ms;
+}
+
 Offset base_of_new_segment(Offset first_offset_of_append, Offset log_end) {
   return std::max(first_offset_of_append, log_end);
 }

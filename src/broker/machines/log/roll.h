@@ -43,6 +43,10 @@ constexpr std::int64_t jitter_limit(std::int64_t segment_jitter_ms, std::int64_t
 RollReason decide_roll(const ActiveSegment& segment, const IncomingAppend& append, const RollLimits& limits,
                        WallTime now);
 
+// Whether the active segment of a compacted log must be closed without an append, so that max.compaction.lag.ms holds
+// for its records too. Apache Kafka waits for the next append.
+bool is_overdue_for_compaction(const ActiveSegment& segment, std::int64_t max_lag_ms, WallTime now);
+
 // Base offset of the new segment: where the append begins, but never inside what is already there.
 Offset base_of_new_segment(Offset first_offset_of_append, Offset log_end);
 

@@ -152,6 +152,13 @@ class Compaction(NodeTest):
 
         until(PATIENCE, "old segments holding one record of each key", is_compacted)
 
+    def test_a_deleted_value_is_erased_within_the_maximum_lag_without_another_append(self) -> None:
+        self.create("people", max_compaction_lag_ms="500")
+        batch = keyed_batch([(b"a", b"private"), (b"a", None)])
+        until(PATIENCE, "the batch being taken", lambda: self.client.produce_batch("people", 0, batch)[0] == OK)
+        self.end = 2
+        until(PATIENCE, "the tombstone alone", lambda: self.read("people") == {1: (b"a", None)})
+
     def test_old_segments_hold_one_record_of_each_key_also_after_kills_in_the_middle(self) -> None:
         self.create("table")
         self.produce("table", 100)
