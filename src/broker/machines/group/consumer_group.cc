@@ -88,7 +88,7 @@ ErrorCode ConsumerGroup::check_delete() const { return is_empty() ? ErrorCode::n
 
 std::optional<std::int64_t> ConsumerGroup::idle_since(std::int64_t commit_timestamp, std::string_view topic) const {
   if (is_subscribed_to(topic)) return {};
-  return commit_timestamp;
+  return commit_or_departure(commit_timestamp);
 }
 
 void ConsumerGroup::add_tombstones(std::vector<coordination::StateRecord>& records) const {

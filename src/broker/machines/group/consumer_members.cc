@@ -240,6 +240,7 @@ void ConsumerGroups::remove_members(ConsumerGroup& group, const std::set<std::st
     erase<ConsumerGroupRegularExpressionValue>(key);
   }
   begin_epoch(group);
+  group.note_departure(now.wall);
   // Without a time, the assignment interval does not delay the next member.
   if (group.is_empty())
     write(key_of<ConsumerGroupTargetAssignmentMetadataKey>(group),

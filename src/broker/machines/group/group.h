@@ -12,6 +12,7 @@
 #include "broker/machines/coordination/machine.h"
 #include "broker/machines/coordination/state_records.h"
 #include "common/foundation/base/invariants.h"
+#include "common/foundation/base/time.h"
 #include "common/foundation/base/uuid.h"
 #include "common/protocol/api/error_code.h"
 
@@ -97,7 +98,18 @@ class Group {
   virtual Violation invariant_violation(const Timers& timers) const = 0;
   virtual Violation preserved_violation() const = 0;
 
+  // For consumer and streams groups, whose records have no field for the time at which they became empty. A departure
+  // begins an epoch, so a load takes the time from the timestamp of the epoch's record.
+  void note_departure(WallTime time) { last_departure_ms_ = time.ms; }
+
+ protected:
+  // Unlike in Apache Kafka, the offsets of an empty group are not idle for longer than it has been empty.
+  std::int64_t commit_or_departure(std::int64_t commit_timestamp) const {
+    return is_empty() && last_departure_ms_ > commit_timestamp ? last_departure_ms_ : commit_timestamp;
+  }
+
  private:
+  std::int64_t last_departure_ms_ = -1;
   std::string id_;
 };
 

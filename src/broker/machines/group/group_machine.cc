@@ -250,10 +250,13 @@ void GroupMachine::replay(const coordination::StoredRecord& record) {
       if ((type >= messages::ConsumerGroupMetadataKey::message_key &&
            type <= messages::ConsumerGroupCurrentMemberAssignmentKey::message_key) ||
           type == messages::ConsumerGroupRegularExpressionKey::message_key)
-        return consumer_.replay(type, record.key, record.value);
-      if (ShareGroup::is_record(type)) return replay_group_record<ShareGroup>(book_, record.key, record.value);
+        consumer_.replay(type, record.key, record.value);
+      if (ShareGroup::is_record(type)) replay_group_record<ShareGroup>(book_, record.key, record.value);
       if (StreamsGroup::is_record(type)) replay_group_record<StreamsGroup>(book_, record.key, record.value);
   }
+  if (type != messages::ConsumerGroupMetadataKey::message_key && type != StreamsGroup::epoch_record) return;
+  const auto key = parse_group_key(record.key);
+  if (Group* const group = key ? book_.find(key->group) : nullptr) group->note_departure(WallTime{record.timestamp});
 }
 
 void GroupMachine::replay_marker(ProducerId producer, coordination::TransactionEnd end) {

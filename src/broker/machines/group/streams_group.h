@@ -103,7 +103,7 @@ class StreamsGroup final : public Group {
   ErrorCode check_delete() const override { return is_empty() ? ErrorCode::none : ErrorCode::non_empty_group; }
   bool is_subscribed_to(std::string_view topic) const override;
   std::optional<std::int64_t> idle_since(std::int64_t commit_timestamp, std::string_view /*topic*/) const override {
-    return commit_timestamp;
+    return commit_or_departure(commit_timestamp);
   }
   void add_tombstones(std::vector<StateRecord>& records) const override;
   Violation invariant_violation(const Timers& timers) const override;

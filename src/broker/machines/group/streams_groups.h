@@ -57,7 +57,7 @@ class StreamsGroups {
 
   // streams_heartbeat.cc
   Outcome heartbeat(const Caller& caller, const Heartbeat& what, Now now);
-  Outcome leave(const Heartbeat& what);
+  Outcome leave(const Heartbeat& what, Now now);
   StreamsGroup& store(const Heartbeat& what, Admitted& admitted, const StreamsGroupSettings& settings, Now now);
   void begin_epoch(const StreamsGroup& group, const StreamsEpochInputs& inputs);
   // Returns why the assignment is delayed; empty if it is not.

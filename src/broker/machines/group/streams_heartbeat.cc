@@ -83,7 +83,7 @@ void StreamsGroups::on_heartbeat(RequestId request, const Caller& caller, const 
   if (auto why = check_request(what)) {
     outcome = std::unexpected(std::move(*why));
   } else {
-    outcome = what.member_epoch < joining_epoch ? leave(what) : heartbeat(caller, what, now);
+    outcome = what.member_epoch < joining_epoch ? leave(what, now) : heartbeat(caller, what, now);
   }
   if (!outcome) outcome = StreamsHeartbeatAnswer{response_to<StreamsGroupHeartbeatResponse>(outcome.error()), {}};
   book_.answer(request, std::move(*outcome));
@@ -234,7 +234,7 @@ void StreamsGroups::set_rebalance_timer(const StreamsGroup& group, const std::st
   book_.timers.set(std::move(key), now.instant + Duration::from_ms(member.details.rebalance_timeout_ms));
 }
 
-StreamsGroups::Outcome StreamsGroups::leave(const Heartbeat& what) {
+StreamsGroups::Outcome StreamsGroups::leave(const Heartbeat& what, Now now) {
   const std::string member = what.member_id.str();
   StreamsGroup* group = find(what.group_id.view());
   if (group == nullptr) return std::unexpected(missing_group(book_, what.group_id.view(), "streams"));
@@ -247,6 +247,7 @@ StreamsGroups::Outcome StreamsGroups::leave(const Heartbeat& what) {
   } else {
     book_.log.info("[GroupId {}] Member {} left the streams group.", group->id(), member);
     remove_member(*group, member);
+    group->note_departure(now.wall);
   }
   StreamsHeartbeatAnswer answer;
   answer.response.member_id = member;
@@ -277,6 +278,7 @@ void StreamsGroups::on_timer(const TimerKey& key, Now now) {
     book_.log.info("[GroupId {}] Member {} fenced from the group because {}.", key.group, key.member,
                    is_silent ? "the member session expired" : "it did not revoke its tasks within the timeout");
     remove_member(*group, key.member);
+    group->note_departure(now.wall);
   }
 }
 
