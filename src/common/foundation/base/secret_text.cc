@@ -68,9 +68,10 @@ void add_url_parts(std::string_view scheme, std::string_view url, std::vector<st
 
 bool names_secret(std::string_view key) {
   constexpr std::string_view endings[] = {
-      "access.key",  "account.key",  "api.key",     "apikey",       "authorization", "client.headers", "credential",
-      "credentials", "customer.key", "jaas.config", "keystore.key", "key.pem",       "master.key",     "private.key",
-      "password",    "secret",       "secret.key",  "sse.key",      "token",         "user.info"};
+      "access.key", "account.key", "api.key",      "apikey",      "authorization", "client.headers",
+      "credential", "credentials", "customer.key", "jaas.config", "keystore.key",  "key.pem",
+      "master.key", "private.key", "passphrase",   "passwd",      "password",      "secret",
+      "secret.key", "sse.key",     "token",        "user.info"};
   std::string name = lower_case(key);
   std::ranges::replace_if(name, [](char c) { return c == '_' || c == '-'; }, '.');
   return name == "headers" || name.contains(".catalog.header.") ||
