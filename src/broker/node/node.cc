@@ -503,6 +503,8 @@ io::Task<Result<void>> Node::Body::start_broker() {
   broker.rack = settings.rack;
   broker.unstable_features = settings.unstable_feature_versions;
   broker.syncs_by_default = settings.topic_defaults.durability == configs::Durability::fsync;
+  broker.replication_factor = stated_count(settings, "default.replication.factor");
+  broker.min_insync = stated_count(settings, "min.insync.replicas");
   for (std::size_t i = 0; i < first_away(); ++i) broker.directories.push_back(log_directories[i].id);
   auto untiered = check_no_tiered_replicas(*publisher().image(), settings);
   if (!untiered) co_return untiered;

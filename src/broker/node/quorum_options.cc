@@ -80,11 +80,18 @@ engine::QuorumOptions quorum_options(const configs::BrokerSettings& settings, co
   options.controller = controller_settings(settings, cluster_id);
   options.controller.compares_logs = true;
   options.is_controller = settings.is_controller;
+  options.is_broker = settings.is_broker;
   options.joins_by_itself = settings.quorum.auto_join;
   // A controller waits on, since the others may need its vote.
   if (!settings.is_controller) options.start_timeout = settings.lifecycle.initial_registration_timeout;
   options.controllers = controller_link(settings);
   return options;
+}
+
+std::int16_t stated_count(const configs::BrokerSettings& settings, std::string_view key) {
+  if (!settings.text.contains(key)) return 0;
+  const configs::ConfigReader config(configs::Scope::broker, settings.text);
+  return static_cast<std::int16_t>(std::clamp<std::int64_t>(config.integer(key), 1, INT16_MAX));
 }
 
 engine::BrokerTimes broker_times(const configs::BrokerSettings& settings) {

@@ -14,4 +14,7 @@ engine::QuorumOptions quorum_options(const configs::BrokerSettings& settings, co
 
 engine::BrokerTimes broker_times(const configs::BrokerSettings& settings);
 
+// The number of replicas that the node's file gives for the key, or 0 if it does not set it.
+std::int16_t stated_count(const configs::BrokerSettings& settings, std::string_view key);
+
 }  // namespace highwater::node

@@ -3,7 +3,7 @@
 import re
 
 OWN_KEYS = "Highwater has configuration keys of its own"
-OWN_FEATURE = "Highwater nodes register features of their own"
+OWN_FEATURE = "Highwater nodes register features of their own, and mark a new cluster"
 BOOTSTRAP_FILE = "Highwater formats with the first feature levels in bootstrap.checkpoint, as Apache Kafka 4.3 does"
 MADE_ON_DEMAND = "a topic that Metadata makes on demand is in its answer already; Apache's client asks again, with a warning"
 
@@ -18,7 +18,8 @@ SECRET = "Apache's tool repeats a password in its error"
 
 OWN_KEY = re.compile(r"  (log\.durability|(highwater|confluent)\.[a-z.]+)=")
 PASSWORD = re.compile(r"password=secret\]'$")
-OWN_FEATURES = re.compile(r'\{"name": "highwater\.(fsync|groups)", "minSupportedVersion": 0, "maxSupportedVersion": 1\}, ')
+OWN_FEATURES = re.compile(r'\{"name": "highwater\.(fsync|groups|broker\.role)", "minSupportedVersion": 0, "maxSupportedVersion": 1\}, ')
+OWN_MARK = '"highwater.replicates.by.default"'
 
 
 def without_own_keys(answer):
@@ -51,7 +52,7 @@ def without_expected(line, theirs, ours):
     if line.endswith("-0000000000.checkpoint"):
         return BOOTSTRAP_FILE, (theirs[0], [text for text in theirs[1] if '"FEATURE_LEVEL_RECORD"' not in text], theirs[2]), ours
     if "--cluster-metadata-decoder" in line:
-        return OWN_FEATURE, theirs, (ours[0], [OWN_FEATURES.sub("", text) for text in ours[1]], ours[2])
+        return OWN_FEATURE, theirs, (ours[0], [OWN_FEATURES.sub("", text) for text in ours[1] if OWN_MARK not in text], ours[2])
     return OWN_KEYS, theirs, without_own_keys(ours)
 
 

@@ -46,6 +46,7 @@ RaftOptions to_raft_options(const QuorumOptions& options) {
           .directory_id = options.directory_id,
           .incarnation = options.incarnation,
           .is_controller = options.is_controller,
+          .is_broker = options.is_broker,
           .auto_join = options.joins_by_itself,
           .listeners = options.controller_listeners,
           .static_voters = options.static_voters,

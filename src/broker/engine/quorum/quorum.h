@@ -54,6 +54,7 @@ struct QuorumOptions {
   Duration snapshot_deletion_delay = Duration::from_ms(60'000);  // internal.metadata.delete.delay.millis
   bool unstable_features = false;                                // unstable.feature.versions.enable
   controller::ControllerSettings controller;
+  bool is_broker = false;
   bool is_controller = true;
   bool joins_by_itself = false;  // controller.quorum.auto.join.enable
   // start() fails if no leader answers for so long. A catch-up that advances may take longer.

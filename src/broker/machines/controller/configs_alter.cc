@@ -4,6 +4,7 @@
 #include <map>
 
 #include "broker/machines/controller/configs_change.h"
+#include "broker/machines/controller/default_replication.h"
 #include "broker/machines/controller/limits.h"
 #include "broker/machines/controller/refusals.h"
 #include "common/machines/configs/alter_op.h"
@@ -212,6 +213,7 @@ Decision<IncrementalAlterConfigsResponse> Controller::alter_configs(
     tell(resource, refusal ? refusal->error : ErrorCode::none, refusal ? std::move(refusal->message) : std::nullopt,
          decision.answer);
   }
+  note_stated_minimum(*image_, decision.records);
   clear_elr_as_needed(decision.records);
   renew_epochs_as_needed(*image_, decision.records);
   finish(request, decision);
@@ -233,6 +235,7 @@ Decision<AlterConfigsResponse> Controller::alter_configs(const AlterConfigsReque
     tell(resource, refusal ? refusal->error : ErrorCode::none, refusal ? std::move(refusal->message) : std::nullopt,
          decision.answer);
   }
+  note_stated_minimum(*image_, decision.records);
   clear_elr_as_needed(decision.records);
   renew_epochs_as_needed(*image_, decision.records);
   finish(request, decision);

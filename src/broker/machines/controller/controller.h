@@ -78,7 +78,9 @@ class Controller {
                                                                  const Moment& moment);
   Decision<messages::BrokerHeartbeatResponse> heartbeat(const messages::BrokerHeartbeatRequest& request,
                                                         const Moment& moment);
-  Decision<messages::CreateTopicsResponse> create_topics(const messages::CreateTopicsRequest& request, Random& random);
+  // Some of the `voters` may be brokers that have not started yet (default_replication.h).
+  Decision<messages::CreateTopicsResponse> create_topics(const messages::CreateTopicsRequest& request, Random& random,
+                                                         std::span<const NodeId> voters = {});
   Decision<messages::DeleteTopicsResponse> delete_topics(const messages::DeleteTopicsRequest& request);
   // Every resource for itself; a resource whose change is refused keeps what it has.
   Decision<messages::IncrementalAlterConfigsResponse> alter_configs(
@@ -155,6 +157,7 @@ class Controller {
 
  private:
   struct ConfigChange;
+  struct NewTopicDefaults;
   struct Wanted;  // a topic of one CreateTopics request on its way
   enum class Departure : std::uint8_t { fenced, leaving, unclean };
   enum class FactorChange : std::uint8_t { allowed, refused };
@@ -185,7 +188,7 @@ class Controller {
 
   // Topics, in create_topics.cc and create_topics_layout.cc.
   bool name_and_configs_fit(Wanted& wanted) const;
-  bool lay_out(Wanted& wanted, Random& random) const;
+  bool lay_out(Wanted& wanted, const NewTopicDefaults& defaults, Random& random) const;
   bool lay_out_manually(Wanted& wanted) const;
   bool add_partition(Wanted& wanted, std::vector<NodeId> brokers) const;
   void write_topic(const Wanted& wanted, metadata::Records& records) const;

@@ -144,7 +144,7 @@ void Controller::write_topic(const Wanted& wanted, metadata::Records& records) c
   }
 }
 
-Decision<Response> Controller::create_topics(const Request& request, Random& random) {
+Decision<Response> Controller::create_topics(const Request& request, Random& random, std::span<const NodeId> voters) {
   Decision<Response> decision;
   const auto repeated = repeated_names(request);
   std::vector<const Request::CreatableTopic*> topics;
@@ -156,10 +156,12 @@ Decision<Response> Controller::create_topics(const Request& request, Random& ran
         all_refused(request, ErrorCode::policy_violation, "Excessively large number of partitions per request.");
     return decision;
   }
+  const NewTopicDefaults defaults{default_replicas(*image_, settings_.broker_configs, voters),
+                                  default_min_insync(*image_, settings_.broker_configs)};
   ProducerId next_producer_id = image_->producer_ids().next;
   for (const auto* topic : topics) {
     Wanted wanted{*topic, topic->name.str(), ErrorCode::none, {}, {}, {}, {}};
-    if (!name_and_configs_fit(wanted) || !lay_out(wanted, random)) {
+    if (!name_and_configs_fit(wanted) || !lay_out(wanted, defaults, random)) {
       decision.answer.topics.push_back(refusal(wanted.name, wanted.error, wanted.problem));
       continue;
     }

@@ -10,6 +10,7 @@
 #include "broker/machines/controller/wanted_topic.h"
 #include "common/machines/configs/config_table.h"
 #include "common/protocol/api/config_source.h"
+#include "common/protocol/api/internal_topics.h"
 #include "common/protocol/messages/create_topics_response.h"
 
 namespace highwater::controller {
@@ -83,7 +84,7 @@ bool Controller::lay_out_manually(Wanted& wanted) const {
   return true;
 }
 
-bool Controller::lay_out(Wanted& wanted, Random& random) const {
+bool Controller::lay_out(Wanted& wanted, const NewTopicDefaults& defaults, Random& random) const {
   if (!wanted.wish.assignments.empty()) return lay_out_manually(wanted);
   std::int16_t replicas = wanted.wish.replication_factor;
   std::int32_t partitions = wanted.wish.num_partitions;
@@ -95,19 +96,29 @@ bool Controller::lay_out(Wanted& wanted, Random& random) const {
     return wanted.refuse(ErrorCode::invalid_partitions,
                          "Number of partitions was set to an invalid non-positive value.");
   }
-  if (replicas == -1) replicas = settings_.default_replication_factor;
+  const DefaultReplicas* const chosen = replicas == -1 && defaults.replicas ? &*defaults.replicas : nullptr;
+  if (replicas == -1) replicas = chosen != nullptr ? chosen->factor : settings_.default_replication_factor;
+  const bool is_automatic = chosen != nullptr && !chosen->is_stated;
   if (partitions == -1) partitions = settings_.default_partitions;
   const auto refuse = [&](std::string_view why) {
     return wanted.refuse(ErrorCode::invalid_replication_factor,
                          fmt::format("Unable to replicate the partition {} time(s): {}", replicas, why));
   };
-  auto placed = place_replicas(*image_, heartbeats_, {partitions, replicas, full_brokers_}, random);
+  auto placed = place_replicas(*image_, heartbeats_, {partitions, replicas, full_brokers_, is_automatic}, random);
   if (!placed.has_value()) return refuse(placed.error().text);
   for (auto& brokers : *placed) {
+    if (is_automatic) brokers.insert(brokers.end(), chosen->awaited.begin(), chosen->awaited.end());
     if (!add_partition(wanted, std::move(brokers))) {
       return refuse("All brokers are currently fenced or in controlled shutdown.");
     }
   }
+  // A broker asks for the offsets topic with a factor, even if that is only the default of its key.
+  const bool has_default_factor =
+      is_automatic || (wanted.name == api::group_offsets_topic &&
+                       !settings_.broker_configs.contains("offsets.topic.replication.factor"));
+  if (has_default_factor && defaults.min_insync &&
+      std::cmp_equal(wanted.partitions.at(0).replicas.size(), safe_replication_factor))
+    wanted.configs.try_emplace("min.insync.replicas", std::to_string(*defaults.min_insync));
   return true;
 }
 

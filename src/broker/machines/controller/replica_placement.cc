@@ -163,9 +163,11 @@ Result<std::vector<std::vector<NodeId>>> place_replicas(const metadata::Metadata
                                                         const BrokerHeartbeats& heartbeats, const PlacementWish& wish,
                                                         Random& random) {
   std::vector<PlaceableBroker> brokers;
-  for (const auto& [id, broker] : image.brokers())
-    if (!heartbeats.is_leaving(id) && has_uncordoned_directory(broker))
-      brokers.push_back({id, broker.rack, broker.fenced, std::ranges::count(wish.full_brokers, id) > 0});
+  for (const auto& [id, broker] : image.brokers()) {
+    const bool is_leaving = heartbeats.is_leaving(id);
+    if ((!is_leaving || wish.includes_stopping) && has_uncordoned_directory(broker))
+      brokers.push_back({id, broker.rack, broker.fenced || is_leaving, std::ranges::count(wish.full_brokers, id) > 0});
+  }
   avoid_full(brokers, static_cast<std::size_t>(wish.replicas));
   RackRing racks(brokers, random);
   if (racks.unfenced() == 0) {

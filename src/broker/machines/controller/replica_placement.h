@@ -18,6 +18,7 @@ struct PlacementWish {
   std::int32_t partitions = 1;
   std::int16_t replicas = 1;
   std::vector<NodeId> full_brokers = {};
+  bool includes_stopping = false;  // brokers in controlled shutdown count as fenced, instead of being left out
 };
 
 // One list of brokers per partition, the leader first. The failure is Kafka's sentence for INVALID_REPLICATION_FACTOR.

@@ -2,14 +2,22 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/machines/controller/controller.h"
+#include "broker/machines/controller/default_replication.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/messages/create_topics_request.h"
 
 namespace highwater::controller {
+
+// The same for all topics of a request.
+struct Controller::NewTopicDefaults {
+  std::optional<DefaultReplicas> replicas;
+  std::optional<std::int32_t> min_insync;
+};
 
 struct Controller::Wanted {
   const messages::CreateTopicsRequest::CreatableTopic& wish;

@@ -78,6 +78,7 @@ Result<void> check_voters(const FormatArguments& arguments, const configs::Broke
 
 io::Task<void> format(io::Reactor& reactor, engine::FormatOptions options,
                       std::optional<Result<std::vector<std::string>>>& outcome) {
+  options.replicates_by_default = true;
   auto lines = co_await engine::format_directories(reactor, std::move(options));
   outcome.emplace(std::move(lines));
 }

@@ -54,6 +54,7 @@ io::Task<Result<void>> format_when_empty(io::Reactor& reactor, const configs::Br
     options.standalone_voter.reset();
     if (settings.is_controller) options.initial_voters = std::move(*first.voters);
   }
+  options.replicates_by_default = true;
   auto lines = co_await engine::format_directories(reactor, std::move(options));
   if (!lines) co_return std::unexpected(lines.error());
   for (const std::string& line : *lines) log.info("{}", line);

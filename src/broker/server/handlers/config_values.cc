@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/machines/controller/default_replication.h"
 #include "common/machines/configs/dynamic_broker.h"
 #include "common/machines/configs/resource_rules.h"
 #include "common/machines/configs/values.h"
@@ -86,7 +87,7 @@ std::vector<ConfigValue> ConfigValues::broker_values(std::string_view name) cons
   for (const std::string_view one : names) {
     const ConfigKey* key = configs::find_config(Scope::broker, one);
     if (key != nullptr && key->name == one && key->default_text != nullptr)
-      found.push_back({std::string(one), key->default_text, ConfigSource::by_default});
+      found.push_back({std::string(one), broker_default(*key), ConfigSource::by_default});
   }
   // Kafka drops what stands before the first value of the name itself.
   auto first = found.begin();
@@ -101,7 +102,15 @@ std::optional<std::string> ConfigValues::broker_value(std::string_view name) con
   if (set != effective_.end())
     return key != nullptr && key->name == name ? configs::canonical_text(*key, set->second) : set->second;
   if (key == nullptr || key->default_text == nullptr) return std::nullopt;
-  return std::string(key->default_text);
+  return broker_default(*key);
+}
+
+// Some programs read default.replication.factor, and state that value for their own topics.
+std::string ConfigValues::broker_default(const ConfigKey& key) const {
+  if (key.name == "default.replication.factor")
+    if (const auto replicas = controller::default_replicas(image_, settings_.text, {}))
+      return std::to_string(replicas->factor);
+  return key.default_text;
 }
 
 std::vector<ShownConfig> ConfigValues::of_this_broker(const WantedKeys& wanted) const {

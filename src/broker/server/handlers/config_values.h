@@ -81,6 +81,7 @@ class ConfigValues {
 
   std::vector<ConfigValue> broker_values(std::string_view name) const;
   std::optional<std::string> broker_value(std::string_view name) const;
+  std::string broker_default(const configs::ConfigKey& key) const;  // the key has one
   Inherited inherit(const configs::ConfigKey& key, Levels levels) const;
   ShownConfig of_resource(const configs::ConfigKey& key, Levels levels, const metadata::ConfigValues& own);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/placement_features.h"
 #include "common/machines/metadata/snapshot.h"
 #include "common/machines/metadata/unstable_features.h"
 
@@ -134,6 +135,7 @@ void ActiveController::register_self() {
   self.listeners = options_.listeners;
   self.features = metadata::supported_ranges({.with_unstable = options_.unstable_features});
   self.features[std::string(metadata::groups_feature)] = {0, 1};
+  if (options_.is_broker) self.features[std::string(metadata::broker_role_feature)] = {0, 1};
   events_.propose({{metadata::register_controller_record(self)}, controller::Atomicity::atomic});
 }
 

@@ -22,7 +22,8 @@ struct EventContext {
   WallTime wall_now = {};
   WallTime expiry_now = {};                      // decides what is removed; ignores a recent jump of the clock
   std::vector<NodeId> retired_controllers = {};  // registered, but no voters and silent; only for events that need them
-  std::string_view principal = {};               // of a client's request; set by its event
+  std::vector<NodeId> voters = {};
+  std::string_view principal = {};  // of a client's request; set by its event
 };
 
 // decide() and reject() set the response, and reject() may replace that of decide(). respond() is called last, exactly

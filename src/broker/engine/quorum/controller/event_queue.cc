@@ -114,13 +114,16 @@ void ControllerEventQueue::rebuild_state() {
 
 EventContext ControllerEventQueue::make_context(const ControllerEvent& event) {
   const QuorumLeader leader = leader_.describe();
+  std::vector<NodeId> voters;
+  for (const raft::Voter& voter : leader.raft.voters()) voters.push_back(voter.key.id);
   return {{leader.now, leader.log_end},
           Random(reactor_.random().next()),
           leader,
           leader.raft.can_raise_kraft_version(raft::kraft_version_highest),
           reactor_.wall_now(),
           reactor_.expiry_now(),
-          event.needs_retired_controllers() ? retired_controllers(machine_->image(), leader) : std::vector<NodeId>{}};
+          event.needs_retired_controllers() ? retired_controllers(machine_->image(), leader) : std::vector<NodeId>{},
+          std::move(voters)};
 }
 
 const controller::Refusal* ControllerEventQueue::check_runnable(const ControllerEvent& event) const {

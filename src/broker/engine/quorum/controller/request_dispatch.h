@@ -61,7 +61,7 @@ namespace request_dispatch {
 
 inline auto decide(controller::Controller& controller, const messages::CreateTopicsRequest& request,
                    EventContext& context) {
-  return controller.create_topics(request, context.random);
+  return controller.create_topics(request, context.random, context.voters);
 }
 inline auto decide(controller::Controller& controller, const messages::CreateAclsRequest& request,
                    EventContext& context) {
@@ -182,6 +182,10 @@ inline bool is_expensive(const messages::CreatePartitionsRequest& request, const
   std::int64_t partitions = 0;
   for (const auto& topic : request.topics) partitions += std::max(topic.count, 0);
   return partitions > few_partitions;
+}
+inline bool is_expensive(const messages::AlterUserScramCredentialsRequest& request,
+                         const controller::Controller& controller) {
+  return !request.deletions.empty() && !controller.image().delegation_tokens().empty();
 }
 inline bool is_expensive(const messages::RenewDelegationTokenRequest&, const controller::Controller& controller) {
   return controller.tokens().lookup_is_long(controller.image());

@@ -13,6 +13,7 @@
 #include "common/io/reactor.h"
 #include "common/machines/metadata/fsync_feature.h"
 #include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/placement_features.h"
 #include "common/machines/metadata/unstable_features.h"
 #include "common/protocol/api/error_code.h"
 #include "common/protocol/messages/broker_heartbeat_request.h"
@@ -119,6 +120,9 @@ messages::BrokerRegistrationRequest BrokerLifecycle::State::registration() const
   }
   request.features.push_back({metadata::fsync_feature, 0, static_cast<std::int16_t>(identity.syncs_by_default)});
   request.features.push_back({metadata::groups_feature, 0, 1});
+  if (identity.replication_factor > 0)
+    request.features.push_back({metadata::replication_factor_feature, 0, identity.replication_factor});
+  if (identity.min_insync > 0) request.features.push_back({metadata::min_insync_feature, 0, identity.min_insync});
   request.rack = std::nullopt;
   if (identity.rack.has_value()) request.rack = *identity.rack;
   request.log_dirs = identity.directories;

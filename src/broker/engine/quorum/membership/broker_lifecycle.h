@@ -38,6 +38,9 @@ struct BrokerIdentity {
   bool unstable_features = false;   // unstable.feature.versions.enable
   bool syncs_by_default = false;    // the static log.durability is fsync
   BrokerEpoch previous_epoch = -1;  // from .kafka_cleanshutdown, -1 after an unclean stop
+  // The file's default.replication.factor and min.insync.replicas, or 0 where it does not set the key.
+  std::int16_t replication_factor = 0;
+  std::int16_t min_insync = 0;
 };
 
 struct BrokerTimes {

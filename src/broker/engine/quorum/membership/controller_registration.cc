@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/machines/metadata/groups_feature.h"
+#include "common/machines/metadata/placement_features.h"
 #include "common/machines/metadata/unstable_features.h"
 #include "common/protocol/messages/controller_registration_request.h"
 #include "common/protocol/messages/controller_registration_response.h"
@@ -33,6 +34,7 @@ io::Task<void> ControllerRegistration::send() {
     request.listeners.push_back({each.name, each.host, each.port, each.security_protocol});
   for (const auto& [name, range] : features) request.features.push_back({name, range.lowest, range.highest});
   request.features.push_back({metadata::groups_feature, 0, 1});
+  if (options_.is_broker) request.features.push_back({metadata::broker_role_feature, 0, 1});
   const auto response = co_await channel_.ask<messages::ControllerRegistrationResponse>(request, ControllerCaller());
   if (response.error_code != 0)
     log_.warn("This controller is not registered yet: {}", api::error_name(api::error_from_wire(response.error_code)));

@@ -8,6 +8,7 @@
 
 #include "broker/engine/quorum/metadata_log/meta_properties.h"
 #include "broker/engine/quorum/metadata_log/snapshot_file.h"
+#include "broker/machines/controller/default_replication.h"
 #include "common/io/reactor.h"
 #include "common/machines/metadata/unstable_features.h"
 
@@ -234,6 +235,9 @@ io::Task<Result<std::vector<std::string>>> format_directories(io::Reactor& react
   auto lines = choose_fresh(plan, directories);
   if (!lines.has_value() || plan.fresh.empty()) co_return lines;
   lines->push_back(bootstrap_line(plan.bootstrap, plan.levels.release.level));
+  // After the line above, which is Apache Kafka's.
+  if (plan.options.replicates_by_default)
+    std::ranges::move(controller::default_replication_records(), std::back_inserter(plan.bootstrap));
   for (const std::string& directory : plan.fresh) {
     lines->push_back(fmt::format("Formatting {} {} with metadata.version {}.", kind_of(plan, directory), directory,
                                  plan.levels.release.text()));

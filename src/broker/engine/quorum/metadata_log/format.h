@@ -49,6 +49,7 @@ struct FormatOptions {
   bool unstable_features = false;  // unstable.feature.versions.enable
   metadata::Records credentials;   // --add-scram
   AlreadyFormatted already_formatted = AlreadyFormatted::refuse;
+  bool replicates_by_default = false;  // a cluster that begins with these directories (default_replication.h)
 };
 
 // Returns the lines to print, worded as in Apache where tools parse them. A failure is one sentence.

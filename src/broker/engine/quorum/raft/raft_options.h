@@ -15,9 +15,10 @@ namespace highwater::engine {
 struct RaftOptions {
   NodeId node = no_node;
   std::string cluster_id;
-  Uuid directory_id;                               // of the metadata log directory
-  Uuid incarnation;                                // new for each process
-  bool is_controller = true;                       // false: a broker, which can only be an observer
+  Uuid directory_id;          // of the metadata log directory
+  Uuid incarnation;           // new for each process
+  bool is_controller = true;  // false: a broker, which can only be an observer
+  bool is_broker = false;
   bool auto_join = false;                          // controller.quorum.auto.join.enable
   std::vector<metadata::ListenerImage> listeners;  // controller listeners; voters use the first
   std::vector<KnownController> static_voters;      // used if the log names no voters (kraft.version 0)
