@@ -99,7 +99,7 @@ highwater_module(broker/engine/replication/partition NO_EXCEPTIONS
   TEST_DEPS broker/engine/test_node)
 highwater_module(broker/engine/cleaner NO_EXCEPTIONS
   DEPS broker/engine/log/dirs broker/engine/log/storage broker/engine/replication/partition broker/engine/routing
-    broker/machines/replica common/io
+    broker/machines/log broker/machines/replica common/io
   TEST_DEPS broker/engine/test_node common/protocol/records)
 highwater_module(broker/recovery/integrity NO_EXCEPTIONS
   DEPS broker/engine/log/storage broker/engine/replication/partition broker/machines/log common/io common/protocol/records
