@@ -97,6 +97,12 @@ void Controller::activate(metadata::ImageHandle image, Instant now) {
   if (settings_.compares_logs && !index_.leaderless().empty()) recovery_.examine_all();
   tokens_ = DelegationTokens(settings_.broker_configs, now);
   image_ = std::move(image);
+  // Without ELR, a last member that could lead and does not is one that the former controller has doubted.
+  for (const TopicPartition& where : index_.leaderless()) {
+    const metadata::PartitionImage& partition = *image_->find_partition(where);
+    if (partition.isr.size() == 1 && Electorate{*image_}.accepts(partition.isr.front(), partition))
+      doubt_last_in_sync(partition.isr.front(), {where});
+  }
   take_broker_configs();
   // What it knew may stand on records that were never written: without room for them it stands on an older image.
   heartbeats_ = BrokerHeartbeats({settings_.session_timeout, settings_.lost_connection_grace}, settings_.node);

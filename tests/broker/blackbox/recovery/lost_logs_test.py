@@ -7,10 +7,12 @@ import signal
 import struct
 import tempfile
 import unittest
+from contextlib import closing
 
-from tests.harness.cases.node_case import NodeTest, run
+from tests.harness.cases.node_case import STARTED, NodeTest, run
 from tests.harness.clusters import CONTROLLER, Cluster, placement_of
 from tests.harness.faults import damage
+from tests.harness.node import BOTH
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.config_requests import SET, TOPIC, incremental_alter
@@ -65,11 +67,15 @@ HARMS_AT_THE_END = {
 
 
 class ThreeReplicas(unittest.TestCase):
-    def start(self, topics, settings=None):
+    def start(self, topics, settings=None, release=None, **layout):
         self.folder = tempfile.mkdtemp()
         self.addCleanup(shutil.rmtree, self.folder)
         settings = {"highwater.cores": "1", "highwater.scrub.bytes.per.second": "0", **(settings or {})}
-        self.cluster = self.enterContext(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings))
+        self.cluster = self.enterContext(closing(Cluster(self.folder, BINARY, None, dict.fromkeys((1, 2, 3), "highwater"), settings, **layout)))
+        self.cluster.format(*(["--release-version", release] if release else []))
+        self.cluster.start()
+        for node in self.cluster.brokers():
+            node.process.wait_for(STARTED)
         self.nodes, self.first = self.cluster.nodes, self.cluster.nodes[1]
         self.written = {}
         for topic in topics:
@@ -153,6 +159,47 @@ class ThreeReplicas(unittest.TestCase):
         self.nodes[3].start()
         damage.wait_in_sync(self.cluster, "t")
         self.assertEqual(self.logs("t"), {damage.log_bytes(self.first, "t-0")})
+
+    def start_on_a_snapshot(self, stop_all, **layout):
+        """It is of the broker's last run, so nothing on the disk shows its age."""
+        self.start(["t"], **layout)
+        damage.create(self.cluster, "lone", [[1, 2, 3]], {"min.insync.replicas": "1"})
+        self.first.process.send(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.first.process.process.pid, os.WSTOPPED)
+        snapshot = shutil.copytree(self.first.data, os.path.join(self.folder, "snapshot"), ignore=shutil.ignore_patterns("highwater-reserve"))
+        self.first.process.send(signal.SIGCONT)
+        damage.create(self.cluster, "later", [[1, 2, 3]])
+        for topic in ("t", "lone", "later"):
+            self.write(topic)
+        stop_all()
+        shutil.rmtree(self.first.data)
+        shutil.move(snapshot, self.first.data)
+
+    def test_the_last_leader_does_not_lead_on_a_snapshot_while_the_others_are_away(self):
+        self.start_on_a_snapshot(self.stop_all)
+        for _ in range(2):
+            self.first.stop()
+            self.first.start()
+            self.assertEqual([placement_of(self.cluster, topic).leader for topic in self.written], [-1] * 3)
+        self.nodes[3].start()
+        self.nodes[2].start()
+        self.assert_nothing_is_lost()
+
+    def test_the_same_without_eligible_leader_replicas_and_with_another_controller(self):
+        self.start_on_a_snapshot(self.stop_all, release="3.9")
+        self.first.start().wait_for(STARTED)
+        self.nodes[CONTROLLER].stop()
+        self.nodes[CONTROLLER].start()
+        self.nodes[3].start().wait_for(STARTED)
+        self.assertEqual([placement_of(self.cluster, topic).leader for topic in self.written], [-1] * 3)
+        self.nodes[2].start()
+        self.assert_nothing_is_lost()
+
+    def test_a_voter_does_not_lead_on_a_snapshot_after_a_power_cut(self):
+        self.start_on_a_snapshot(lambda: [node.kill() for node in self.nodes.values()], roles=BOTH)
+        self.cluster.start([1, 3])
+        self.cluster.start([2])
+        self.assert_nothing_is_lost()
 
     def test_an_older_or_emptied_directory_and_a_loss_on_all_replicas(self):
         self.start(["t"])
