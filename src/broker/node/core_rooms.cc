@@ -63,6 +63,14 @@ Logger remote_storage_logger(const CoreDeps& deps) {
                         broker_context(deps.settings, "RemoteLogManager"));
 }
 
+std::optional<tiering::DirectoryIdentity> first_directory(const CoreDeps& deps) {
+  const auto& times = deps.remote_storage.directories_created_ns;
+  for (const engine::LogDirs::Directory& directory : deps.directories.all())
+    if (const auto created = times.find(directory.path); created != times.end())
+      return tiering::DirectoryIdentity{directory.id, created->second};
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::uint64_t CoreComponents::messages_received() const { return cores->messages_to(self); }
@@ -202,7 +210,7 @@ void CoreRooms::connect_remote_storage(const Hosts& hosts) {
       engine::RemoteLogManager::Deps{deps_.cores, deps_.self, publisher_, host_, *controller_, *remote_storage_,
                                      remote_storage_logger(deps_), hosts.throttles.uploads},
       engine::RemoteLogManager::Options{settings.node_id, settings.text, settings.inter_broker_listener_name,
-                                        deps_.security.inter_broker()});
+                                        deps_.security.inter_broker(), first_directory(deps_)});
   engine::IndexCatchUp catch_up = [this](const TopicPartition& id) { return remote_log_manager_->catch_up(id); };
   remote_reads_.emplace(
       publisher_, settings,

@@ -74,6 +74,7 @@ Result<FoundClaims> find_claims(Session& session, Bucket& bucket) {
   HW_TRY(recorded.catch_up());
   const std::string marker_path = marker.has_value() ? folder + marker->store.to_text() + ".marker" : "";
   found.is_marker_recorded = marker.has_value();
+  found.runs_on_copies = !recorded.claims().acceptances().empty();
   if (marker.has_value()) found.missing_marker = bucket.prefix() + marker_path;
   for (std::string& key : keys) {
     const std::optional<Uuid> claim = claim_in(key);
@@ -129,6 +130,14 @@ Result<void> remove_foreign_claims(const Command& command, const FoundClaims& cl
   return failure(fmt::format(
       "The remote store is not taken over, because a copy of this cluster is running: it has just written {}.",
       command.bucket.store().name_of(later.foreign.front())));
+}
+
+Result<void> accept_copied_directories(Session& session) {
+  RecordedSegments recorded(session);
+  recorded.track(tiering::claims_partition);
+  HW_TRY(recorded.catch_up());
+  const std::vector<Uuid> notes = recorded.claims().acceptances();
+  return notes.empty() ? Result<void>() : recorded.write_claims(notes);
 }
 
 }  // namespace highwater::tools::tiered

@@ -14,6 +14,7 @@ struct FoundClaims {
   std::vector<std::string> foreign;
   std::optional<std::string> missing_marker;  // nothing shows that the store is the cluster's
   bool is_marker_recorded = false;
+  bool runs_on_copies = false;  // of log directories, which nobody has accepted
 };
 
 Result<FoundClaims> find_claims(Session& session, Bucket& bucket);
@@ -23,5 +24,7 @@ Result<void> check_marker(Bucket& bucket, const FoundClaims& claims);
 Result<void> wait_for_marker(Session& session, Bucket& bucket);
 // Fails if a running cluster writes a new one. The brokers delete nothing until that is known.
 Result<void> remove_foreign_claims(const Command& command, const FoundClaims& claims);
+// Lets the brokers that run on copied log directories delete objects.
+Result<void> accept_copied_directories(Session& session);
 
 }  // namespace highwater::tools::tiered

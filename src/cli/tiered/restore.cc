@@ -88,6 +88,9 @@ class Restore {
     }
     if (options_.takes_over)
       for (RestoredPartitions& topic : restored) take_over(command_, options_, topic);
+    // Last, because a restored broker asks for this only when it leads a tiered partition.
+    if (options_.takes_over && !options_.is_dry_run && !rebuilt_.empty())
+      HW_TRY(accept_copied_directories(command_.session));
     return report(restored);
   }
 
@@ -152,6 +155,12 @@ class Restore {
 
   // The claims that the metadata has lost look like those of a copy of the cluster that is not running.
   Result<void> settle_claims(const FoundClaims& claims) {
+    if (claims.foreign.empty() && claims.runs_on_copies && !options_.takes_over) {
+      complain(
+          "The brokers delete no remote objects, because they run on copied or restored log directories. If the "
+          "original cluster does not need the store, run the command again with --take-over.\n");
+      has_failed_ = true;
+    }
     if (claims.foreign.empty()) return {};
     if (options_.takes_over) return options_.is_dry_run ? Result<void>() : remove_foreign_claims(command_, claims);
     complain("{}\n", printable(fmt::format(

@@ -240,6 +240,10 @@ class Verification {
       part.add(Verdict::different, fmt::format("{} is missing, so this is not the cluster's store, or it was emptied "
                                                "(the brokers write that object to identify their remote store)",
                                                bucket_.store().name_of(*marker)));
+    if (claims->runs_on_copies)
+      part.add(Verdict::different,
+               "the brokers run on copied or restored log directories, so their original may use the store too. If it "
+               "does not, run `highwater tiered restore --take-over`");
     for (const std::string& key : claims->foreign)
       part.add(Verdict::different,
                fmt::format(

@@ -58,6 +58,36 @@ TEST_CASE("only the newest claims are remembered") {
   CHECK((!claims.is_known(claim_id(0)) && claims.is_known(claim_id(1))));
 }
 
+void record_notes(Claims& claims, const std::vector<Uuid>& notes) {
+  for (const Uuid& note : notes) claims.apply(claim_records(note, {}, 1, WallTime{5}).front());
+}
+
+// What a broker does at each look. Returns whether it may be a copy.
+bool look(Claims& claims, std::uint64_t directory, std::int64_t created_ns) {
+  const DirectoryIdentity identity{Uuid::from_halves(directory << 56, 1), created_ns};
+  record_notes(claims, claims.due_notes(identity));
+  CHECK(claims.due_notes(identity).empty());
+  return claims.may_be_copy(identity);
+}
+
+TEST_CASE("copied directories wait for acceptance, and so does a broker that joins them") {
+  Claims claims;
+  for (const std::uint64_t broker : {1U, 2U, 1U}) CHECK_FALSE(look(claims, broker, 100));
+  CHECK(claims.count() == 0);
+  for (const std::uint64_t broker : {1U, 2U, 3U, 1U}) CHECK(look(claims, broker, 200));
+  record_notes(claims, claims.acceptances());
+  for (const std::uint64_t broker : {1U, 2U, 3U}) CHECK_FALSE(look(claims, broker, 200));
+  CHECK(look(claims, 1, 300));
+}
+
+TEST_CASE("a broker on its original directory accepts one that has moved") {
+  Claims claims;
+  for (const std::uint64_t broker : {1U, 2U}) CHECK_FALSE(look(claims, broker, 100));
+  CHECK(look(claims, 1, 200));
+  CHECK_FALSE(look(claims, 2, 100));
+  CHECK_FALSE(look(claims, 1, 200));
+}
+
 TEST_CASE("a reader that does not know claims is left with no segment") {
   const std::vector<SegmentChange> records = claim_records(claim_id(1), {}, 1, WallTime{5});
   SegmentIndex index;

@@ -1,6 +1,8 @@
 #include "broker/node/process/remote_store.h"
 
+#include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -248,6 +250,18 @@ Result<engine::RemoteStorageDeps> open_remote_store(const configs::ConfigMap& br
   HW_ASSIGN(const object_store::ThreadedOptions options, store_options(settings, cores));
   deps.open_store = [options](io::Reactor& reactor) { return object_store::make_threaded_store(reactor, options); };
   return deps;
+}
+
+// Unlike the other times of a file, no tool that copies files can set this one.
+std::map<std::string, std::int64_t> read_creation_times(std::span<const std::string> directories) {
+  std::map<std::string, std::int64_t> times;
+  for (const std::string& path : directories) {
+    struct statx facts{};
+    if (::statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &facts) != 0 || (facts.stx_mask & STATX_BTIME) == 0) continue;
+    const std::int64_t seconds = facts.stx_btime.tv_sec;
+    if (seconds > 0 && seconds <= UINT32_MAX) times[path] = seconds * 1'000'000'000 + facts.stx_btime.tv_nsec;
+  }
+  return times;
 }
 
 Result<configs::ConfigMap> dev_store_settings(const DevOptions& options) {

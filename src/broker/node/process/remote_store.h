@@ -2,6 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
 
 #include "broker/engine/remote/storage/remote_storage.h"
 #include "broker/node/process/run_node.h"
@@ -13,6 +17,9 @@ namespace highwater::node {
 // Empty for a node without tiered storage. Reads the key and credential files and opens a directory, but sends nothing.
 // The failure names the setting.
 Result<engine::RemoteStorageDeps> open_remote_store(const configs::ConfigMap& broker, std::size_t cores);
+
+// For RemoteStorageDeps. Blocks, so call it before the node runs.
+std::map<std::string, std::int64_t> read_creation_times(std::span<const std::string> directories);
 
 // What `highwater dev --tiered` adds to the settings of each node. Creates the directory DATA-remote. Empty without the
 // flag.

@@ -344,6 +344,7 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
     print_to(stderr, "highwater: {}\n", printable(remote_storage.error().text));
     return ExitStatus::bad_configuration;
   }
+  remote_storage->directories_created_ns = read_creation_times(config.settings.log_dirs);
   const StartClock clock = check_clock(config.settings, logger);
   const auto volumes = volumes_of(config.settings);
   auto cores = io::Cores::start(reactors, {.spin = {}, .doubted_ms = clock.doubted_ms, .volume_table = volumes});

@@ -12,7 +12,8 @@ import unittest
 from pathlib import Path
 
 from tests.broker.support.backup_load import Load, command, create, fetch_when_ready, node_in, read_all
-from tests.broker.support.recovery_page import ACCEPT_ALL, ACCEPT_METADATA, BACK_UP, DEV_SETTINGS, FROM_SNAPSHOT, RESTORE, RESTORE_ALL, RESTORE_TIERED
+from tests.broker.support.recovery_page import (ACCEPT_ALL, ACCEPT_METADATA, BACK_UP, DEV_SETTINGS, FROM_SNAPSHOT, RESTORE, RESTORE_ALL, RESTORE_TIERED,
+                                                TAKE_OVER_ALL)
 from tests.harness.cases.doc_runner import DocTest
 from tests.harness.cases.node_case import run
 from tests.harness.clusters import Cluster, placement_of
@@ -193,18 +194,15 @@ class OneNode(DocTest):
         log.create({**TIERED_TOPIC, "internal.segment.bytes": 3000})
         write(self.node, "history", numbered(0, 40))
         log.wait_tiered(25)
-        claims = f"{store}/highwater/claims/*/*.claim"
-        recorded = set(glob.glob(claims))
         self.shell(BACK_UP)
         objects = [path for path in objects_in(store, "history") if int(path.name[:20]) <= 25]
         self.node.stop()
-        for claim in set(glob.glob(claims)) - recorded:  # newer than the backup: the restored node would report a second writer
-            os.remove(claim)
         shutil.rmtree(self.data)
         self.refused(self.restore(), 1, "would delete objects in remote storage", "--own-remote-storage")
         self.assertFalse(os.path.exists(self.data))
         self.shell(RESTORE_TIERED)
         self.node.start()
+        self.shell(TAKE_OVER_ALL.replace("localhost:9092", self.node.bootstrap))
         write(self.node, "history", numbered(40, 80))
         log.wait_tiered(60)
         self.assertEqual(log.values(), numbered(0, 80))

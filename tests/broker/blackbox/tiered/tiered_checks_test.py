@@ -203,9 +203,12 @@ class WithOlderState(OneNodeTest):
         until(PATIENCE, "the saved state", lambda: ',0,2,""]' in self.saved("groups/*/*.json")
               and all(text in self.saved("topics/*/*.json") for text in ("987654321", '"uploadedEndOffset":3')))
         self.assertEqual(self.node.stop(), 0)
-        for claim in set(self.root.rglob("*.claim")) - known:  # without them, the restore looks like a restart
+        for claim in set(self.root.rglob("*.claim")) - known:  # without them, a restore into the same directory looks like a restart
             claim.unlink()
-        shutil.rmtree(self.node.data)
+        lost = Path(self.folder, "lost")
+        lost.mkdir()
+        for path in list(Path(self.node.data).iterdir()):
+            shutil.move(path, lost)
         self.assertEqual(run("restore", "-c", self.node.config, "--own-remote-storage", f"{self.folder}/backup").returncode, 0)
         self.node.start()
         until(PATIENCE, "the kept objects", lambda: "987654321" in self.saved("topics/*/replaced") and len(list(self.root.glob("highwater/groups/*/*.json"))) == 2)

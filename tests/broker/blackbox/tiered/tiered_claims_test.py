@@ -56,6 +56,31 @@ class Claims(OneNodeTest):
         self.wait_status(0, set())
         self.assertEqual(self.log.values(), self.written)
 
+    def test_a_copy_of_a_stopped_original_deletes_nothing_until_it_takes_the_store_over(self) -> None:
+        self.start({"local.retention.bytes": 1})
+        self.write(20)
+        self.log.wait_tiered(17)
+        self.assertEqual(self.node.stop(), 0)
+        copy = self.new_copy()
+        shutil.copytree(self.node.data, copy.data)
+        copy.start()
+        self.log = Partition(copy.port, TOPIC)
+        self.log.offset(LATEST)
+        with Connection(copy.port) as client:
+            self.assertEqual(delete_records(client, TOPIC, 0, 12), (0, 12))
+        for _ in range(2):  # a restart does not make it the original
+            until(PATIENCE, "the refusal", lambda: "second writer" in copy.process.output or len(self.objects()) < 9)
+            self.assertEqual(len(self.objects()), 9)
+            self.wait_status(2, {"second_writer"})
+            self.assertEqual(copy.stop(), 0)
+            copy.start()
+        self.wait_status(2, {"second_writer"})
+        tool = ("-c", copy.config, "-b", copy.bootstrap)
+        self.assertEqual([run("tiered", "verify", *tool).returncode, run("tiered", "restore", *tool).returncode, len(self.objects())], [1, 1, 9])
+        self.assertEqual(run("tiered", "restore", "--take-over", *tool).returncode, 0)
+        until(PATIENCE, "the deletion", lambda: len(self.objects()) == 3)
+        self.wait_status(0, set())
+
     def test_a_running_original_replies_to_the_claim_of_its_restored_backup(self) -> None:
         self.start({"local.retention.bytes": 1}, {"remote.log.manager.task.interval.ms": 500})  # no regular renewal in this test
         self.write(20)

@@ -1,6 +1,7 @@
 """Replicas keep the last copy of tiered records: with lost objects or metadata, separate stores, reassignments and late requests."""
 
 import re
+import shutil
 import socket
 import threading
 import unittest
@@ -90,6 +91,21 @@ class Brokers(GuardTest):
 
     def wait_in_sync(self, *brokers: int) -> None:
         until(PATIENCE, f"the ISR {brokers}", lambda: sorted(placement_of(self.cluster, TOPIC).in_sync) == list(brokers))
+
+    def test_a_broker_whose_directory_was_moved_to_another_disk_deletes_objects_without_a_command(self) -> None:
+        self.make((1, 2))
+        self.start([1], {"local.retention.bytes": 1})
+        self.write(20)
+        self.log.wait_tiered(17)
+        self.cluster.end(1)
+        data = Path(self.cluster.nodes[1].data)
+        shutil.copytree(data.rename(f"{data}.old"), data)
+        self.cluster.start([1])
+        self.log.offset(LATEST)
+        with Connection(self.log.port) as client:
+            self.assertEqual(delete_records(client, TOPIC, 0, 12), (0, 12))
+        until(PATIENCE, "the deletion", lambda: len(self.objects()) == 3)
+        self.wait_status(0, set())
 
     def test_a_broker_with_another_store_keeps_its_records_also_as_leader(self) -> None:
         self.make((1, 2))

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,6 +29,8 @@ class KeyPairs;
 struct RemoteStorageDeps {
   io::ObjectStoreFactory open_store;
   std::shared_ptr<const KeyPairs> key_pairs;  // null without encryption
+  // Of the log directories, by path, where the file system tells it.
+  std::map<std::string, std::int64_t> directories_created_ns = {};
 };
 
 struct SegmentUpload {

@@ -117,7 +117,7 @@ RemoteLogManager::Driver::Driver(RemoteLogManager& owner, BrokerEpoch epoch, con
                  }},
                 settings.metadata_topic, {options_.node_id, options_.listener, options_.security}),
       claims_({reactor_, deps_.storage.store(), metadata_, owner.counters_, deps_.logger, options_.node_id, deps_.self,
-               deps_.cores.count()},
+               deps_.cores.count(), options_.directory},
               settings),
       shared_{reactor_,
               deps_.cores,

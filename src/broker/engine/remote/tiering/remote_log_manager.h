@@ -18,6 +18,7 @@
 #include "broker/engine/replication/partition/remote_guard.h"
 #include "broker/engine/routing/cores.h"
 #include "broker/machines/quota/replication_throttle.h"
+#include "broker/machines/tiering/claims.h"
 #include "broker/machines/tiering/segment_index.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/log.h"
@@ -48,6 +49,7 @@ class RemoteLogManager final : public tiering::IndexSource, public RemoteGuard {
     configs::ConfigMap broker_configs;  // static and valid
     std::string listener;               // inter.broker.listener.name
     link::Security security = {};
+    std::optional<tiering::DirectoryIdentity> directory = {};  // the first of log.dirs
   };
   RemoteLogManager(Deps deps, Options options);
   ~RemoteLogManager() override;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
@@ -51,6 +52,9 @@ void StoreClaims::start() {
 
 std::string StoreClaims::problem() const {
   if (lacks_marker()) return fmt::format("{} does not exist", deps_.store.name_of(location_.marker_key()));
+  if (foreign_.empty())
+    return "this broker runs on a copy of its cluster's log directories, so it may be a second writer beside the "
+           "original";
   return fmt::format(
       "{} is the ownership claim of a second writer, possibly another cluster (brokers write such objects to show that "
       "their cluster uses the store)",
@@ -81,6 +85,11 @@ bool StoreClaims::is_renewal_due() {
          now - renewed_at_ >= task_interval_ * (leads() ? renewal_period : 2 * renewal_period);
 }
 
+std::vector<Uuid> StoreClaims::due_notes() {
+  if (!deps_.directory.has_value() || !has_recorded_marker()) return {};
+  return recorded().due_notes(*deps_.directory);
+}
+
 io::Task<void> StoreClaims::run() {
   std::optional<Instant> warn_at;
   for (std::optional<Instant> looked;;) {
@@ -88,7 +97,9 @@ io::Task<void> StoreClaims::run() {
     const Instant now = deps_.reactor.now();
     const bool is_due =
         !looked.has_value() || now - *looked >= period() || (listed_at_ < settles_at() && now >= settles_at());
-    if (is_due && deps_.metadata.usable_topic() != nullptr) {
+    const bool has_news = deps_.metadata.usable_topic() != nullptr && marker_state_ == MarkerState::present &&
+                          (!due_notes().empty() || (is_copy_ && !may_be_copy()));
+    if ((is_due || has_news) && deps_.metadata.usable_topic() != nullptr) {
       const Result<void> done = co_await look_and_renew();
       if (done.has_value() || looked.has_value() || warn_at == Instant::never()) looked = now;
       warn_at = done.has_value() ? std::nullopt : std::optional(warn_at.value_or(now + unreported_failure));
@@ -155,13 +166,18 @@ io::Task<Result<void>> StoreClaims::compare() {
   Result<Folder> folder = co_await find_folder();
   if (!folder.has_value()) co_return std::unexpected(folder.error());
   const auto is_known = [this](const Uuid& id) { return recorded().is_known(id); };
-  if (!std::ranges::all_of(folder->claims, is_known)) done = co_await deps_.metadata.load(tiering::claims_partition);
+  if (!std::ranges::all_of(folder->claims, is_known) || may_be_copy())
+    done = co_await deps_.metadata.load(tiering::claims_partition);
   // A claim of this cluster shows the store as well as the marker does.
   const bool is_ours =
       folder->has_marker || std::ranges::any_of(folder->claims, is_known) || HW_PLANTED("marker_ignored");
   if (done.has_value() && is_ours && !folder->has_marker) done = co_await write_marker();
   if (!done.has_value()) co_return done;
+  // After a failure the next look tries again. A full disk must not keep this one from freeing space.
+  if (std::vector<Uuid> notes = due_notes(); is_ours && !notes.empty())
+    (void)co_await record(std::move(notes), *recorded().marker());
   listed_at_ = began;
+  note_copy(began >= settles_at() && may_be_copy());
   listed_ = folder->claims;
   std::erase_if(folder->claims, is_known);
   if (HW_PLANTED("foreign_claim_ignored")) folder->claims.clear();
@@ -243,14 +259,24 @@ io::Task<void> StoreClaims::remove_superseded() {
   }
 }
 
+io::Task<Result<void>> StoreClaims::record(std::vector<Uuid> ids, tiering::Marker marker) {
+  const tiering::NamedPartition name{std::string(tiering::claims_topic), tiering::claims_partition};
+  std::vector<tiering::SegmentChange> changes;
+  for (const Uuid& id : ids)
+    std::ranges::move(claim_records(id, marker, deps_.broker, deps_.reactor.wall_now()), std::back_inserter(changes));
+  // A new topic has another folder, in which this marker would be missing for good.
+  auto done = co_await deps_.metadata.write(name, std::move(changes), location_.topic);
+  co_return done;
+}
+
 io::Task<Result<void>> StoreClaims::write_claim() {
   // A store that refuses writes must not make the metadata grow.
   if (!announced_.has_value() || !recorded().is_recorded(*announced_) || owes_reply_ != is_reply_announced_) {
     const Uuid id = controller::random_id(deps_.reactor.random());
-    const tiering::NamedPartition name{std::string(tiering::claims_topic), tiering::claims_partition};
-    auto changes = claim_records(id, location_.marker, deps_.broker, deps_.reactor.wall_now());
-    // A new topic has another folder, in which this marker would be missing for good.
-    const Result<void> done = co_await deps_.metadata.write(name, std::move(changes), location_.topic);
+    std::vector<Uuid> ids{id};
+    // Compaction keeps only the newest claims and notes.
+    if (deps_.core == 0 && deps_.directory.has_value()) ids.push_back(recorded().own_note(*deps_.directory));
+    const Result<void> done = co_await record(std::move(ids), location_.marker);
     if (!done.has_value()) co_return done;
     announced_ = id;
     is_reply_announced_ = owes_reply_;
@@ -286,6 +312,16 @@ void StoreClaims::note_refused_claim(const std::string& cause) {
       cause);
 }
 
+void StoreClaims::note_copy(bool is_copy) {
+  if (std::exchange(is_copy_, is_copy) == is_copy) return;
+  if (!is_copy) return deps_.logger.info("The cluster has accepted this broker's copied log directory");
+  ++deps_.counters.second_writers;
+  deps_.logger.error(
+      "No remote or local segment of a tiered topic is deleted for now: this cluster runs on copied or restored log "
+      "directories, and would be a second writer if its original still needs the remote store. If the original is gone "
+      "for good, or this cluster has its own copy of the store, run `highwater tiered restore --take-over`");
+}
+
 void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   const bool lacked_marker = std::exchange(marker_state_, state) == MarkerState::missing;
   const bool had_second_writer = !std::exchange(foreign_, std::move(foreign)).empty();
@@ -302,11 +338,11 @@ void StoreClaims::note_findings(MarkerState state, std::vector<Uuid> foreign) {
   if (lacked_marker && state == MarkerState::present)
     deps_.logger.info(
         "The marker object of the remote store is present again; this object identifies the store as the cluster's");
-  if (had_second_writer && !has_second_writer())
+  if (had_second_writer && foreign_.empty())
     deps_.logger.info(
         "The remote store no longer shows signs of use by another cluster: all its ownership claims (objects that mark "
         "the store as in use) are recorded in this cluster's metadata");
-  if (had_second_writer || !has_second_writer()) return;
+  if (had_second_writer || foreign_.empty()) return;
   ++deps_.counters.second_writers;
   owes_reply_ = true;
   deps_.logger.error(

@@ -1,6 +1,7 @@
 // Tells one core whether its store is the cluster's, and whether a copy of the cluster uses it too
 // (machines/tiering/claims.h). Core 0 writes a claim at the broker's start, now and then, and in reply to a stranger's;
-// any other core once, so that it can still delete when the store is full. It does nothing until
+// any other core once, so that it can still delete when the store is full. A broker whose log directory is a copy
+// counts as a second writer itself, until the cluster accepts that directory. It does nothing until
 // `__remote_log_metadata` exists.
 #pragma once
 
@@ -30,6 +31,7 @@ class StoreClaims {
     NodeId broker = no_node;
     std::size_t core = 0;
     std::size_t cores = 1;
+    std::optional<tiering::DirectoryIdentity> directory = {};
   };
   StoreClaims(Deps deps, const configs::TieringSettings& settings);
 
@@ -44,7 +46,7 @@ class StoreClaims {
   io::Task<Result<Instant>> claim();
 
   bool lacks_marker() const { return marker_state_ == MarkerState::missing; }
-  bool has_second_writer() const { return !foreign_.empty(); }
+  bool has_second_writer() const { return !foreign_.empty() || is_copy_; }
   bool has_finding() const { return lacks_marker() || has_second_writer(); }
   // A listing after the time for a reply has had no finding.
   bool is_sole_writer() const {
@@ -77,6 +79,8 @@ class StoreClaims {
   Instant settles_at() const { return deletes_from_.value_or(Instant::never()); }
   Duration period() const;
   bool is_renewal_due();
+  bool may_be_copy() { return deps_.directory.has_value() && recorded().may_be_copy(*deps_.directory); }
+  std::vector<Uuid> due_notes();
   io::Task<void> run();
   io::Task<Result<void>> look_and_renew();
   // These need the lock.
@@ -87,6 +91,8 @@ class StoreClaims {
   io::Task<Result<void>> write_marker();
   io::Task<void> remove_superseded();
   io::Task<Result<void>> write_claim();
+  io::Task<Result<void>> record(std::vector<Uuid> ids, tiering::Marker marker);
+  void note_copy(bool is_copy);
   void note_refused_claim(const std::string& cause);
   void note_findings(MarkerState state, std::vector<Uuid> foreign);
 
@@ -105,6 +111,7 @@ class StoreClaims {
   Instant listed_at_;
   std::vector<Uuid> listed_;
   std::vector<Uuid> foreign_;  // a subset of listed_
+  bool is_copy_ = false;       // no broker had accepted the directory when the time for a reply was over
 
   std::optional<Uuid> announced_;    // recorded, and not written yet
   bool is_reply_announced_ = false;  // it was recorded after the stranger's claim was seen
