@@ -256,6 +256,8 @@ void add_restore(CLI::App& app, RestoreArguments& arguments, Verb& verb) {
   restore->add_flag(
       "--own-remote-storage", arguments.owns_remote_storage,
       "Allow the node to delete remote objects of tiered topics; use only if no other cluster uses its remote storage");
+  restore->add_flag("--accept-expiry", arguments.accepts_expiry,
+                    "Restore even if retention deletes some of the restored records at the node's start");
   restore->add_flag("--dry-run", arguments.is_dry_run,
                     "Change nothing; print where each offset range would be restored from, and which are lost");
   restore->callback([&] { verb = [&arguments] { return run_restore(arguments, open_remote_store); }; });

@@ -59,10 +59,8 @@ Result<backup::FolderCopy> describe_partition(const Backup& one, std::size_t dir
   if (copy.extents.empty() || copy.known_end <= copy.extents.back().end) return found;
   std::string note = found.segment_paths.back() + " is missing, cut short or damaged";
   if (copy.known_end > found.noted_end)
-    note += fmt::format(
-        ". The backup does not show where the log ended, so offsets from {} on may be lost too; unless another backup "
-        "or the remote store has the end of the log, use --skip-offsets so that new records do not reuse those offsets",
-        copy.known_end);
+    note += fmt::format(". The backup does not show where the log ended, so offsets from {} on may be lost too",
+                        copy.known_end);
   findings.notes.push_back(std::move(note));
   return found;
 }

@@ -56,7 +56,7 @@ bool RecordSelection::add(const records::RawBatch& batch) {
     }
   }
   const Offset last = std::min(facts.last_offset, end_ - 1);
-  if (first_timestamp_ < 0 && count > 0) first_timestamp_ = facts.max_timestamp;
+  if (count > 0) bytes_ += std::ssize(batch.bytes);
   if (facts.scope == log::BatchScope::transactional) {
     const Transaction begun{{facts.producer_id, facts.producer_epoch}, facts.base_offset};
     Transaction& transaction = open_.try_emplace(facts.producer_id, begun).first->second;

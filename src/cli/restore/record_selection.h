@@ -45,7 +45,7 @@ class RecordSelection {
   Offset end() const { return end_; }  // INT64_MAX unless the time was reached
   Offset records_end() const { return records_end_; }
   std::int64_t records() const { return records_; }
-  std::int64_t first_timestamp() const { return first_timestamp_; }  // -1 without one
+  std::int64_t bytes() const { return bytes_; }  // with those of the transactions that are left out
   // Left out, although they may have been committed.
   const std::vector<Transaction>& undecided() const { return undecided_; }
   // The last offset of one that a gap has interrupted, so that its later records may be restored; or no_offset.
@@ -65,7 +65,7 @@ class RecordSelection {
   Offset next_ = 0;  // behind the last batch with records
   bool has_seam_ = false;
   std::int64_t records_ = 0;
-  std::int64_t first_timestamp_ = -1;
+  std::int64_t bytes_ = 0;
   std::map<ProducerId, Transaction> open_;
   std::map<ProducerId, Transaction> last_commits_;            // that have an epoch of their own; not counted yet
   std::map<std::pair<ProducerId, Offset>, Offset> left_out_;  // the first offset, by producer and last offset

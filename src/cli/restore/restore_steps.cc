@@ -15,6 +15,7 @@
 #include "cli/restore/record_selection.h"
 #include "cli/restore/target_topic.h"
 #include "cli/tiered/commands.h"
+#include "cli/tiered/expiry.h"
 #include "cli/tiered/service_groups.h"
 #include "client/admin/configs.h"
 #include "client/admin/copies.h"
@@ -22,7 +23,6 @@
 #include "client/admin/share_groups.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
-#include "common/machines/configs/values.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/mirror.h"
 #include "toolkit/framework/console.h"
@@ -67,6 +67,7 @@ class TopicCopy {
     if (mode_ == Mode::create || mode_ == Mode::resume) HW_TRY(plan_groups());
     if (mode_ == Mode::create || mode_ == Mode::resume) plan_lineage();
     refuse_losses();
+    HW_TRY(refuse_expiry());
     if (!refusal_.has_value()) HW_TRY(write());
     return report();
   }
@@ -149,7 +150,7 @@ class TopicCopy {
     const auto& pieces = partition.history.plan().pieces;
     const auto change = std::ranges::adjacent_find(pieces, std::ranges::not_equal_to(), &restore::Piece::copy);
     if (original_.compaction() == Compaction::possible && change != pieces.end())
-      partition.findings.notes.emplace_back(
+      partition.findings.losses.emplace_back(
           "deleted keys may come back, because the records come from several sources, and an older source may have "
           "records whose tombstones were compacted away in a newer one. To avoid that, restore from only one source");
     return partition.history.compare_copies();
@@ -378,6 +379,24 @@ class TopicCopy {
     return settings;
   }
 
+  Result<void> refuse_expiry() {
+    if (options_.accepts_expiry || refusal_.has_value() || !writes_any()) return {};
+    std::vector<tiered::RestoredRecords> all;
+    for (PartitionWork& partition : partitions_) {
+      if (!partition.is_written) continue;
+      tiered::RestoredRecords& restored = all.emplace_back(partition.name.index, -1, partition.selection.bytes());
+      const auto take_first = [&restored](const records::RawBatch& batch) -> Result<bool> {
+        restored.oldest_ms = log::facts_of(batch).max_timestamp;
+        return false;
+      };
+      HW_TRY(for_each_restored(partition, partition.live_end, INT64_MAX, "Checking", take_first));
+    }
+    const configs::ConfigMap settings = target_settings();
+    HW_ASSIGN(refusal_,
+              tiered::find_expiry(session_, options_.target, existing_.has_value() ? nullptr : &settings, all));
+    return {};
+  }
+
   Result<void> write() {
     if (mode_ == Mode::create) {
       configs::ConfigMap settings = target_settings();
@@ -474,22 +493,6 @@ class TopicCopy {
     }
   }
 
-  void note_expiry(std::vector<std::string>& notes) const {
-    configs::ConfigMap settings = target_settings();
-    if (original_.compaction() == Compaction::possible && !settings["cleanup.policy"].contains("delete")) return;
-    const auto own = configs::parse_integer(settings["retention.ms"]);
-    const std::int64_t retention_ms = own.has_value() ? *own : default_retention_ms(session_);
-    const std::int64_t limit = session_.reactor().wall_now().ms - retention_ms;
-    const auto has_expired = [limit](const PartitionWork& partition) {
-      return partition.selection.first_timestamp() >= 0 && partition.selection.first_timestamp() < limit;
-    };
-    if (retention_ms >= 0 && std::ranges::any_of(partitions_, has_expired))
-      notes.push_back(
-          fmt::format("some records are older than the topic's retention of {} ms, and expire at once. To keep them, "
-                      "add --set retention.ms=-1",
-                      retention_ms));
-  }
-
   PartitionReport report_of(const PartitionWork& partition) const {
     const RecordSelection& selection = partition.selection;
     const char* result = !partition.is_selected ? "empty" : partition.is_written ? "restored" : "unchanged";
@@ -525,7 +528,6 @@ class TopicCopy {
   TopicReport report() const {
     TopicReport report{{}, original_.findings.losses, refusal_, is_written_};
     report.notes.insert(report.notes.end(), original_.findings.notes.begin(), original_.findings.notes.end());
-    if (mode_ == Mode::create || mode_ == Mode::resume) note_expiry(report.notes);
     for (const PartitionWork& partition : partitions_) report.partitions.push_back(report_of(partition));
     return report;
   }

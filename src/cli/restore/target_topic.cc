@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <map>
 #include <utility>
 #include <vector>
 
@@ -12,7 +11,6 @@
 #include "client/admin/share_groups.h"
 #include "client/admin/validation.h"
 #include "common/foundation/base/try.h"
-#include "common/machines/configs/values.h"
 #include "common/protocol/api/mirror.h"
 #include "common/protocol/api/restore_lock.h"
 
@@ -70,23 +68,6 @@ Result<void> set_lock(Session& session, const std::string& name, std::optional<s
   changes.push_back({std::string(api::mirror_topic_key), std::move(lock)});
   return tiered::as_result(
       session.call("incrementalAlterConfigs", admin::alter_config(session.admin(), resource, changes), resource.name));
-}
-
-std::int64_t default_retention_ms(Session& session) {
-  const auto metadata = session.wait(admin::fetch_metadata(session.admin(), admin::TopicNames()));
-  if (!metadata || metadata->brokers.empty()) return -1;
-  const admin::ConfigResource broker{admin::ConfigKind::broker, std::to_string(metadata->brokers.front().id)};
-  const std::map<std::string, std::int64_t> units{
-      {"log.retention.hours", 3'600'000}, {"log.retention.minutes", 60'000}, {"log.retention.ms", 1}};
-  admin::ConfigQuery query;
-  for (const auto& unit : units) query.keys.push_back(unit.first);
-  std::int64_t retention_ms = -1;
-  // They are sorted by name, which puts the key that overrides the others last.
-  for (const admin::ConfigEntry& entry :
-       session.wait(admin::describe_config(session.admin(), broker, query)).value_or(admin::ConfigEntries()))
-    if (const auto value = configs::parse_integer(entry.value.value_or("")); value && units.contains(entry.name))
-      retention_ms = *value * units.at(entry.name);
-  return retention_ms;
 }
 
 Result<std::set<std::string>> find_active_groups(Session& session, std::set<std::string> groups,

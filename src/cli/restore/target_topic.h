@@ -32,8 +32,6 @@ Result<std::optional<ExistingTopic>> find_existing(Session& session, const std::
 Result<void> set_lock(Session& session, const std::string& name, std::optional<std::string> lock,
                       std::vector<admin::ConfigChange> changes = {});
 
-// The retention of topics that set none, as far as a broker tells it; otherwise -1.
-std::int64_t default_retention_ms(Session& session);
 // Those of the groups that have members.
 Result<std::set<std::string>> find_active_groups(Session& session, std::set<std::string> groups,
                                                  const std::set<std::string>& share_groups);

@@ -45,11 +45,14 @@ constexpr std::array restore_rules = {
                  "The replication factor (default: that of the original topic)."},
     ArgumentRule{"--set", "", Takes::text, Need::none, "KEY=VALUE, a setting of the created topic; can be repeated."},
     ArgumentRule{"--skip-offsets", "", Takes::long_integer, Need::none,
-                 "The number of offsets to leave unused after the restored records (default: 0)."},
+                 "The number of offsets to leave unused after the restored records (default: 1000000000; with "
+                 "--to, 0)."},
     ArgumentRule{"--skip-active-groups", "", Takes::nothing, Need::none,
                  "Skip the offsets of groups that have members."},
     ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none,
                  "Restore even if some offsets are missing from all backups and the remote store."},
+    ArgumentRule{"--accept-expiry", "", Takes::nothing, Need::none,
+                 "Restore even if retention deletes some of the restored records at once."},
     ArgumentRule{"--dry-run", "", Takes::nothing, Need::none,
                  "Change nothing; print where each offset range would be restored from, and which are lost."},
     server_rule,
@@ -64,8 +67,11 @@ constexpr ProgramRule restore_program{"highwater topic restore",
 
 Result<TopicOptions> read_topic_options(const Arguments& arguments, WallTime now) {
   const std::string topic = arguments.text("topic").value_or("");
-  HW_ASSIGN(const tiered::CreationOptions creation, tiered::read_creation_options(arguments, 0));
-  TopicOptions options{creation, topic, arguments.text("--to").value_or(topic)};
+  const std::string target = arguments.text("--to").value_or(topic);
+  // No reader has a position under another name.
+  HW_ASSIGN(const tiered::CreationOptions creation,
+            tiered::read_creation_options(arguments, target == topic ? tiered::default_skipped_offsets : 0));
+  TopicOptions options{creation, topic, target};
   if (const auto text = arguments.text("--topic-id")) {
     options.topic_id = Uuid::from_text(*text);
     if (!options.topic_id.has_value()) return failure(fmt::format("'{}' is not a topic id", *text));
@@ -137,8 +143,7 @@ void print_report(const TopicReport& report, const TopicOptions& options, const 
   flush_out();
   for (const std::string& note : report.notes)
     print_failure(fmt::format("Topic '{}': {}", options.topic, with_cluster_named(note, arguments)));
-  if (report.is_written)
-    complain("Restart the consumers of your applications, since their positions may be beyond the restored offsets.\n");
+  if (report.is_written) tiered::print_skipped_offsets(options);
   if (options.is_dry_run) complain("This was a dry run; nothing was changed.\n");
 }
 

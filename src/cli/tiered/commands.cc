@@ -14,6 +14,7 @@
 #include "client/admin/validation.h"
 #include "common/foundation/base/try.h"
 #include "common/protocol/api/internal_topics.h"
+#include "toolkit/framework/console.h"
 #include "toolkit/queries/offsets.h"
 
 namespace highwater::tools::tiered {
@@ -74,8 +75,17 @@ Result<CreationOptions> read_creation_options(const Arguments& arguments, Offset
   if (options.skipped_offsets < 0 || options.skipped_offsets > skipped_offsets_max)
     return failure(fmt::format("--skip-offsets must be between 0 and {}.", skipped_offsets_max));
   options.accepts_loss = arguments.has("--accept-loss");
+  options.accepts_expiry = arguments.has("--accept-expiry");
   options.is_dry_run = arguments.has("--dry-run");
   return options;
+}
+
+void print_skipped_offsets(const CreationOptions& options) {
+  if (options.skipped_offsets == 0) return;
+  complain(
+      "New records begin {} offsets after the restored ones. A group shows this gap as lag until it commits an offset "
+      "after it.\n",
+      options.skipped_offsets);
 }
 
 Result<Uuid> create_restored_topic(Session& session, admin::NewTopic topic, configs::ConfigMap settings,

@@ -36,15 +36,22 @@ Result<int> restore(const Command& command);
 // Of --config and --override.
 Result<configs::ConfigMap> read_store_keys(const Arguments& arguments);
 
+// The original may have given out offsets that no copy has. A reader that remembers one of them would skip the new
+// records below it.
+inline constexpr Offset default_skipped_offsets = 1'000'000'000;
+
 // What `tiered restore` and `topic restore` have in common.
 struct CreationOptions {
   std::optional<std::int16_t> replication_factor = {};
   configs::ConfigMap settings = {};
   Offset skipped_offsets = 0;
   bool accepts_loss = false;
+  bool accepts_expiry = false;
   bool is_dry_run = false;
 };
 Result<CreationOptions> read_creation_options(const Arguments& arguments, Offset skipped_by_default);
+// Explains the lag that the unused offsets cause.
+void print_skipped_offsets(const CreationOptions& options);
 // With an unfinished lineage. A dry run only validates it.
 Result<Uuid> create_restored_topic(Session& session, admin::NewTopic topic, configs::ConfigMap settings,
                                    const CreationOptions& options);

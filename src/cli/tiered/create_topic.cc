@@ -18,6 +18,7 @@
 #include "broker/machines/restore/history_plan.h"
 #include "broker/recovery/bucket/fillers.h"
 #include "broker/recovery/bucket/stored_log.h"
+#include "cli/tiered/expiry.h"
 #include "cli/tiered/foreign_claims.h"
 #include "cli/tiered/found_segments.h"
 #include "cli/tiered/recorded_segments.h"
@@ -30,7 +31,6 @@
 #include "client/admin/validation.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/crc32c.h"
-#include "common/machines/configs/values.h"
 
 namespace highwater::tools::tiered {
 namespace {
@@ -84,7 +84,7 @@ class TopicRestore {
           "it has transactions. Partitions are uploaded separately, so the last transactions may be restored in only "
           "some of their partitions, or without the input records whose offsets they committed. To accept that, add "
           "--accept-partial-transactions");
-    note_expiry();
+    HW_TRY(refuse_expiry(unfinished));
     plan_lineage();
     return unfinished != nullptr ? resume(*unfinished) : create();
   }
@@ -334,21 +334,19 @@ class TopicRestore {
     lineage_ = lineage_after(std::move(original), topic_settings(), partitions_.front().report.notes);
   }
 
-  void note_expiry() {
-    const std::int64_t retention_ms = configs::parse_integer(topic_settings()["retention.ms"]).value_or(-1);
-    if (retention_ms < 0) return;
-    const std::int64_t limit = bucket_.now().ms - retention_ms;
-    for (PartitionPlan& partition : partitions_) {
-      Offset end = partition.log.start;
-      for (const tiering::RemoteSegment& segment : partition.log.segments) {
-        if (segment.max_timestamp_ms < 0 || segment.max_timestamp_ms >= limit) break;
-        end = segment.last_offset + 1;
-      }
-      if (end > partition.log.start)
-        partition.report.notes.push_back(fmt::format(
-            "offsets {} to {} are older than retention.ms, and expire at once unless it is raised with --set",
-            partition.log.start, end - 1));
+  Result<void> refuse_expiry(const LiveTopic* unfinished) const {
+    if (options_.accepts_expiry) return {};
+    std::vector<RestoredRecords> all;
+    for (const PartitionPlan& partition : partitions_) {
+      const auto& segments = partition.log.segments;
+      if (segments.empty()) continue;
+      // The first segment goes only if the others reach the limit without it.
+      RestoredRecords& records = all.emplace_back(partition.original.id.index, segments.front().max_timestamp_ms);
+      for (std::size_t i = 1; i < segments.size(); ++i) records.bytes += segments[i].size_bytes;
     }
+    const configs::ConfigMap settings = topic_settings();
+    HW_ASSIGN(auto reason, find_expiry(session_, original_.name, unfinished == nullptr ? &settings : nullptr, all));
+    return reason.has_value() ? failure(std::move(*reason)) : Result<void>();
   }
 
   Result<void> create() {

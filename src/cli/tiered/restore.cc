@@ -29,14 +29,11 @@ namespace {
 
 using Candidates = std::vector<const SavedTopic*>;
 
-// The original may have given out offsets that it never uploaded. A reader that remembers one of them would skip the
-// new records below it.
-constexpr Offset skipped_by_default = 1'000'000'000;
 constexpr std::size_t named_topics_max = 10;
 
 Result<RestoreOptions> read_options(const Command& command) {
   const Arguments& arguments = command.arguments;
-  HW_ASSIGN(const CreationOptions creation, read_creation_options(arguments, skipped_by_default));
+  HW_ASSIGN(const CreationOptions creation, read_creation_options(arguments, default_skipped_offsets));
   RestoreOptions options{creation, arguments.text("--from-prefix").value_or(command.bucket.prefix())};
   if (options.settings.contains("remote.storage.enable"))
     return failure("A restored topic is tiered; --set cannot change remote.storage.enable.");
@@ -388,12 +385,8 @@ class Restore {
       complain(
           "Not restored, because the store does not have them: records that were not uploaded, topics that were not "
           "tiered, ACLs, users and quotas.\n");
-    if (has_created_ && options_.skipped_offsets > 0)
-      complain(
-          "New records begin {} offsets after the restored ones. A group shows this gap as lag until it commits an "
-          "offset after it.\n",
-          options_.skipped_offsets);
-    for (const std::string_view option : {"--replication-factor", "--set", "--skip-offsets"})
+    if (has_created_) print_skipped_offsets(options_);
+    for (const std::string_view option : {"--replication-factor", "--set", "--skip-offsets", "--accept-expiry"})
       if (created_.empty() && command_.arguments.has(option))
         complain("{} has no effect, because no topic is created.\n", option);
     if (options_.is_dry_run) complain("This was a dry run; nothing was changed.\n");

@@ -55,6 +55,8 @@ constexpr std::array restore_rules = {
                  "Create a topic even if its last transactions may be restored only in part."},
     ArgumentRule{"--accept-loss", "", Takes::nothing, Need::none,
                  "Restore a topic even if some of its objects are missing or damaged."},
+    ArgumentRule{"--accept-expiry", "", Takes::nothing, Need::none,
+                 "Restore even if retention deletes some of the restored records at once."},
     ArgumentRule{"--take-over", "", Takes::nothing, Need::none,
                  "Let this cluster delete the remote objects that it shares with the original cluster. The original "
                  "cluster and all copies of it must be permanently shut down."},

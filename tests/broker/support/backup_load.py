@@ -178,7 +178,7 @@ class Load:
         """Restores into `folder`, starts that node and checks it. Returns the number of its events."""
         node = node_in(folder, self.node.binary)
         node.add_settings({"log.retention.check.interval.ms": 600_000})
-        command(node, "restore", backup)
+        command(node, "restore", "--accept-expiry", backup)
         process = node.start()
         try:
             with Connection(node.port) as client, closing(Speaker(node.port)) as speaker:

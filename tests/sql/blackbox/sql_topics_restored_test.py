@@ -21,6 +21,8 @@ class Restored(TopicsTest):
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def try_restore(self, topic: str, backup: str, *options: str) -> subprocess.CompletedProcess[str]:
+        """Skips no offsets unless the options say so: queries must also cope with offsets that are used again."""
+        options += () if "--skip-offsets" in options else ("--skip-offsets", "0")
         done: subprocess.CompletedProcess[str] = run("topic", "restore", topic, "--backup", f"{self.folder}/{backup}", "-b", self.platform.bootstrap, *options)
         return done
 

@@ -26,6 +26,7 @@ struct RestoreArguments {
   bool is_whole_cluster = false;
   bool owns_remote_storage = false;
   bool is_dry_run = false;
+  bool accepts_expiry = false;
 };
 ExitStatus run_restore(const RestoreArguments& arguments, StoreOpener open_store);
 

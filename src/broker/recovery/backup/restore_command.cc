@@ -12,6 +12,7 @@
 
 #include "broker/engine/log/storage/files/file_names.h"
 #include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/expired_records.h"
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/backup/partial_transactions.h"
@@ -242,6 +243,10 @@ Result<void> restore_backup(io::Host& host, const RestoreArguments& arguments, c
                 "If the original cluster still needs them, configure a copy of the store. To confirm that the "
                 "configured store may be modified by this node, add --own-remote-storage")));
   HW_TRY(restore.begin(check_user));
+  if (!arguments.accepts_expiry) {
+    const RestoredLogs logs = arguments.is_whole_cluster ? RestoredLogs::all : RestoredLogs::unreplicated;
+    HW_TRY(restore.require(check_expiry(stored, settings, logs)));
+  }
   HW_TRY(restore.copy());
   HW_ASSIGN(const RestorePlan plan, prepare_restored(host, restore.copies(), manifest, settings, arguments));
   if (arguments.is_dry_run) {

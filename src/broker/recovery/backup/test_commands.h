@@ -195,7 +195,7 @@ struct SimulatedNode : engine::Box {
     return run([&](io::Host& host) { return verify(host, path); });
   }
   Printed restore(Run mode = Run::real) {
-    const RestoreArguments arguments{"/monday", "", false, false, mode == Run::dry};
+    const RestoreArguments arguments{"/monday", "", false, false, mode == Run::dry, true};
     return run(
         [&](io::Host& host) { return exit_status_of(restore_backup(host, arguments, settings, nullptr, check_user)); });
   }

@@ -94,7 +94,8 @@ class BackupRefill(NodeTest):
         self.assertNotRegex(run(*command).stdout, "lacks|deleted keys")
         self.backup = self.back_up("newer")
         damage.flip([(str(self.segments("table")[0]), 100, 0)])
-        self.assertIn("deleted keys may come back", run(*command, "--backup", self.backup, "--to", "mixed").stdout)
+        mixed = run(*command, "--backup", self.backup, "--to", "mixed")
+        self.assertEqual((mixed.returncode, "deleted keys may come back" in mixed.stderr), (1, True), mixed.stderr)
         self.refill("table", self.backup)
         self.assertIn("the log lacks 1 of these records", run(*command).stdout)
 

@@ -93,6 +93,27 @@ class OneNode(DocTest):
         self.assertEqual(self.node.stop(), 0)
         self.assertNotRegex(damage.content(self.node.log).decode(), r"suspect|\] ERROR")
 
+    def test_a_restore_does_not_hand_its_records_to_retention(self):
+        self.assertEqual(self.node.stop(), 0)
+        self.node.add_settings({"log.retention.ms": -1})
+        self.node.start()
+        with Connection(self.node.port) as client:
+            create(client, "old")
+            until(PATIENCE, "a write", lambda: client.produce_batch("old", 0, record_batch([b"last year"], 1_700_000_000_000))[0] == 0)
+        self.shell(BACK_UP)
+        self.assertEqual(self.node.stop(), 0)
+        shutil.rmtree(self.data)
+        self.node.add_settings({"log.retention.ms": 86_400_000})
+        refused = self.restore()
+        self.assertEqual((refused.returncode, os.path.exists(self.data)), (1, False))
+        self.assertIn("the retention of these topics: old. To keep them, raise log.retention.ms", refused.stderr)
+        command(self.node, "restore", "--accept-expiry", self.backup)
+        shutil.rmtree(self.data)
+        self.node.add_settings({"log.retention.ms": -1})
+        command(self.node, "restore", self.backup)
+        self.node.start()
+        self.assertEqual(values_on(self.node, "old"), [b"last year"])
+
     def test_retention_does_not_shrink_a_large_segment_that_a_backup_has_linked(self):
         batch = record_batch([b"x" * 200_000])
         with Connection(self.node.port) as client:

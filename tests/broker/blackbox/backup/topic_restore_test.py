@@ -33,6 +33,7 @@ TOPIC, POLICY_VIOLATION = "orders", 44
 DESCRIBE_CONFIGS, TOPIC_AUTHORIZATION_FAILED = 32, 29
 SMALL_SEGMENTS = {"internal.segment.bytes": 4000}
 HOUR_MS = 3_600_000
+SKIPPED = 1_000_000_000
 BASE_OFFSET_END, LAST_OFFSET_DELTA_END = 8, 27  # in a batch
 
 
@@ -86,7 +87,9 @@ class RestoreTest(DocTest):
         return str(self.shell(block.replace("localhost:9092", self.node.bootstrap)))
 
     def tool(self, *options: str) -> subprocess.CompletedProcess[str]:
-        done: subprocess.CompletedProcess[str] = run("topic", "restore", TOPIC, "-b", self.node.bootstrap, "-o", "json", *options)
+        """Skips no offsets unless the options say so, which shows where the copies are known to end."""
+        skip = () if "--skip-offsets" in options else ("--skip-offsets", "0")
+        done: subprocess.CompletedProcess[str] = run("topic", "restore", TOPIC, "-b", self.node.bootstrap, "-o", "json", *skip, *options)
         return done
 
     def restore(self, *options: str) -> list[tuple[str, int | None, int | None]]:
@@ -132,7 +135,7 @@ class FromBackups(RestoreTest):
         self.assertIn("offsets 0 to 17 come from the backup backups/monday", printed)
         self.assertIn("from offset 16 on, with 1 records, is left out", printed)
         self.write(1)
-        self.assertEqual(list(shown(self.log())), records(range(1, 14), range(17, 19)))
+        self.assertEqual(list(shown(self.log())), records(range(1, 14), range(17, 18), range(18 + SKIPPED, 19 + SKIPPED)))
         self.assertEqual((self.log(1).offset(EARLIEST), list(shown(self.log(1), 1))), (1, records(range(1, 5))))
         self.assertEqual([committed_offset(self.log(), "readers"), committed_offset(self.log(1), "readers"), committed_offset(self.log(), "copiers")],
                          [(7, "kept"), (1, ""), (5, "")])
@@ -143,6 +146,39 @@ class FromBackups(RestoreTest):
         self.assertEqual(list(shown(self.log(1, "orders-before"), 1)), records(range(1, 3)))
         ends = [self.log(index, "orders-before").offset(which) for index in (0, 1) for which in (EARLIEST, LATEST)]
         self.assertEqual(ends, [18, 18, 1, 5])
+
+    def test_a_reader_that_was_ahead_of_the_backup_skips_and_repeats_nothing(self) -> None:
+        self.log().create({})
+        self.write(3)
+        with closing(Speaker(self.node.port)) as speaker:
+            commit(speaker, "readers", {TOPIC: {0: 3}})
+        self.back_up()
+        self.write(4)
+        self.delete_topic()
+        self.run_block(page.RESTORE_TOPIC)
+        end = self.log().offset(LATEST)
+        self.write(5)
+        for position in (7, committed_offset(self.log(), "readers")[0]):
+            self.assertEqual(list(shown(self.log(), position)), records(range(end, end + 5)))
+
+    def test_records_that_retention_would_delete_again_are_restored_only_with_a_decision(self) -> None:
+        self.log().create({"retention.ms": -1})
+        self.write(3, time_ms=int(time.time() * 1000) - 200 * HOUR_MS)
+        forever = ("--backup", self.back_up("forever"))
+        self.delete_topic()
+        self.not_restored("To keep them, add --set retention.bytes=-1", *forever, "--set", "retention.bytes=100")
+        self.restore(*forever)
+        self.assertEqual(self.node.stop(), 0)
+        self.node.add_settings({"log.initial.task.delay.ms": HOUR_MS})
+        self.node.start()
+        self.assertEqual(run("configs", "--bootstrap-server", self.node.bootstrap, "--alter", "--topic", TOPIC, "--delete-config", "retention.ms").returncode, 0)
+        backup = ("--backup", self.back_up())
+        self.delete_topic()
+        self.not_restored(f"those of orders-0 exceed retention.ms={168 * HOUR_MS}", *backup)
+        self.assertIsNone(self.shown_topic())
+        self.assertEqual(self.restore(*backup, "--accept-expiry", "--to", "passing"), [("restored", 0, 2)])
+        self.restore(*backup, "--set", "retention.ms=-1")
+        self.assertEqual(list(shown(self.log())), records(range(3)))
 
     def test_an_interrupted_restore_keeps_producers_away_and_continues(self) -> None:
         self.log().create({})
@@ -261,7 +297,7 @@ class FromBackups(RestoreTest):
         until(PATIENCE, "the settings", lambda: "east" in json.dumps(self.shown_topic()))
         done = run("topic", "restore", TOPIC, "-b", self.node.bootstrap, *backup, "--backup", without_topic, "--backup", self.back_up("tuesday"),
                    "--to", "copy", "--dry-run")
-        for note in f"{without_topic} is not used", "the original was read-only", "expire at once":
+        for note in f"{without_topic} is not used", "the original was read-only", "exceed retention.ms=1.":
             self.assertIn(note, done.stdout + done.stderr)
 
         for name, words in [("meta.properties", "names no cluster"), ("__cluster_metadata-0/*.log", "is missing or cut short")]:

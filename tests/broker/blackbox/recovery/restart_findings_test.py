@@ -4,6 +4,7 @@ import glob
 import re
 import time
 import unittest
+from contextlib import closing
 from pathlib import Path
 
 from tests.harness.cases.node_case import STARTED, NodeTest, run
@@ -12,7 +13,9 @@ from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.storage.tiering import EARLIEST, FetchError, Partition
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.group_client import Speaker
 from tests.harness.wire.kafka_wire import Connection, crc32c, leader_of, record_batch
+from tests.harness.wire.txn_client import Producer
 
 DAY_MS = 86_400_000
 
@@ -57,6 +60,17 @@ class RestartFindings(NodeTest):
         done = run("produce", "t", "--partition", "0", "--segment", path, "-b", self.node.bootstrap)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertEqual(self.log.values(), values[:5] + values[6:])
+
+    def test_a_segment_is_written_again_without_its_aborted_and_open_transactions(self):
+        self.start({"transaction.state.log.num.partitions": 1}, {}, [record_batch([b"plain"])])
+        with closing(Speaker(self.node.port)) as speaker:
+            producer = Producer(speaker, "writer", joins=True)
+            self.assertEqual([producer.begin(), producer.put("t", 0, [b"aborted"]), producer.end(False), producer.put("t", 0, [b"committed"]),
+                              producer.end(True), producer.put("t", 0, [b"open"])], [0] * 6)
+        copy = Partition(self.node.port, "copy")
+        copy.create({})
+        done = run("produce", "copy", "--partition", "0", "--segment", damage.segments(self.node, "t-0")[0], "-b", self.node.bootstrap)
+        self.assertEqual((done.returncode, copy.values()), (0, [b"plain", b"committed"]), done.stderr)
 
     def test_damage_is_remembered_until_the_segment_is_sound_again(self):
         self.start({"highwater.scrub.bytes.per.second": 0}, {"internal.segment.bytes": 3000}, [record_batch([bytes(500)])] * 20)

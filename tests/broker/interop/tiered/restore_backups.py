@@ -110,7 +110,7 @@ def run(binary: str, apache: Apache, folder: str) -> str:
             print(shell(first, page.RESTORE_TOPIC.splitlines()[-1].replace("--backup backups/monday", backups)), flush=True)
             print(f"     the topic was restored in {time.monotonic() - began:.1f} s; the other was {'written' if writing.done() else 'still being written'}", flush=True)
             writing.result()
-            assert offsets(cluster, LOCAL) == backed_up[LOCAL]
+            assert offsets(cluster, LOCAL) == [end + 1_000_000_000 for end in backed_up[LOCAL]]
             local("copied")
             local("connect", servers)
             local("write", corpus.records)
