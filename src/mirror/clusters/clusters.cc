@@ -124,6 +124,8 @@ kafka::Config client_settings(const Config& config, const KafkaSourceContext& co
   if (kind == ClientKind::consumer) {
     settings["enable.auto.commit"] = "false";
     settings.emplace("auto.offset.reset", "earliest");
+    // Unlike in Apache's MirrorMaker, since a copy would commit the aborted records.
+    settings.emplace("isolation.level", "read_committed");
   }
   return settings;
 }

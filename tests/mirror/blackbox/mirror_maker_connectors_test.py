@@ -14,6 +14,7 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port, free_ports
 from tests.harness.services import Http, Platform
 from tests.harness.waiting import PATIENCE
+from tests.harness.wire.txn_client import Producer
 from tests.mirror.support.mirror_maker import Site, numbered, write_file
 from tests.platform.support.teams import BROKER, PREFIXED, eventually
 
@@ -67,6 +68,15 @@ class OnAWorker(unittest.TestCase):
         self.assertEqual(change(stored["offset"] | {"offset": 2}), 200)
         self.worker.put(path_of("orders", "resume"))
         self.wait_for_copy("A.orders", numbered(0, 5) + numbered(3, 5))
+
+    def test_a_connector_copies_no_aborted_record(self):
+        self.source.create("payments")
+        writer = Producer(self.source.speaker, "payments", False)
+        self.assertEqual(writer.begin(), 0)
+        for value, commits in ((b"aborted", False), (b"committed", True)):
+            self.assertEqual([writer.put("payments", 0, [value]), writer.end(commits)], [0, 0])
+        create(self.worker, "payments", self.config | {"topics": "payments"})
+        self.wait_for_copy("A.payments", [b"committed"])
 
     def test_the_command_copies_from_a_secure_source_in_the_background_and_shows_no_password(self):
         """Its files have relative names. The other cluster is the target here."""

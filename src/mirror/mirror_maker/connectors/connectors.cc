@@ -140,7 +140,7 @@ void check_heartbeat(Config& config) {
 }
 
 // Otherwise aborted records would be committed on the target.
-bool reads_committed(const Config& config) { return consumer_setting(config, "isolation.level") == "read_committed"; }
+bool reads_committed(const Config& config) { return consumer_setting(config, "isolation.level") != "read_uncommitted"; }
 
 }  // namespace
 }  // namespace mirror_maker

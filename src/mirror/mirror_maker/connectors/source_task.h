@@ -74,6 +74,9 @@ class MirrorSourceTask final : public CopyingSourceTask {
   bool follow_jump(std::uint32_t index, const kafka::TopicEvent& event);
   // Before the position moves on. `gap_end` follows the last offset without a record. Returns whether it may.
   bool may_advance(Stream& stream, mirror::Content content, std::optional<std::int64_t> gap_end);
+  // Whether the last copied record is unchanged, although the consumer skips it. An earlier run may have read
+  // uncommitted records.
+  TaskResult<bool> is_last_record_aborted(const Stream& stream);
   // Returns whether the record is new.
   bool verify(std::uint32_t index, const kafka::Received& record);
 

@@ -234,12 +234,40 @@ bool MirrorSourceTask::may_advance(Stream& stream, mirror::Content content, std:
                               stream.name(), next));
 }
 
+TaskResult<bool> MirrorSourceTask::is_last_record_aborted(const Stream& stream) {
+  const auto failed = [](const kafka::Error& error) { return mirroring::cluster_error(Side::source, error); };
+  const CopyPosition::LastRecord last = *stream.last_record;
+  const auto start = clusters_.source.list_offsets({stream.partition}, kafka::earliest).at(stream.partition);
+  if (!start) return failed(start.error());
+  if (*start > last.offset) return true;  // nothing is left to compare
+  kafka::Config settings = mirroring::client_settings(config_, context_, Side::source, ClientKind::consumer, "check");
+  settings["isolation.level"] = "read_uncommitted";
+  auto reader = kafka::Consumer::open(settings, context_.runtime());
+  if (!reader) return failed(reader.error());
+  if (const auto assigned = reader->assign({stream.partition}); !assigned) return failed(assigned.error());
+  if (const auto sought = reader->seek_to(stream.partition, {stream.topic_id, last.offset}); !sought)
+    return failed(sought.error());
+  const auto records = reader->poll(Milliseconds(retry_ms));
+  if (!records) return failed(records.error());
+  if (records->empty()) return retriable(fmt::format("The source returns no records of {}", stream.name()));
+  return last == CopyPosition::LastRecord::of(*records->begin());
+}
+
 bool MirrorSourceTask::verify(std::uint32_t index, const kafka::Received& record) {
   Stream& stream = streams_[index];
   const CopyPosition::LastRecord last = *stream.last_record;
   if (last == CopyPosition::LastRecord::of(record)) {
     stream.is_verified = true;
     return false;
+  }
+  if (!stream.is_verified && stream.topic.keeps_all && record.offset >= stream.next()) {
+    const TaskResult<bool> is_aborted = is_last_record_aborted(stream);
+    if (!is_aborted) {
+      note_read_error(is_aborted.error().text);
+      reassign(stream);
+      return false;
+    }
+    stream.is_verified = *is_aborted;
   }
   stream.is_verifying = false;
   mirror::Comparison comparison;
