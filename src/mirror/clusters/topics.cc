@@ -68,6 +68,21 @@ auto acl_order(const kafka::Acl& acl) {
   return std::tie(acl.resource, acl.name, acl.pattern, acl.principal, acl.host, acl.operation, acl.permission);
 }
 
+// A request reports only its first refusal, so then each ACL is sent alone.
+TaskResult<std::vector<RefusedAcl>> create_each(kafka::Admin& target, const std::vector<kafka::Acl>& acls) {
+  std::vector<RefusedAcl> refused;
+  const auto together = acls.empty() ? kafka::Result<void>() : target.create_acls(acls);
+  if (together) return refused;
+  const bool refuses_all = is_denied(together.error()) || has_code(together.error(), ErrorCode::security_disabled);
+  for (const kafka::Acl& acl : acls) {
+    const auto created = refuses_all || may_pass(together.error()) ? together : target.create_acls({acl});
+    if (created) continue;
+    if (may_pass(created.error())) return cluster_error(Side::target, created.error());
+    refused.push_back({acl, cluster_error(Side::target, created.error()).error()});
+  }
+  return refused;
+}
+
 }  // namespace
 
 FoundTopic FoundTopic::of(const kafka::TopicFacts& facts) {
@@ -263,15 +278,31 @@ TaskResult<std::vector<kafka::Acl>> find_missing_acls(kafka::Admin& target, std:
   return wanted;
 }
 
-TaskResult<> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls) {
-  // No permission may be in force without the denials that limit it.
-  for (const auto permission : {kafka::Acl::Permission::deny, kafka::Acl::Permission::allow}) {
-    std::vector<kafka::Acl> part = acls;
-    std::erase_if(part, [&](const kafka::Acl& acl) { return acl.permission != permission; });
-    if (part.empty()) continue;
-    if (const auto created = target.create_acls(part); !created) return cluster_error(Side::target, created.error());
+bool acl_covers(const kafka::Acl& acl, std::string_view name) {
+  return acl.pattern == kafka::Acl::Pattern::prefixed ? name.starts_with(acl.name)
+                                                      : acl.name == "*" || acl.name == name;
+}
+
+TaskResult<std::vector<RefusedAcl>> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls) {
+  std::vector<kafka::Acl> denials, permissions;
+  for (const kafka::Acl& acl : acls)
+    if (acl.permission == kafka::Acl::Permission::deny) denials.push_back(acl);
+  HW_ASSIGN(std::vector<RefusedAcl> refused, create_each(target, denials));
+  std::vector<RefusedAcl> withheld;
+  for (const kafka::Acl& acl : acls) {
+    if (acl.permission == kafka::Acl::Permission::deny) continue;
+    // No permission may be in force without the denials that limit it.
+    const auto limit = std::ranges::find_if(refused, [&acl](const RefusedAcl& denial) {
+      return denial.acl.resource == acl.resource &&
+             (acl_covers(denial.acl, acl.name) || acl_covers(acl, denial.acl.name));
+    });
+    if (limit == refused.end()) permissions.push_back(acl);
+    if (limit != refused.end()) withheld.push_back({acl, limit->error});
   }
-  return {};
+  HW_ASSIGN(const std::vector<RefusedAcl> others, create_each(target, permissions));
+  refused.insert(refused.end(), withheld.begin(), withheld.end());
+  refused.insert(refused.end(), others.begin(), others.end());
+  return refused;
 }
 
 }  // namespace highwater::connect::mirroring

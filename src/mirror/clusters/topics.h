@@ -88,11 +88,19 @@ class SettingCopier {
   std::vector<std::string> newly_refused_;
 };
 
+// Whether the ACL's pattern matches the resource of that name.
+bool acl_covers(const kafka::Acl& acl, std::string_view name);
 // A source without an authorizer has none.
 TaskResult<std::vector<kafka::Acl>> list_source_acls(kafka::Admin& source);
 // Those of `wanted` that the target lacks, each once.
 TaskResult<std::vector<kafka::Acl>> find_missing_acls(kafka::Admin& target, std::vector<kafka::Acl> wanted);
-// Denials come first. After an error, some of the ACLs may exist.
-TaskResult<> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls);
+
+struct RefusedAcl {
+  kafka::Acl acl;
+  TaskError error;
+};
+// Returns those that the target refuses, and the permissions that a refused denial would have limited. After an error,
+// some of the ACLs may exist.
+TaskResult<std::vector<RefusedAcl>> create_acls(kafka::Admin& target, const std::vector<kafka::Acl>& acls);
 
 }  // namespace highwater::connect::mirroring

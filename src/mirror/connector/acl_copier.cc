@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
-#include "mirror/clusters/topics.h"
 
 namespace highwater::connect::offset_mirror {
 
@@ -32,7 +31,8 @@ TaskResult<> revoke_acls(kafka::Admin& target, const std::vector<Acl>& revoked, 
 
 TaskResult<std::optional<Items>> sync_acls(mirroring::Clusters& clusters, const mirroring::TopicScope& scope,
                                            const mirroring::NameFilter& topics, const mirroring::NameFilter& groups,
-                                           const Items& earlier, StateStore& store) {
+                                           const Items& earlier, StateStore& store,
+                                           std::optional<std::vector<mirroring::RefusedAcl>>& refused) {
   HW_ASSIGN(std::vector<Acl> wanted, mirroring::list_source_acls(clusters.source));
   Items items = mirroring::list_acls(wanted, scope, topics, groups, {}, earlier);
   std::erase_if(wanted, [&](const Acl& acl) { return !mirroring::acl_applies(acl, scope.mirrored, groups); });
@@ -44,8 +44,14 @@ TaskResult<std::optional<Items>> sync_acls(mirroring::Clusters& clusters, const 
     if (store.state().acls.emplace(acl_key(acl), acl).second) store.save_soon();
   const auto allows = [](const Acl& acl) { return acl.permission == Acl::Permission::allow; };
   const bool waits = !store.is_saved() && std::erase_if(missing, allows) > 0;
-  const TaskResult<> created = mirroring::create_acls(clusters.target, missing);
+  const auto created = mirroring::create_acls(clusters.target, missing);
   if (created && waits) return std::nullopt;
+  if (created) {
+    refused = *created;
+    // If somebody else creates such an ACL later, the mirror must not delete it.
+    for (const mirroring::RefusedAcl& one : *created)
+      if (store.state().acls.erase(acl_key(one.acl)) > 0) store.save_soon();
+  }
   std::vector<Acl> permissions, denials;
   for (const auto& [key, acl] : store.state().acls)
     if (!originals.contains(key) && mirroring::acl_applies(acl, scope.mirrored, groups))
@@ -53,6 +59,7 @@ TaskResult<std::optional<Items>> sync_acls(mirroring::Clusters& clusters, const 
   // No permission may be in force without the denials that limited it, or without those that replace them.
   HW_TRY(revoke_acls(clusters.target, permissions, store));
   HW_TRY(created);
+  if (!created->empty()) return std::unexpected(created->front().error);
   HW_TRY(revoke_acls(clusters.target, denials, store));
   const auto copies = clusters.target.list_acls();
   if (copies) mirroring::list_target_acls(*copies, scope, groups, items);

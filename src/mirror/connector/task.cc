@@ -219,10 +219,12 @@ void MirrorTask::read_progress() {
       lag = lag && behind ? std::optional(*lag + *behind) : std::nullopt;
     }
   }
-  for (const std::string& error : {discovery_.error, schema_trouble(), obstacle})
+  for (const std::string& error : {discovery_.error, schema_trouble(), acl_trouble(), obstacle})
     if (trouble.empty()) trouble = error;
   if (trouble.empty() && !refused_.empty()) trouble = refused_.begin()->second;
   context_.report_waiting(state().phase == Phase::mirroring ? trouble : "");
+  if (std::ranges::any_of(topics_in(Phase::mirroring), [this](const std::string& name) { return awaits_acls(name); }))
+    lag.reset();
   context_.report_lag(has_discovered_ ? lag : std::nullopt);
 }
 
@@ -249,6 +251,7 @@ void MirrorTask::publish() {
       mirroring::client_settings(config_, context_, Side::target, ClientKind::admin, "")["bootstrap.servers"];
   if (options_.wanted == Wanted::promote && state().refused_request == options_.request) view.refusal = state().refusal;
   if (view.message.empty() && state().phase == Phase::mirroring) view.message = schema_trouble();
+  if (view.message.empty() && state().phase == Phase::mirroring) view.message = acl_trouble();
   for (const auto& [name, topic] : state().topics) {
     const TopicNotes& notes = notes_.at(name);
     TopicView& shown = view.topics[name] = {phase_name(topic.phase), notes.error, topic.source_id.value_or("")};

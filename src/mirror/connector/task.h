@@ -55,6 +55,8 @@ class MirrorTask final : public SelfWritingSourceTask {
     std::map<std::string, std::string> skipped_settings;
     std::string different_defaults;
     bool has_settings = false;  // this task has read them
+    bool has_acls = false;      // the target had all of them at the last comparison
+    std::string acl_refusal;    // why it lacks one
   };
   struct Promotion {
     // Once the records are copied, all else is copied for the last time.
@@ -106,6 +108,10 @@ class MirrorTask final : public SelfWritingSourceTask {
   // Why records wait for schemas; empty if they do not.
   std::string schema_trouble() const;
   TaskResult<bool> sync_acls();
+  void hold_for_acls(const std::vector<mirroring::RefusedAcl>& refused);
+  bool awaits_acls(const std::string& topic) const;
+  // Of the first topic that waits for its ACLs because of an error; otherwise empty.
+  std::string acl_trouble() const;
   mirroring::Evidence topic_evidence() const;
   void update_inventory();
   // Whether each kind of object was read from the source, or has an error, or will not be read.

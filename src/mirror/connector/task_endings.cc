@@ -92,6 +92,7 @@ Result<bool> MirrorTask::is_source_drained(const Names& topics) {
       return failure(fmt::format(
           "The 'topics' setting no longer matches {}; use a failover instead of a promotion for that topic", name));
     if (!notes_.at(name).error.empty()) return failure(notes_.at(name).error);
+    if (!notes_.at(name).acl_refusal.empty()) return failure(notes_.at(name).acl_refusal);
     if (!notes_.at(name).is_in_copier) {
       obstacle = "Waiting for topic " + name;
       continue;

@@ -283,12 +283,48 @@ TaskResult<bool> MirrorTask::sync_acls() {
     HW_ASSIGN(acl_items_, list_uncopied_acls(clusters_.source, topic_scope(), options_.topics, groups));
     return true;
   }
-  HW_ASSIGN(std::optional<Items> items,
-            offset_mirror::sync_acls(clusters_, topic_scope(), options_.topics, groups,
-                                     items_of(inventory_.inventory(), ItemKind::acl), store_));
-  if (!items) return false;
-  acl_items_ = std::move(items);
+  std::optional<std::vector<mirroring::RefusedAcl>> refused;
+  TaskResult<std::optional<Items>> items =
+      offset_mirror::sync_acls(clusters_, topic_scope(), options_.topics, groups,
+                               items_of(inventory_.inventory(), ItemKind::acl), store_, refused);
+  if (refused) hold_for_acls(*refused);
+  HW_TRY(items);
+  if (!*items) return false;
+  acl_items_ = std::move(*items);
   return true;
+}
+
+// Also a missing permission can open a topic, where allow.everyone.if.no.acl.found is set.
+void MirrorTask::hold_for_acls(const std::vector<mirroring::RefusedAcl>& refused) {
+  if (!refused.empty()) read_progress();
+  const mirroring::TopicScope scope = topic_scope();
+  for (const std::string& name : scope.mirrored) {
+    const auto lacking = std::ranges::find_if(refused, [&name](const mirroring::RefusedAcl& one) {
+      return one.acl.resource == kafka::Acl::Resource::topic && mirroring::acl_covers(one.acl, name);
+    });
+    TopicNotes& notes = notes_.at(name);
+    notes.has_acls = lacking == refused.end();
+    notes.acl_refusal = notes.has_acls ? ""
+                                       : fmt::format("Topic {} waits for the ACL {}. {}", name,
+                                                     mirroring::acl_name(lacking->acl), lacking->error.text);
+    has_more_work_ |= notes.has_acls && !notes.is_in_copier;
+    if (awaits_acls(name) && std::exchange(notes.is_in_copier, false))
+      copier_->with([&name](mirror::Copier& copier) { copier.remove_topic(name); });
+  }
+}
+
+bool MirrorTask::awaits_acls(const std::string& topic) const {
+  return !notes_.at(topic).has_acls && config_.flag("sync.topic.acls.enabled") && !is_paused(topic);
+}
+
+std::string MirrorTask::acl_trouble() const {
+  if (acl_job_.error.empty()) return "";
+  for (const std::string& name : topics_in(Phase::mirroring)) {
+    if (!awaits_acls(name)) continue;
+    const std::string& refusal = notes_.at(name).acl_refusal;
+    return refusal.empty() ? fmt::format("Topic {} waits for its ACLs. {}", name, acl_job_.error) : refusal;
+  }
+  return "";
 }
 
 // -- The inventory --
@@ -304,7 +340,8 @@ mirroring::Evidence MirrorTask::topic_evidence() const {
   for (const auto& [name, topic] : store_.state().topics) {
     if (refused_.contains(name)) continue;
     const TopicNotes& notes = notes_.at(name);
-    mirroring::TopicEvidence& shown = evidence.topics[name] = {Stage::mirrored, notes.error};
+    mirroring::TopicEvidence& shown =
+        evidence.topics[name] = {Stage::mirrored, notes.error.empty() ? notes.acl_refusal : notes.error};
     if (!options_.topics.matches(name)) shown.stage = Stage::deselected;
     if (topic.phase != Phase::mirroring) shown.stage = Stage::ended;
     for (std::size_t i = 0; i < topic.partitions.size() && shown.trouble.empty(); ++i)

@@ -417,7 +417,8 @@ void MirrorTask::hand_to_copier() {
   copier_->with([this](mirror::Copier& copier) {
     copier.set_owner(owner());
     for (const auto& [name, topic] : state().topics) {
-      if (topic.phase != Phase::mirroring || !topic.source_id || std::exchange(notes_.at(name).is_in_copier, true))
+      if (topic.phase != Phase::mirroring || !topic.source_id || awaits_acls(name) ||
+          std::exchange(notes_.at(name).is_in_copier, true))
         continue;
       mirror::TopicPlan plan{name, uuid_of(*topic.source_id), uuid_of(topic.target_id), options_.start,
                              is_paused(name)};

@@ -97,6 +97,43 @@ class Records(TwoSites):
         self.assertEqual(process.stop(), 0)
         self.assertNotRegex(process.output, "WARN|ERROR")
 
+    def test_aborted_records_are_left_out_by_default_also_after_a_run_that_has_copied_one(self):
+        self.a.create(self.topic)
+        writer = Producer(self.a.speaker, self.topic, False)
+        self.assertEqual([writer.begin(), writer.put(self.topic, 0, [b"asked for"]), writer.end(False)], [0] * 3)
+        process = self.start({f"{self.alias}.consumer.isolation.level": "read_uncommitted"})
+        self.b.wait_for(self.copy, [b"asked for"])
+        self.assertEqual(process.stop(), 0)
+        for value, commits in ((b"aborted", False), (b"committed", True)):
+            self.assertEqual([writer.put(self.topic, 0, [value]), writer.end(commits)], [0, 0])
+        process = self.start()
+        self.b.wait_for(self.copy, [b"asked for", b"committed"])
+        self.assertNotRegex(process.output, "WARN|ERROR")
+
+    def test_a_topic_waits_while_the_target_has_no_authorizer_for_its_denial(self):
+        with Site(os.path.join(self.folder, "guarded"), BINARY, Rights.broker) as self.a:
+            secret, later = f"{self.topic}-secret", f"{self.topic}-later"
+            for topic in (self.topic, secret, later):
+                self.a.create(topic)
+                self.a.write(topic, [b"one"])
+
+            def deny(topic):
+                self.a.tool("acls", "--add", "--allow-principal=User:*", "--deny-principal=User:spy", "--operation=All", "--topic", topic)
+
+            deny(secret)
+            process = self.start({"tasks.max": 2})
+            for topic in (self.topic, later):
+                self.b.wait_for(f"{self.alias}.{topic}", [b"one"])
+            process.wait_for_trouble(f"Topic {secret} waits for its ACLs")
+            deny(later)
+            process.wait_for_trouble(f"Topic {later} waits for its ACLs")
+            for topic in (later, self.topic):
+                self.a.write(topic, [b"two"])
+            self.b.wait_for(self.copy, [b"one", b"two"])
+            self.assertEqual([self.b.values(f"{self.alias}.{topic}") for topic in (secret, later)], [[], [b"one"]])
+            self.a.tool("acls", "--remove", "--force", "--topic", secret)
+            self.b.wait_for(f"{self.alias}.{secret}", [b"one"])
+
     def test_exactly_once_leaves_out_aborted_records_and_repeats_none_after_a_kill(self):
         self.a.create(self.topic)
         writer = Producer(self.a.speaker, self.topic, False)
@@ -104,7 +141,7 @@ class Records(TwoSites):
         for values, commits in ((numbered(0, 50), True), ([b"aborted"], False), (numbered(50, 60), True)):
             writer.put(self.topic, 0, values)
             writer.end(commits)
-        settings = {"B.exactly.once.source.support": "enabled", f"{self.alias}.consumer.isolation.level": "read_committed",
+        settings = {"B.exactly.once.source.support": "enabled",
                     "FLOW.exactly.once.support": "required", "replication.policy.class": IDENTITY, "B.offset.flush.interval.ms": 60000,
                     "B.session.timeout.ms": 2000}
         process = self.start(settings)
@@ -497,7 +534,7 @@ class Rights(TwoSites):
         for rights in (["--allow-principal=User:ANONYMOUS", "--operation=All"], ["--allow-principal=User:writer", "--operation=Write"],
                        ["--deny-principal=User:spy", "--operation=Read"]):
             self.a.tool("acls", "--add", *rights, "--topic", self.topic)
-        self.start().wait_for("Copied 2 ACLs")
+        self.start().wait_for(r"Copied \d ACLs")
         listed = until(PATIENCE, "the ACLs", lambda: "ALLOW" in (text := self.b.tool("acls", "--list", "--topic", self.copy)) and text)
         self.assertIn("principal=User:ANONYMOUS, host=*, operation=READ, permissionType=ALLOW", listed)
         self.assertIn("principal=User:spy, host=*, operation=READ, permissionType=DENY", listed)

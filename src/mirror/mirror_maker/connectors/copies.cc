@@ -93,7 +93,7 @@ TaskResult<> Copies::work() {
       if (has_partition(entry.first, 0)) pending_.insert(entry.first);
   } else if (sync_acls_.is_due()) {
     sync_acls_.restart();
-    const TaskResult<> copied = context_.task_index() == 0 ? copy_acls() : TaskResult<>();
+    const TaskResult<> copied = sync_acls();
     if (copied) return {};
     if (copied.error().is_retriable()) sync_acls_.run_in(check_interval_ms);
     report_acls(copied.error());
@@ -183,8 +183,10 @@ TaskResult<> Copies::prepare_some() {
   }
   for (const std::string& setting : settings_.take_newly_refused())
     context_.log().warn("The target refuses the topic setting {}, so it is not copied", setting);
-  // A cluster may refuse these requests for ever, so the records do not wait. The next sync tries again.
-  if (const TaskResult<> denied = deny_before_records(usable); !denied) report_acls(denied.error());
+  std::set<std::string> unready = usable;
+  std::erase_if(unready, [this](const std::string& topic) { return ready_.contains(topic); });
+  HW_ASSIGN(const std::set<std::string> unprotected, copy_denials(unready));
+  for (const std::string& topic : unprotected) usable.erase(topic);
   HW_TRY(admit(usable, originals, current));
   // A new copy stays pending, so that the target's defaults are compared with its original at once.
   for (const std::string& topic : done)
@@ -362,20 +364,53 @@ void Copies::report_acls(const TaskError& error) {
   context_.report_error(fmt::format("ACLs are not copied; see sync.topic.acls.enabled. {}", error.text));
 }
 
-TaskResult<std::vector<kafka::Acl>> Copies::missing_acls(const std::set<std::string>& topics) {
-  HW_ASSIGN(auto acls, mirroring::list_source_acls(clusters_.source));
-  acls =
-      translate_acls(std::move(acls), policy_, [this](const std::string& topic) { return is_copied(topic); }, topics);
-  return mirroring::find_missing_acls(clusters_.target, std::move(acls));
+std::vector<kafka::Acl> Copies::translate(std::vector<kafka::Acl> originals,
+                                          const std::set<std::string>& topics) const {
+  return translate_acls(
+      std::move(originals), policy_, [this](const std::string& topic) { return is_copied(topic); }, topics);
 }
 
-// A right on * may be in force already, and would open a new copy to all until the next sync.
-TaskResult<> Copies::deny_before_records(std::set<std::string> topics) {
-  std::erase_if(topics, [this](const std::string& topic) { return ready_.contains(topic); });
-  if (topics.empty() || !policy_.keeps_names() || !sync_acls_.is_enabled()) return {};
-  HW_ASSIGN(auto acls, missing_acls(topics));
-  std::erase_if(acls, [](const kafka::Acl& acl) { return acl.permission != kafka::Acl::Permission::deny; });
-  return mirroring::create_acls(clusters_.target, acls);
+// The target's own rights, or a copied one on *, would open the copy to those whom the source denies it.
+TaskResult<std::set<std::string>> Copies::copy_denials(const std::set<std::string>& topics) {
+  std::set<std::string> unprotected;
+  if (topics.empty() || !sync_acls_.is_enabled()) return unprotected;
+  auto originals = clusters_.source.list_acls();
+  if (!originals && mirroring::may_pass(originals.error()))
+    return mirroring::cluster_error(Side::source, originals.error());
+  // Managed services often hide their ACLs. Then no permission is copied either, which copy_acls() reports.
+  if (!originals) return unprotected;
+  std::set<std::string> names;
+  for (const std::string& topic : topics) names.insert(policy_.copy_of(topic));
+  std::vector<kafka::Acl> denials = translate(std::move(*originals), topics);
+  std::erase_if(denials, [&names](const kafka::Acl& acl) {
+    return acl.permission != kafka::Acl::Permission::deny || (acl.name != "*" && !names.contains(acl.name));
+  });
+  // If the target's ACLs cannot be listed, the attempt to create them tells why.
+  denials = mirroring::find_missing_acls(clusters_.target, denials).value_or(denials);
+  HW_ASSIGN(const auto refused, mirroring::create_acls(clusters_.target, denials));
+  for (const std::string& topic : topics) {
+    const std::string name = policy_.copy_of(topic);
+    const auto lacking =
+        std::ranges::find_if(refused, [&name](const auto& one) { return mirroring::acl_covers(one.acl, name); });
+    if (lacking == refused.end()) continue;
+    problems_[topic] = fmt::format(
+        "Topic {} waits for its ACLs, because the denial for {} cannot be created, who could then use the copy. {}. To "
+        "manage the target's ACLs yourself, set sync.topic.acls.enabled=false",
+        topic, lacking->acl.principal, lacking->error.text);
+    set_ready(topic, std::nullopt);
+    check_within(retry_ms);
+    unprotected.insert(topic);
+  }
+  return unprotected;
+}
+
+// Every task looks after the denials of its own topics, since only it can hold their records back.
+TaskResult<> Copies::sync_acls() {
+  const TaskResult<> copied = context_.task_index() == 0 ? copy_acls() : TaskResult<>();
+  std::set<std::string> topics;
+  for (const auto& entry : ready_) topics.insert(entry.first);
+  HW_TRY(copy_denials(topics));
+  return copied;
 }
 
 TaskResult<> Copies::copy_acls() {
@@ -387,9 +422,11 @@ TaskResult<> Copies::copy_acls() {
     if (!found) return mirroring::cluster_error(Side::source, found.error());
     for (const auto& entry : *found) topics.insert(entry.first);
   }
-  HW_ASSIGN(const auto acls, missing_acls(topics));
-  HW_TRY(mirroring::create_acls(clusters_.target, acls));
-  if (!acls.empty()) context_.log().info("Copied {} ACLs", acls.size());
+  HW_ASSIGN(auto originals, mirroring::list_source_acls(clusters_.source));
+  HW_ASSIGN(const auto acls, mirroring::find_missing_acls(clusters_.target, translate(std::move(originals), topics)));
+  HW_ASSIGN(const auto refused, mirroring::create_acls(clusters_.target, acls));
+  if (acls.size() > refused.size()) context_.log().info("Copied {} ACLs", acls.size() - refused.size());
+  if (!refused.empty()) return std::unexpected(refused.front().error);
   return {};
 }
 

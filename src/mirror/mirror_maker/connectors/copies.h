@@ -80,9 +80,11 @@ class Copies {
   void set_ready(const std::string& topic, std::optional<ReadyTopic> ready);
   void warn_once(const std::string& topic, const std::string& text);
   void report_acls(const TaskError& error);
-  TaskResult<> deny_before_records(std::set<std::string> topics);
+  // Creates the denials of these topics. Returns the topics that lack one, and are no longer ready.
+  TaskResult<std::set<std::string>> copy_denials(const std::set<std::string>& topics);
+  TaskResult<> sync_acls();
   TaskResult<> copy_acls();
-  TaskResult<std::vector<kafka::Acl>> missing_acls(const std::set<std::string>& topics);
+  std::vector<kafka::Acl> translate(std::vector<kafka::Acl> originals, const std::set<std::string>& topics) const;
 
   KafkaSourceContext& context_;
   mirroring::Clusters& clusters_;
