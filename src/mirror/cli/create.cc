@@ -1,6 +1,5 @@
 // `create` and `failback`: builds a connector's configuration, and waits until its task has accepted the topics.
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -240,14 +239,8 @@ Json settled_report(const Mirror& mirror) {
   return std::move(settled).value_or(std::nullopt).value_or(std::move(view)).report;
 }
 
-// A script that only renews a login must neither fail nor make promoted topics read-only.
 Result<bool> decide_restart(const Arguments& arguments, const Json& earlier) {
   if (earlier["state"].text() != "promoted" || arguments.command() != "create") return has_ended(earlier);
-  if (!arguments.has("--yes") && isatty(STDIN_FILENO) != 1) {
-    print_warnings(
-        {"The mirror stays promoted, and copies nothing. Add --yes to restart it, which makes its topics read-only."});
-    return false;
-  }
   HW_TRY(services::confirm(arguments,
                            "The mirror is promoted. It will resume copying and make its topics read-only again."));
   return true;

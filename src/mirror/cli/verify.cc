@@ -169,6 +169,10 @@ class Verification {
           part_with(name, Verdict::different,
                     fmt::format("the source has recreated this topic: its id is {}, but the copied topic had id {}",
                                 original->id.to_text(), copied_id)));
+      const Result<std::size_t> count = count_records(name, *original);
+      parts_.back().add(Verdict::different,
+                        count ? counted(*count, "record") + " of the new topic on the source but never copied"
+                              : "the records of the new topic cannot be counted: " + count.error().text);
     } else {
       for (const auto& [index, leader] : original->leaders) {
         const std::string part_name = fmt::format("{}-{}", name, index);
@@ -176,6 +180,20 @@ class Verification {
         parts_.push_back(part ? std::move(*part) : part_with(part_name, Verdict::unknown, part.error().text));
       }
     }
+  }
+
+  Result<std::size_t> count_records(const std::string& name, const tools::Catalog::Topic& original) {
+    std::size_t count = 0;
+    for (const auto& [index, leader] : original.leaders) {
+      HW_ASSIGN(const Offset start, source_.offset({name, index}, tools::OffsetTime::earliest));
+      HW_ASSIGN(const Offset end, source_.offset({name, index}, tools::OffsetTime::latest));
+      PartitionReader reader(source_.cluster(), {name, index}, original.id, start, end);
+      for (reader.seek(start);; reader.pop(), ++count) {
+        HW_ASSIGN(const RecordDigest* const record, reader.peek(end));
+        if (record == nullptr) break;
+      }
+    }
+    return count;
   }
 
   Result<Part> compare(const tools::PartitionName& partition, const std::string& name, const Json& topic) {

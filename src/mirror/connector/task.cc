@@ -94,6 +94,7 @@ TaskResult<> MirrorTask::poll(SourceBatch& batch) {
   } else if (options_.wanted == Wanted::failover) {
     Names topics = topics_in(Phase::mirroring);
     std::erase_if(topics, [this](const std::string& name) { return options_.wanted_of(name) != Wanted::failover; });
+    note_recreated(topics);
     begin_ending(topics, Phase::failing_over);
   }
   const bool has_advanced = advance_endings();

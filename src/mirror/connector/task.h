@@ -138,6 +138,7 @@ class MirrorTask final : public SelfWritingSourceTask {
   void note_skipped_settings(const std::string& name, const kafka::Settings& source);
 
   // task_endings.cc
+  void note_recreated(const Names& topics);
   void begin_ending(const Names& topics, Phase phase);
   bool is_promotion_wanted() const;
   TaskResult<> advance_promotion();

@@ -20,6 +20,7 @@ using Outcome = client::admin::MirrorAppended::Outcome;
 constexpr std::size_t topics_per_change = 500;
 // A source without producers still grows by the markers of transactions that time out.
 constexpr Offset markers_max = 100;
+constexpr Milliseconds last_look_time{1000};
 
 MirrorAppends probes_of(const MirrorState& state, const std::set<std::string>& topics) {
   MirrorAppends probes;
@@ -46,6 +47,21 @@ std::string obstacle_of(const client::GroupPartition& partition,
 }
 
 }  // namespace
+
+// No task may have run since. The source is probably down, so it gets only a moment.
+void MirrorTask::note_recreated(const Names& topics) {
+  if (topics.empty()) return;
+  const auto source =
+      clusters_.source.with({.timeout = last_look_time, .unreachable_timeout = last_look_time}).describe_topics(topics);
+  if (!source) return;
+  for (const auto& [name, facts] : source->topics) {
+    TopicState& topic = state().topics.at(name);
+    const std::string copied_id = topic.source_id.value_or("");
+    if (!facts || copied_id.empty() || facts->id.empty() || facts->id == copied_id) continue;
+    for (mirror::Checkpoint& partition : topic.partitions)
+      partition.fault = mirror::Fault{mirror::Fault::Kind::recreated, partition.point.value_or(CopyPoint()).end};
+  }
+}
 
 void MirrorTask::begin_ending(const Names& topics, Phase phase) {
   if (options_.wanted_topics.empty() && state().phase == Phase::mirroring) {

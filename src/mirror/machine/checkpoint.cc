@@ -16,7 +16,7 @@ std::string_view Fault::name() const { return fault_names.at(static_cast<std::si
 Json Checkpoint::to_json() const {
   Json json = Json::object();
   if (point) json = Json::object({{"end", point->end}, {"position", point->position}, {"epoch", point->epoch}});
-  // That fault is not stored, and the new topic's end says nothing about what the copy lacks.
+  // The new topic's end says nothing about what the copy lacks.
   json.add("source_end", fault && fault->kind == Fault::Kind::recreated ? no_offset : source_end);
   json.add("source_end_ms", source_end_ms);
   json.add("complete_ms", complete_ms);

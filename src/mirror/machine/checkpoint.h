@@ -33,7 +33,7 @@ struct Fault {
   bool operator==(const Fault&) const = default;
   std::string_view name() const;
   // The evidence for these may disappear, so they outlast a restart.
-  bool is_stored() const { return kind <= Kind::tombstones; }
+  bool is_stored() const { return kind <= Kind::tombstones || kind == Kind::recreated; }
   // The cause of these may pass.
   bool is_checked_again() const { return kind >= Kind::recreated; }
   // A copy with the same offsets can go on after these.

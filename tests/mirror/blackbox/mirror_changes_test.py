@@ -221,7 +221,7 @@ class SingleNodes(MirrorTest):
             self.assertRegex(mirror.move("promote")["refused"] or "", "barred-group.*add it to groups.exclude")
         self.assertEqual((mirror.move("promote")["state"], self.target.offsets("barred-group")), ("promoted", {0: 1}))
 
-    def test_an_acl_that_the_target_refuses_keeps_no_revoked_permission_in_force(self) -> None:
+    def test_an_acl_that_the_target_refuses_holds_back_its_topic_and_keeps_no_revoked_permission_in_force(self) -> None:
         """The target is too old for an ACL with a network."""
         node = Node(self.enterContext(tempfile.TemporaryDirectory()), BINARY, BROKER)
         node.format(None, "--release-version", "4.3")
@@ -250,6 +250,14 @@ class SingleNodes(MirrorTest):
         grant("acl-a", "User:later")
         until(PATIENCE, "the later ACL", lambda: "User:later" in principals())
         mirror.wait("the refusal", lambda report: "CIDR" in (report["acls"]["error"] or ""))
+        self.source.create("acl-new")
+        for topic in "acl-b", "acl-new":
+            self.source.write(topic, "a")
+        mirror.wait_for("acl-new", end=1)
+        mirror.wait("the topic that waits", lambda report: "Topic acl-b waits for the ACL ALLOW User:office" in (report["message"] or ""))
+        self.assertEqual(target.range("acl-b"), (0, 0))
+        until(PATIENCE, "a state without the refused ACL",
+              lambda: not any("User:office" in one["partition"].get("acl", "") for one in worker.get(path_of("acl", "offsets")).json()["offsets"]))
         for name in "spy", "earlier", "later":
             revoke(f"User:{name}")
         # What the target has refused might have replaced the denial.
@@ -257,6 +265,20 @@ class SingleNodes(MirrorTest):
         revoke("User:office")
         mirror.wait("no error", lambda report: not report["acls"]["error"])
         until(PATIENCE, "the end of the denial", lambda: principals() == {"User:ANONYMOUS"})
+        mirror.wait_for("acl-b", end=1)
+
+    def test_a_failover_notices_a_topic_that_was_recreated_while_no_task_ran(self) -> None:
+        self.source.create("unseen")
+        self.source.write("unseen", "a")
+        mirror = self.mirror("unseen")
+        mirror.wait_for("unseen", end=1)
+        with mirror.stopped():
+            self.source.delete("unseen")
+            self.source.create("unseen")
+            mirror.change({"mirror.state": "failover"})
+        mirror.wait_for("unseen", state="ended", fault="recreated")
+        mirror.change({})
+        mirror.wait_for("unseen", state="ended", fault="recreated", lag=None)
 
     def test_mirror_maker_reports_a_short_retention_that_only_the_copy_still_has(self) -> None:
         """As Apache's does, it leaves a setting alone that the original takes from its broker's file."""

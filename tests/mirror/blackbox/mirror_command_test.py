@@ -252,7 +252,9 @@ class Commands(MirrorTest):
         result = self.json_of("failover", "reborn", "--yes", status=1)
         self.assertEqual([(row["end"], row["missing"]) for row in result["partitions"]], [(3, None)])
         self.assertIn("reborn-0: no record of the source's new topic was copied", result["notes"])
-        self.assertEqual([row["missing"] for row in self.json_of("failover", "reborn")["partitions"]], [None])
+        self.assertIn("5 records of the new topic on the source but never copied", self.findings("reborn"))
+        repeated = self.json_of("failover", "reborn", status=1)
+        self.assertEqual(([row["missing"] for row in repeated["partitions"]], repeated["notes"]), ([None], result["notes"]))
 
     def test_a_replace_names_the_topics_that_stay_failed_over(self) -> None:
         self.start("drilled")

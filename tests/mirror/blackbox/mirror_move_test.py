@@ -364,7 +364,8 @@ class MoveTest(unittest.TestCase):
         self.source.write("done", "a")
         self.create("done")
         self.mirror("promote", "done")
-        self.assertRegex(self.create("done", "--replace"), "(?s)Updated mirror.*stays promoted")
+        with self.assertRaisesRegex(AssertionError, "(?s)The mirror is promoted.*--yes"):
+            self.create("done", "--replace")
         self.assertEqual(json.loads(self.mirror("status", "done", "-o", "json"))["state"], "promoted")
         self.assertIn("Restarted mirror", self.create("done", "--replace", "--yes"))
 
