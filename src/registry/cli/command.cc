@@ -159,13 +159,9 @@ class SchemaCommand {
     HW_ASSIGN(const Json found, get_version(number.value_or("latest")));
     const std::string what = number ? fmt::format("version {} of {}", found["version"].text(), subject_) : subject_;
     const std::string target = number ? path_ + "/versions/" + found["version"].text() : path_;
-    if (is_permanent) {
-      HW_TRY(confirm(arguments_, fmt::format("Records that were written with {} may become unreadable.", what)));
-    } else if (const auto agreed = tools::ask_or_warn(
-                   arguments_, fmt::format("Producers will no longer find {} in the registry.", what));
-               !agreed) {
-      return failure(agreed.error().text);
-    }
+    HW_TRY(confirm(arguments_, is_permanent
+                                   ? fmt::format("Records that were written with {} may become unreadable.", what)
+                                   : fmt::format("Producers will no longer find {} in the registry.", what)));
     // The registry deletes permanently only what is soft-deleted.
     constexpr int subject_soft_deleted = 40404, version_soft_deleted = 40406;
     Result<Json> deleted = registry_.call("DELETE", target);

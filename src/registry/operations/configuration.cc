@@ -20,7 +20,7 @@ std::string upper_case(std::string text) {
   return text;
 }
 
-// Null for a key that is not a setting.
+// Null for a key without meaning here, such as aliasForDeks, which belongs to the key registry.
 Outcome<Json> read_setting(std::string_view key, const Json& value) {
   const auto needs = [&](std::string_view what) {
     return refuse(Code::invalid_config, fmt::format("{} must be {}", key, what));
@@ -83,7 +83,6 @@ Outcome<Change> update_config(const State& state, const std::string& scope, cons
   const auto found = state.configs().find(scope);
   Json config = found == state.configs().end() ? Json::object() : found->second;
   Json response = Json::object();
-  std::string_view unknown;
   // Removals come first, because a body may have both spellings of the level.
   for (const auto& [key, value] : body.members())
     if (value.is_null() && config.erase(key == "compatibility" ? "compatibilityLevel" : key))
@@ -92,16 +91,10 @@ Outcome<Change> update_config(const State& state, const std::string& scope, cons
     if (value.is_null()) continue;
     const auto setting = read_setting(key, value);
     if (!setting) return std::unexpected(setting.error());
-    if (setting->is_null()) {
-      unknown = key;
-      continue;
-    }
+    if (setting->is_null()) continue;
     config.set(key == "compatibility" ? "compatibilityLevel" : key, *setting);
     response.set(key == "compatibilityLevel" ? "compatibility" : key, *setting);
   }
-  // Newer clients may add keys, so only a request without any effect is refused. The response shows what was set.
-  if (response.size() == 0 && !unknown.empty())
-    return refuse(Code::invalid_config, fmt::format("'{}' is not a setting. Did you mean compatibility?", unknown));
   if (response.size() == 0) return Change{.response = std::move(response)};
   Record record = config_record(scope, config);
   if (record.value->size() > max_config_bytes) return refuse(Code::too_large, "A config may have at most 1 MiB");

@@ -7,6 +7,7 @@
 #include "common/foundation/base/try.h"
 #include "registry/operations/associations.h"
 #include "registry/server/call.h"
+#include "registry/server/request_members.h"
 
 namespace highwater::registry {
 namespace {
@@ -221,19 +222,34 @@ Outcome<Json> run_batch(const Call& call) {
   return response;
 }
 
-constexpr Operation operations[] = {
-    {"GET", "/associations/subjects/{subject}", list_associations},
-    {"GET", "/associations/resources/{namespace}/{name}", list_associations},
-    {"GET", "/associations/resources/{resource}", list_associations},
-    {.method = "POST", .path = "/associations", .handler = put_resource, .is_changing_post = true},
-    {"PUT", "/associations/resources/{resource}", put_resource},
-    {"DELETE", "/associations/resources/{resource}", remove_resource},
-    {"POST", "/associations:batchGet", run_batch<get_in_batch>, Operation::Reply::multi_status},
-    {"POST", "/associations:batchMutate", run_batch<mutate_in_batch>, Operation::Reply::multi_status, nullptr, true},
-};
-
 }  // namespace
 
-std::span<const Operation> association_operations() { return operations; }
+std::vector<Operation> association_operations() {
+  const http::Accepts filter{"resourceType associationType:list lifecycle offset limit"};
+  const http::Accepts change{"context dryRun:bool", resource_members()};
+  return {
+      {"GET", "/associations/subjects/{subject}", list_associations, filter},
+      {"GET", "/associations/resources/{namespace}/{name}", list_associations, filter},
+      {"GET", "/associations/resources/{resource}", list_associations, filter},
+      {.method = "POST", .path = "/associations", .handler = put_resource, .accepts = change, .is_changing_post = true},
+      {"PUT", "/associations/resources/{resource}", put_resource, change},
+      {"DELETE",
+       "/associations/resources/{resource}",
+       remove_resource,
+       {"resourceType associationType:list lifecycle cascadeLifecycle:bool dryRun:bool"}},
+      {"POST",
+       "/associations:batchGet",
+       run_batch<get_in_batch>,
+       {"includeSchemas:bool",
+        "requests{resourceName resourceNamespace resourceId resourceType associationTypes lifecycle}"},
+       Operation::Reply::multi_status},
+      {.method = "POST",
+       .path = "/associations:batchMutate",
+       .handler = run_batch<mutate_in_batch>,
+       .accepts = {change.parameters, "requests{" + resource_members("opType cascadeLifecycle") + " error}"},
+       .reply = Operation::Reply::multi_status,
+       .is_changing_post = true},
+  };
+}
 
 }  // namespace highwater::registry

@@ -31,7 +31,8 @@ std::string Call::qualified(std::string_view name) const {
 std::string Call::subject() const { return store.view()->resolve_alias(scope()); }
 
 std::string Call::subject_prefix() const {
-  return qualified(request.query("subjectPrefix").value_or(request.parameter("context").empty() ? ":*:" : ""));
+  const std::string_view all = request.parameter("context").empty() ? ":*:" : "";
+  return qualified(request.query("subjectPrefix").value_or(request.query("subject").value_or(all)));
 }
 
 Outcome<int> Call::version() const {
@@ -45,7 +46,7 @@ Outcome<int> Call::version() const {
 }
 
 Show Call::show() const {
-  if (request.query_flag("deletedOnly")) return Show::deleted;
+  if (request.query_flag("deletedOnly") || request.query_flag("deleted_only")) return Show::deleted;
   return request.query_flag("deleted") ? Show::all : Show::live;
 }
 

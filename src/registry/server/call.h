@@ -6,7 +6,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "common/http/server/accepted_input.h"
 #include "registry/operations/registration.h"
 #include "registry/server/rights.h"
 #include "registry/server/store.h"
@@ -45,7 +47,9 @@ struct Call {
   // From the parameters deleted and deletedOnly.
   Show show() const;
   std::string_view format() const { return request.query("format").value_or(""); }
-  bool qualifies_references() const { return request.query("referenceFormat") == "qualified"; }
+  bool qualifies_references() const {
+    return request.query("referenceFormat") == "qualified" || request.query("reference_format") == "qualified";
+  }
   // Also reserves the memory for parsing the schema in it.
   Outcome<Json> body() const;
   Outcome<void> reserve_for_parsing(std::string_view schema) const;
@@ -80,6 +84,7 @@ struct Operation {
   std::string_view method;
   std::string_view path;
   Outcome<Json> (*handler)(const Call& call);
+  http::Accepts accepts;
   Reply reply = Reply::json;
   // Optional. Tried first, on the event loop; returns null if the handler has to respond.
   Json (*shortcut)(const Call& call) = nullptr;
@@ -88,9 +93,9 @@ struct Operation {
   bool is_change() const { return method == "POST" ? is_changing_post : method != "GET"; }
 };
 
-std::span<const Operation> schema_operations();
-std::span<const Operation> subject_operations();
-std::span<const Operation> config_operations();
-std::span<const Operation> association_operations();
+std::vector<Operation> schema_operations();
+std::vector<Operation> subject_operations();
+std::vector<Operation> config_operations();
+std::vector<Operation> association_operations();
 
 }  // namespace highwater::registry

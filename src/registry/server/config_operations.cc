@@ -4,6 +4,7 @@
 #include "registry/operations/configuration.h"
 #include "registry/operations/deletion.h"
 #include "registry/server/call.h"
+#include "registry/server/request_members.h"
 
 namespace highwater::registry {
 namespace {
@@ -88,25 +89,27 @@ Outcome<Json> remove_context(const Call& call) {
   return call.write([&](const State& state) { return delete_context(state, context); });
 }
 
-constexpr Operation operations[] = {
-    {"GET", "/config", show_config},
-    {"PUT", "/config", put_config},
-    {"DELETE", "/config", remove_config},
-    {"GET", "/config/{subject}", show_config},
-    {"PUT", "/config/{subject}", put_config},
-    {"DELETE", "/config/{subject}", remove_config},
-    {"GET", "/mode", show_mode},
-    {"PUT", "/mode", put_mode},
-    {"DELETE", "/mode", remove_mode},
-    {"GET", "/mode/{subject}", show_mode},
-    {"PUT", "/mode/{subject}", put_mode},
-    {"DELETE", "/mode/{subject}", remove_mode},
-    {"GET", "/contexts", list_contexts},
-    {"DELETE", "/contexts/{context}", remove_context},
-};
-
 }  // namespace
 
-std::span<const Operation> config_operations() { return operations; }
+std::vector<Operation> config_operations() {
+  const http::Accepts inherits{"defaultToGlobal:bool"}, config{.members = config_members()}, mode{"force:bool", "mode"},
+      recursive{"recursive:bool"};
+  return {
+      {"GET", "/config", show_config, inherits},
+      {"PUT", "/config", put_config, config},
+      {"DELETE", "/config", remove_config},
+      {"GET", "/config/{subject}", show_config, inherits},
+      {"PUT", "/config/{subject}", put_config, config},
+      {"DELETE", "/config/{subject}", remove_config},
+      {"GET", "/mode", show_mode, inherits},
+      {"PUT", "/mode", put_mode, mode},
+      {"DELETE", "/mode", remove_mode, recursive},
+      {"GET", "/mode/{subject}", show_mode, inherits},
+      {"PUT", "/mode/{subject}", put_mode, mode},
+      {"DELETE", "/mode/{subject}", remove_mode, recursive},
+      {"GET", "/contexts", list_contexts, {"contextPrefix offset limit"}},
+      {"DELETE", "/contexts/{context}", remove_context},
+  };
+}
 
 }  // namespace highwater::registry

@@ -13,6 +13,11 @@ using services::topic_of_subject;
 
 bool is_context(std::string_view scope) { return SubjectName::parse(scope).name.empty(); }
 
+Outcome<void> with_reason(Outcome<void> allowed, std::string_view reason) {
+  if (!allowed && allowed.error().code == Code::forbidden) allowed.error().message.append(" ").append(reason);
+  return allowed;
+}
+
 }  // namespace
 
 Outcome<void> Rights::require(AclOperation operation, std::string_view scope) const {
@@ -36,11 +41,13 @@ Outcome<void> Rights::to_delete(std::string_view subject) const { return require
 Outcome<void> Rights::to_configure(std::string_view scope) const { return require(AclOperation::alter_configs, scope); }
 
 Outcome<void> Rights::to_import() const {
-  Outcome<void> allowed = to_configure(global_scope);
-  if (!allowed && allowed.error().code == Code::forbidden)
-    allowed.error().message +=
-        " An import requires this permission because it can assign any schema id of the context.";
-  return allowed;
+  return with_reason(to_configure(global_scope),
+                     "An import requires this permission because it can assign any schema id of the context.");
+}
+
+Outcome<void> Rights::to_skip_check(std::string_view subject) const {
+  return with_reason(to_configure(subject),
+                     "A changed table requires this permission because it skips the compatibility check.");
 }
 
 Outcome<std::vector<std::string>> Rights::readable(std::vector<std::string> subjects) const {

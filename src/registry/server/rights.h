@@ -23,6 +23,8 @@ class Rights {
   Outcome<void> to_delete(std::string_view subject) const;
   Outcome<void> to_configure(std::string_view scope) const;
   Outcome<void> to_import() const;
+  // The right that could set the subject's level to NONE anyway.
+  Outcome<void> to_skip_check(std::string_view subject) const;
 
   Outcome<std::vector<std::string>> readable(std::vector<std::string> subjects) const;
   bool may_read_cached(std::string_view subject) const;

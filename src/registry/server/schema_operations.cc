@@ -235,19 +235,32 @@ Outcome<Json> search(const Call& call) {
 
 Outcome<Json> list_types(const Call& /*call*/) { return Json::array({"JSON", "PROTOBUF", "AVRO"}); }
 
-constexpr Operation operations[] = {
-    {"GET", "/schemas", search},
-    {"GET", "/schemas/types", list_types},
-    {.method = "GET", .path = "/schemas/ids/{id}", .handler = get_by_id, .shortcut = get_by_id_at_once},
-    {"GET", "/schemas/ids/{id}/schema", get_text_by_id, Operation::Reply::text},
-    {"GET", "/schemas/ids/{id}/versions", list_versions_of_id},
-    {"GET", "/schemas/ids/{id}/subjects", list_subjects_of_id},
-    {"GET", "/schemas/guids/{guid}", get_by_guid},
-    {"GET", "/schemas/guids/{guid}/ids", list_ids_of_guid},
-};
-
 }  // namespace
 
-std::span<const Operation> schema_operations() { return operations; }
+std::vector<Operation> schema_operations() {
+  // Confluent's Python client sends reference_format.
+  const http::Accepts by_id{"subject format referenceFormat reference_format findTags:list fetchMaxId:bool"};
+  const std::string of_uses = "subject deleted:bool deletedOnly:bool offset limit";
+  return {
+      // The last three parameters select associations for the response, which has none here.
+      {"GET",
+       "/schemas",
+       search,
+       {"subjectPrefix aliases:bool deleted:bool deletedOnly:bool latestOnly:bool ruleType offset limit "
+        "resourceType associationType:list lifecycle"}},
+      {"GET", "/schemas/types", list_types},
+      {.method = "GET",
+       .path = "/schemas/ids/{id}",
+       .handler = get_by_id,
+       .accepts = by_id,
+       .shortcut = get_by_id_at_once},
+      {"GET", "/schemas/ids/{id}/schema", get_text_by_id, by_id, Operation::Reply::text},
+      // franz-go calls this after a registration, with the same parameters.
+      {"GET", "/schemas/ids/{id}/versions", list_versions_of_id, {of_uses + " normalize:bool format"}},
+      {"GET", "/schemas/ids/{id}/subjects", list_subjects_of_id, {of_uses}},
+      {"GET", "/schemas/guids/{guid}", get_by_guid, {"format findTags:list"}},
+      {"GET", "/schemas/guids/{guid}/ids", list_ids_of_guid},
+  };
+}
 
 }  // namespace highwater::registry

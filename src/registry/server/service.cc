@@ -120,7 +120,7 @@ class RegistryService final : public services::Service {
         store_(std::move(store)),
         scan_(*store_, context.runtime(), context.log()),
         lookups_(lookup_threads, lookup_queue, context.server().limits().user_percent) {
-    for (const auto operations :
+    for (const auto& operations :
          {schema_operations(), subject_operations(), config_operations(), association_operations()}) {
       for (const Operation& operation : operations) {
         add_route(std::string(operation.path), operation);
@@ -128,7 +128,7 @@ class RegistryService final : public services::Service {
           add_route("/contexts/{context}" + std::string(operation.path), operation);
       }
     }
-    add_route(std::string(usage::report_path), {"GET", usage::report_path, report_uses});
+    add_route(std::string(usage::report_path), {"GET", usage::report_path, report_uses, {"topic"}});
     add_server_routes();
   }
 
@@ -153,10 +153,11 @@ class RegistryService final : public services::Service {
   void add_route(const std::string& path, const Operation& operation) {
     if (operation.shortcut == nullptr) {
       context_.router().add(operation.method, path, std::bind_front(&RegistryService::serve, this, operation),
-                            {.audit = http::Audit::denials});
+                            {.audit = http::Audit::denials, .accepts = operation.accepts});
     } else {
       context_.router().add_async(operation.method, path,
-                                  std::bind_front(&RegistryService::serve_on_loop, this, operation), {http::Run::loop});
+                                  std::bind_front(&RegistryService::serve_on_loop, this, operation),
+                                  {.run = http::Run::loop, .accepts = operation.accepts});
     }
   }
 
@@ -195,7 +196,7 @@ class RegistryService final : public services::Service {
       exchange->respond(response_for(request, std::move(reply)));
       return;
     }
-    auto job = [=, this] { exchange->respond(serve(operation, exchange->request())); };
+    auto job = [this, &operation, exchange] { exchange->respond(serve(operation, exchange->request())); };
     if (const auto queued = lookups_.submit(std::move(job), request.usage->user()); !queued)
       exchange->respond(format_error(queued.error().status, queued.error().message));
   }

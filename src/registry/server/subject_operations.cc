@@ -6,6 +6,7 @@
 #include "registry/operations/deletion.h"
 #include "registry/operations/registration.h"
 #include "registry/server/call.h"
+#include "registry/server/request_members.h"
 
 namespace highwater::registry {
 namespace {
@@ -155,6 +156,7 @@ Outcome<Json> add_version(const Call& call) {
   const auto request = read_request(call, readable_subject(call));
   if (!request) return std::unexpected(request.error());
   if (const auto allowed = call.rights.to_register(request->subject); !allowed) return std::unexpected(allowed.error());
+  if (request->is_changed_table) HW_TRY(call.rights.to_skip_check(request->subject));
   const Outcome<void> may_import = request->id ? call.rights.to_import() : Outcome<void>();
   return call.write([&](const State& state) -> Outcome<Change> {
     if (!may_import && state.is_importing(request->subject)) return std::unexpected(may_import.error());
@@ -242,28 +244,40 @@ Outcome<Json> remove_subject(const Call& call) {
   return call.write([&](const State& state) { return delete_subject(state, subject, deletion_of(call)); });
 }
 
-constexpr Operation operations[] = {
-    {"GET", "/subjects", list_subjects},
-    {"POST", "/subjects/{subject}", look_up},
-    {"DELETE", "/subjects/{subject}", remove_subject},
-    {"GET", "/subjects/{subject}/metadata", get_latest_with_metadata},
-    {"GET", "/subjects/{subject}/versions", list_versions},
-    {.method = "POST", .path = "/subjects/{subject}/versions", .handler = add_version, .is_changing_post = true},
-    {.method = "POST",
-     .path = "/subjects/{subject}/versions/{version}/tags",
-     .handler = add_tagged_version,
-     .is_changing_post = true},
-    {"GET", "/subjects/{subject}/versions/{version}", get_version},
-    {"DELETE", "/subjects/{subject}/versions/{version}", remove_version},
-    {"GET", "/subjects/{subject}/versions/{version}/schema", get_version_text, Operation::Reply::text},
-    {"GET", "/subjects/{subject}/versions/{version}/referencedby", list_referrers},
-    {"GET", "/subjects/{subject}/versions/{version}/referencedBy", list_referrers},
-    {"POST", "/compatibility/subjects/{subject}/versions", test_compatibility},
-    {"POST", "/compatibility/subjects/{subject}/versions/{version}", test_compatibility},
-};
-
 }  // namespace
 
-std::span<const Operation> subject_operations() { return operations; }
+std::vector<Operation> subject_operations() {
+  const std::string schema = schema_members();
+  // Confluent's Python client sends deleted_only, and `subject` for the prefix.
+  const std::string listing = "deleted:bool deletedOnly:bool deleted_only:bool offset limit";
+  // franz-go repeats the parameters of a registration or a lookup by id in the reads that follow it.
+  const http::Accepts of_version{
+      "deleted:bool deletedOnly:bool format referenceFormat findTags:list normalize:bool subject"};
+  const http::Accepts of_test{"normalize:bool verbose:bool", schema}, of_deletion{"permanent:bool"};
+  return {
+      {"GET", "/subjects", list_subjects, {"subjectPrefix subject " + listing}},
+      {"POST", "/subjects/{subject}", look_up, {"normalize:bool format deleted:bool", schema}},
+      {"DELETE", "/subjects/{subject}", remove_subject, of_deletion},
+      {"GET", "/subjects/{subject}/metadata", get_latest_with_metadata, {"key:list value:list format deleted:bool"}},
+      {"GET", "/subjects/{subject}/versions", list_versions, {listing}},
+      {.method = "POST",
+       .path = "/subjects/{subject}/versions",
+       .handler = add_version,
+       .accepts = {"normalize:bool format force:bool verbose:bool tableChanged:bool", schema},
+       .is_changing_post = true},
+      {.method = "POST",
+       .path = "/subjects/{subject}/versions/{version}/tags",
+       .handler = add_tagged_version,
+       .accepts = {.members = tagging_members()},
+       .is_changing_post = true},
+      {"GET", "/subjects/{subject}/versions/{version}", get_version, of_version},
+      {"DELETE", "/subjects/{subject}/versions/{version}", remove_version, of_deletion},
+      {"GET", "/subjects/{subject}/versions/{version}/schema", get_version_text, of_version, Operation::Reply::text},
+      {"GET", "/subjects/{subject}/versions/{version}/referencedby", list_referrers, {listing}},
+      {"GET", "/subjects/{subject}/versions/{version}/referencedBy", list_referrers, {listing}},
+      {"POST", "/compatibility/subjects/{subject}/versions", test_compatibility, of_test},
+      {"POST", "/compatibility/subjects/{subject}/versions/{version}", test_compatibility, of_test},
+  };
+}
 
 }  // namespace highwater::registry

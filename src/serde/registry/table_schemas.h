@@ -14,7 +14,7 @@ class TableSchemas {
 
   // For a schema that Registry::add() has refused, and finds afterwards. Fails unless the subject has the untouched
   // default level, and its latest version has the same format and name: any other level is somebody's decision.
-  // Highwater's registry needs only the right to register. In another, the subject has the level NONE for one request.
+  // It needs the right to change that level. In another product's registry, the subject has NONE for one request.
   virtual Result<void> add_changed_table(std::string_view subject, const SchemaText& schema) = 0;
 };
 

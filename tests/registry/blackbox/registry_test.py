@@ -85,13 +85,14 @@ class Api(RegistryTest):
             ("GET /subjects/a/versions/2", None, 40402), ("GET /subjects/a/versions/2/referencedby", None, 40402),
             ("GET /subjects/a/versions/0", None, 42202), ("GET /subjects/a/versions/99999999999", None, 42202),
             ("GET /schemas/ids/9", None, 40403), ("GET /schemas/ids/x/versions", None, 40403), ("GET /schemas/guids/x", None, 40403),
+            ("DELETE /subjects/a?version=2", None, 400), ("DELETE /subjects/a?permanent=yes", None, 400), ("DELETE /subjects/a", {"version": 2}, 400),
             ("GET /subjects?offset=-1", None, 400), ("GET /nothing", None, 404), ("PUT /subjects", {}, 405),
             ("POST /subjects/none", {"schema": V1}, 40401), ("POST /subjects/a", {"schema": V2}, 40403),
             ("DELETE /subjects/none", None, 40401), ("DELETE /subjects/a/versions/7", None, 40402),
             ("POST /compatibility/subjects/a/versions/7", {"schema": V1}, 40402),
             ("POST /compatibility/subjects/a/versions/latest", {"schema": "{"}, 42201),
             ("GET /config/a", None, 40408), ("GET /mode/a", None, 40409), ("DELETE /config/a", None, 40401),
-            ("PUT /config", {"compatibility": "SIDEWAYS"}, 42203), ("PUT /config", {"compatability": "FULL"}, 42203),
+            ("PUT /config", {"compatibility": "SIDEWAYS"}, 42203), ("PUT /config", {"compatability": "FULL"}, 400),
             ("PUT /mode", {"mode": "OFF"}, 42204), ("PUT /mode", {"mode": "IMPORT"}, 42205),
             ("POST /subjects/a%0Ab/versions", {"schema": V1}, 42208), (f"POST /subjects/{'s' * 5000}/versions", {"schema": V1}, 42208)]
         cases += [("POST /subjects/a/versions", body, code) for body, code in [
@@ -242,7 +243,7 @@ class Api(RegistryTest):
             ok(register(self.start({key: "false"}), f"c{number}", wrong_default))
 
     def test_common_mistakes_are_explained(self):
-        self.assertIn('{"schema":"TEXT"}', self.registry.post("/subjects/a/versions", {"type": "string"}).json()["message"])
+        self.assert_error(self.registry.post("/subjects/a/versions", {"type": "string"}), 400, "The accepted members are: schema, ")
         missing = register(self.registry, "a", '["F"]', references=[{"name": "F", "subject": "none", "version": -1}])
         self.assertIn("version latest of", missing.json()["message"])
 
@@ -335,6 +336,23 @@ class ExistingTopic(RegistryTest):
 
 class Rights(RegistryTest):
     secure = True
+
+    def test_only_a_user_who_may_change_the_level_can_skip_the_check(self):
+        producer, capture = (self.registry.as_user(self.platform.add_user(name)) for name in ("producer", "capture"))
+        self.platform.allow("producer", "Write", "--topic", "table")
+        self.platform.allow("capture", "Write", "--operation", "AlterConfigs", "--topic", "table")
+        for user in (producer, capture):
+            until(PATIENCE, "the ACLs", lambda user=user: register(user, "table-value", V1).status == 200)
+        self.assert_error(register(producer, "table-value", BROKEN, "?tableChanged=true"), 40301, "ALTER_CONFIGS and DESCRIBE on topic table")
+        self.assert_error(register(producer, "table-value", BROKEN, "?force=true"), 40901)
+        self.assert_error(register(producer, "table-value", BROKEN, id=77, version=2), 42205)
+        self.assert_error(producer.put("/mode/table-value?force=true", {"mode": "IMPORT"}), 40301)
+        ok(self.registry.put("/mode/table-value?force=true", {"mode": "IMPORT"}))
+        self.assert_error(register(producer, "table-value", BROKEN, id=77, version=2), 40301)
+        self.assert_error(register(producer, "table-value", BROKEN), 42205)
+        ok(self.registry.delete("/mode/table-value"))
+        self.assertEqual(self.get("/subjects/table-value/versions"), [1])
+        self.assertEqual(ok(register(capture, "table-value", BROKEN, "?tableChanged=true"))["version"], 2)
 
     def test_topic_acls_decide_per_subject(self):
         writer, reader = (self.registry.as_user(self.platform.add_user(name)) for name in ("writer", "reader"))
