@@ -90,6 +90,7 @@ ConsumerInstances::ConsumerInstances(services::Context& context, ClientPool& cli
   config_.erase("request.timeout.ms");
   if (const auto shared = context.client_config().find("request.timeout.ms"); shared != context.client_config().end())
     config_.insert(*shared);
+  config_.emplace("isolation.level", "read_committed");
   config_.emplace("max.poll.records", "10000");
   config_.emplace("fetch.max.bytes", std::to_string(4 << 20));
   config_.emplace("default.api.timeout.ms", "15000");
@@ -153,10 +154,7 @@ Outcome<void> ConsumerInstances::check_limits(const services::User& user) const 
 }
 
 Outcome<std::string> ConsumerInstances::create(const http::Request& request, const Json& body) {
-  Fields fields(body,
-                {"id", "name", "format", "auto.offset.reset", "auto.commit.enable", "fetch.min.bytes",
-                 "consumer.request.timeout.ms"},
-                Code::invalid_consumer_config);
+  Fields fields(body, Code::invalid_consumer_config);
   const std::string name = fields.text("id").value_or(fields.text("name").value_or(name_prefix_ + random_suffix()));
   if (name.empty() || name.size() > max_consumer_name_bytes) fields.reject("name", "must have 1 to 255 bytes");
   const std::string& group = request.parameter("group");

@@ -22,6 +22,9 @@ using ConsumerPtr = std::shared_ptr<ConsumerInstance>;
 
 class ConsumerInstances {
  public:
+  static constexpr const char* creation_members =
+      "id name format auto.offset.reset auto.commit.enable fetch.min.bytes consumer.request.timeout.ms";
+
   // Reads the consumer.* keys.
   ConsumerInstances(services::Context& context, ClientPool& clients);
 

@@ -59,10 +59,6 @@ Outcome<void> apply_parameter(EventOptions& options, const std::string& name, co
     if (value != "none" && value != "latest" && number.value_or(0) < 1)
       return refuse(Code::bad_request, "The 'schema' parameter must be latest, none or a version number.");
     options.version = value == "latest" ? serde::latest_version : number;
-  } else {
-    return refuse(
-        Code::bad_request,
-        fmt::format("'{}' is not one of the parameters key, key_field, partition, header, schema and message.", name));
   }
   return {};
 }
@@ -220,12 +216,13 @@ Outcome<void> post_events(ClientPool& clients, const http::ExchangePtr& exchange
 }  // namespace
 
 void add_event_routes(const Routes& routes) {
-  routes.router.add_async("POST", "/events/{topic}",
-                          [&routes](const http::ExchangePtr& exchange) {
-                            if (const auto sent = post_events(routes.clients, exchange); !sent)
-                              exchange->respond(error_response(sent.error()));
-                          },
-                          {.audit = http::Audit::denials});
+  routes.router.add_async(
+      "POST", "/events/{topic}",
+      [&routes](const http::ExchangePtr& exchange) {
+        if (const auto sent = post_events(routes.clients, exchange); !sent)
+          exchange->respond(error_response(sent.error()));
+      },
+      {.audit = http::Audit::denials, .accepts = {"key key_field partition header:list schema message", "*"}});
 }
 
 }  // namespace highwater::rest

@@ -2,9 +2,7 @@
 
 #include <absl/time/time.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <algorithm>
 #include <cmath>
 
 #include "common/foundation/base/whole_number.h"
@@ -33,12 +31,8 @@ Outcome<Json> parse_part(std::string_view text, http::Reservation& memory) {
   return document_of(http::parse_json(text, memory));
 }
 
-Fields::Fields(const Json& object, std::initializer_list<std::string_view> known, Code code)
-    : object_(object), code_(code) {
+Fields::Fields(const Json& object, Code code) : object_(object), code_(code) {
   if (!object.is_object()) error_ = ApiError{code, "expected a JSON object"};
-  for (const Json::Member& member : object.members())
-    if (!error_ && std::ranges::find(known, member.key) == known.end())
-      reject(member.key.substr(0, 100), fmt::format("is not one of the fields {}", fmt::join(known, ", ")));
 }
 
 void Fields::reject(std::string_view name, std::string_view reason) {

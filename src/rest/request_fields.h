@@ -23,8 +23,8 @@ enum class TimeUnit : std::uint8_t { seconds, milliseconds };
 
 class Fields {
  public:
-  // A member that is not in `known` is an error. `object` must outlive this.
-  Fields(const Json& object, std::initializer_list<std::string_view> known, Code code = Code::invalid_body);
+  // `object` must outlive this.
+  explicit Fields(const Json& object, Code code = Code::invalid_body);
 
   const Json& operator[](std::string_view name) const { return object_[name]; }
   bool has(std::string_view name) const { return !object_[name].is_null(); }

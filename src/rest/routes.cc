@@ -43,7 +43,7 @@ Outcome<std::optional<std::string>> encode_data(const Json& data, Embedding embe
   if (data.is_null()) return std::nullopt;
   if (embedding == Embedding::json) return data.dump();
   if (format_of(embedding)) {
-    auto record = serde::serialize_json(*schema, data.dump(), serde::JsonStyle::standard_lenient);
+    auto record = serde::serialize_json(*schema, data.dump(), serde::JsonStyle::standard);
     if (!record) return refuse(Code::record_mismatch, record.error().text);
     return std::move(*record);
   }
@@ -65,7 +65,7 @@ std::string utf8_text(const Json& string) {
 }
 
 Outcome<MessageHeader> read_header(const Json& json, std::string_view name_field, Code code) {
-  Fields fields(json, {name_field, "value"}, code);
+  Fields fields(json, code);
   fields.require({name_field});
   MessageHeader header{fields.text(name_field) ? utf8_text(json[name_field]) : "", {}};
   if (const auto value = fields.text("value")) {
@@ -88,6 +88,10 @@ http::Response error_response(const ApiError& error, std::string_view content_ty
 http::Response to_response(const Outcome<Json>& body, std::string_view content_type) {
   if (!body) return error_response(body.error(), content_type);
   return body->is_null() ? http::Response{204} : http::Response::json(200, *body, content_type);
+}
+
+http::Accepts v2_accepts(std::string members, std::string parameters) {
+  return {std::move(parameters), std::move(members), static_cast<int>(Code::invalid_body)};
 }
 
 std::string_view v2_media_type(const http::Request& request) {

@@ -47,6 +47,8 @@ struct Routes {
 http::Response error_response(const ApiError& error, std::string_view content_type = plain_json);
 // A null body is a 204.
 http::Response to_response(const Outcome<Json>& body, std::string_view content_type);
+// API v2 refuses an unknown member with 422, as Confluent's proxy does.
+http::Accepts v2_accepts(std::string members, std::string parameters = {});
 // The media type for a response of API v2.
 std::string_view v2_media_type(const http::Request& request);
 // Adds "error_code" and "message" of the first failure to `body`, and then has its status.

@@ -23,12 +23,12 @@ Outcome<Json> no_content(const Outcome<void>& done) {
 
 // Reads the array "partitions" (whose entries get the offset 0) or "offsets".
 Outcome<kafka::Offsets> read_partition_list(const Json& body, std::string_view name) {
-  Fields fields(body, {name});
+  Fields fields(body);
   if (fields.array(name).size() > max_listed_items) fields.reject(name, "has more than 100000 entries");
   if (fields.error()) return refuse(*fields.error());
   kafka::Offsets offsets;
   for (const Json& item : fields.array(name)) {
-    Fields entry(item, {"topic", "partition", "offset", "metadata"});
+    Fields entry(item);
     entry.require({"topic", "partition"});
     if (name == "offsets") entry.require({"offset"});
     if (!entry.text("metadata").value_or("").empty()) entry.reject("metadata", "is not supported");
@@ -48,7 +48,7 @@ Outcome<kafka::Partitions> read_partitions(const Json& body) {
 }
 
 Outcome<Json> post_subscription(ConsumerInstance& consumer, const Json& body) {
-  Fields fields(body, {"topics", "topic_pattern"});
+  Fields fields(body);
   const auto pattern = fields.text("topic_pattern");
   std::vector<std::string> topics;
   for (const Json& topic : fields.array("topics")) {
@@ -114,7 +114,7 @@ Outcome<Json> get_offsets(ConsumerInstance& consumer, const Json& body) {
 Outcome<void> add_offsets_at_times(ConsumerInstance& consumer, std::span<const Json> items, kafka::Offsets& offsets) {
   std::map<std::int64_t, kafka::Partitions> by_time;
   for (const Json& item : items) {
-    Fields entry(item, {"topic", "partition", "timestamp", "metadata"});
+    Fields entry(item);
     entry.require({"topic", "partition", "timestamp"});
     by_time[entry.time("timestamp", TimeUnit::seconds).value_or(0)].insert(
         {entry.text("topic").value_or(""), entry.int32("partition").value_or(0)});
@@ -130,7 +130,7 @@ Outcome<void> add_offsets_at_times(ConsumerInstance& consumer, std::span<const J
 }
 
 Outcome<Json> post_positions(ConsumerInstance& consumer, const Json& body) {
-  Fields fields(body, {"offsets", "timestamps"});
+  Fields fields(body);
   const std::span<const Json> times = fields.array("timestamps");
   if (times.size() > max_listed_items) fields.reject("timestamps", "has more than 100000 entries");
   if (fields.error()) return refuse(*fields.error());
@@ -155,19 +155,25 @@ struct InstanceRoute {
   const char* method;
   const char* path;
   Outcome<Json> (*handle)(ConsumerInstance& consumer, const Json& body);
+  const char* members = "";
+  const char* parameters = "";
 };
 
+constexpr const char* partition_list = "partitions{topic partition}";
+
 constexpr std::array instance_routes{
-    InstanceRoute{"POST", "subscription", post_subscription},
+    InstanceRoute{"POST", "subscription", post_subscription, "topics topic_pattern"},
     InstanceRoute{"GET", "subscription", get_subscription},
     InstanceRoute{"DELETE", "subscription", delete_subscription},
-    InstanceRoute{"POST", "assignments", post_assignments},
+    InstanceRoute{"POST", "assignments", post_assignments, partition_list},
     InstanceRoute{"GET", "assignments", get_assignments},
-    InstanceRoute{"POST", "offsets", post_offsets},
-    InstanceRoute{"GET", "offsets", get_offsets},
-    InstanceRoute{"POST", "positions", post_positions},
-    InstanceRoute{"POST", "positions/beginning", seek_to<kafka::earliest>},
-    InstanceRoute{"POST", "positions/end", seek_to<kafka::latest>},
+    // A commit is complete before its response, also with async=true.
+    InstanceRoute{"POST", "offsets", post_offsets, "offsets{topic partition offset metadata}", "async:bool"},
+    InstanceRoute{"GET", "offsets", get_offsets, partition_list},
+    InstanceRoute{"POST", "positions", post_positions,
+                  "offsets{topic partition offset metadata} timestamps{topic partition timestamp metadata}"},
+    InstanceRoute{"POST", "positions/beginning", seek_to<kafka::earliest>, partition_list},
+    InstanceRoute{"POST", "positions/end", seek_to<kafka::latest>, partition_list},
 };
 
 Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consumers, const http::Request& request) {
@@ -229,24 +235,26 @@ Outcome<http::Response> get_records(ConsumerInstances& consumers, http::Exchange
 void add_v2_consumer_routes(const Routes& routes, ConsumerInstances& consumers) {
   const std::string instance = "/consumers/{group}/instances/{instance}";
   // These may wait for a running request of the same consumer, so they stay out of the producers' pool.
-  const http::RouteOptions waits{http::Run::thread};
-  routes.router.add("POST", "/consumers/{group}", [&](const http::Request& request) {
-    return to_response(create_instance(routes, consumers, request), v2_media_type(request));
-  });
-  routes.router.add(
-      "DELETE", instance,
-      [&](const http::Request& request) {
-        return to_response(no_content(consumers.remove(request)), v2_media_type(request));
-      },
-      waits);
+  constexpr http::Run waits = http::Run::thread;
+  routes.router.add("POST", "/consumers/{group}",
+                    [&](const http::Request& request) {
+                      return to_response(create_instance(routes, consumers, request), v2_media_type(request));
+                    },
+                    {.accepts = v2_accepts(ConsumerInstances::creation_members)});
+  routes.router.add("DELETE", instance,
+                    [&](const http::Request& request) {
+                      return to_response(no_content(consumers.remove(request)), v2_media_type(request));
+                    },
+                    {.run = waits});
   for (const InstanceRoute& route : instance_routes)
     routes.router.add(route.method, instance + "/" + route.path,
                       [&consumers, route](const http::Request& request) {
                         return to_response(call_instance(route, consumers, request), v2_media_type(request));
                       },
                       // Commits follow the records.
-                      {.run = http::Run::thread,
-                       .audit = route.handle == post_offsets ? http::Audit::denials : http::Audit::changes});
+                      {.run = waits,
+                       .audit = route.handle == post_offsets ? http::Audit::denials : http::Audit::changes,
+                       .accepts = v2_accepts(route.members, route.parameters)});
   routes.router.add_async(
       "GET", instance + "/records",
       [&](const http::ExchangePtr& exchange) {
@@ -256,7 +264,7 @@ void add_v2_consumer_routes(const Routes& routes, ConsumerInstances& consumers) 
         exchange->respond(response ? std::move(*response)
                                    : error_response(response.error(), v2_media_type(exchange->request())));
       },
-      waits);
+      {.run = waits, .accepts = {"timeout max_bytes headers:bool timestamps:bool"}});
 }
 
 }  // namespace highwater::rest

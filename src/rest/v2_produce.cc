@@ -11,6 +11,9 @@ namespace highwater::rest {
 namespace {
 
 constexpr std::size_t max_v2_records = 200'000;
+constexpr const char* produce_members =
+    "records{key value partition timestamp headers{key name value}} key_schema key_schema_id value_schema "
+    "value_schema_id";
 
 Outcome<Embedding> request_embedding(const http::Request& request) {
   const std::string type = request.content_type();
@@ -101,13 +104,15 @@ Outcome<std::vector<Message>> address_records(const http::Request& request, std:
   HW_TRY(reserved(request.reserve(records.size() * prototype.request_bytes())));
   std::vector<Message> messages(records.size(), prototype);
   for (std::size_t i = 0; i < records.size(); ++i) {
-    Fields record(records[i], {"key", "value", "partition", "timestamp", "headers"});
+    Fields record(records[i]);
     if (const auto own = record.int32("partition"); own) messages[i].partition = *own;
     if (const auto own = record.time("timestamp", TimeUnit::milliseconds); own) messages[i].timestamp = *own;
     const std::span<const Json> headers = record.array("headers");
     if (record.error()) return refuse(record.error()->at(fmt::format("records[{}]", i)));
     if (headers.empty()) continue;
     for (const Json& each : headers) {
+      if (each.contains("name") && each.contains("key"))
+        return refuse(Code::invalid_body, fmt::format("records[{}]: a header has both 'name' and 'key'", i));
       auto header = read_header(each, each.contains("name") ? "name" : "key", Code::invalid_body);
       if (!header) return refuse(header.error().at(fmt::format("records[{}]", i)));
       messages[i].headers.push_back(std::move(*header));
@@ -156,7 +161,7 @@ Outcome<void> post_records(ClientPool& clients, const http::ExchangePtr& exchang
   if (!client) return refuse(client.error());
   const auto json = parse_body(request);
   if (!json) return refuse(json.error());
-  Fields body(*json, {"records", "key_schema", "key_schema_id", "value_schema", "value_schema_id"});
+  Fields body(*json);
   const std::span<const Json> records = body.array("records");
   if (body.error()) return refuse(*body.error());
   auto messages = address_records(request, records);
@@ -188,7 +193,7 @@ void add_v2_produce_routes(const Routes& routes) {
                               if (const auto sent = post_records(routes.clients, exchange); !sent)
                                 exchange->respond(error_response(sent.error(), v2_media_type(exchange->request())));
                             },
-                            {.audit = http::Audit::denials});
+                            {.audit = http::Audit::denials, .accepts = v2_accepts(produce_members)});
 }
 
 }  // namespace highwater::rest

@@ -23,6 +23,7 @@ using kafka::Acl;
 using AclNames = std::span<const std::string_view>;
 
 constexpr const char* lending_key = "highwater.rest.acls.as.service";
+constexpr const char* acl_fields = "resource_type resource_name pattern_type principal host operation permission";
 constexpr std::size_t max_batch_acls = 10'000;
 constexpr std::int8_t any_code = 1;  // in each of the four enumerations
 
@@ -85,9 +86,7 @@ std::int8_t read_acl_code(Fields& fields, std::string_view name, AclNames names,
 }
 
 Outcome<AclFields> read_acl_fields(const Json& json, AclUse use) {
-  Fields fields(json,
-                {"resource_type", "resource_name", "pattern_type", "principal", "host", "operation", "permission"},
-                Code::bad_request);
+  Fields fields(json, Code::bad_request);
   const auto text = [&](std::string_view name) {
     std::string value = fields.text(name).value_or("");
     if (use == AclUse::creation && value.empty()) fields.reject(name, "is missing");
@@ -104,14 +103,13 @@ Outcome<AclFields> read_acl_fields(const Json& json, AclUse use) {
   return acl;
 }
 
-// An unknown or empty parameter is refused, because a misspelled name or an unset variable would widen a deletion.
+// An empty parameter is refused, because an unset variable would widen a deletion.
 Outcome<AclFields> read_acl_filter(const http::Request& request, AclUse use) {
   Json query = Json::object();
   for (const auto& [name, value] : request.query_parameters) {
-    if (query.contains(name)) return refuse(Code::bad_request, fmt::format("'{}' is given twice", name));
     if (value.empty() && use == AclUse::deletion)
       return refuse(Code::bad_request, fmt::format("'{}' is empty; leave it out to match every value", name));
-    query.add(name, value);
+    query.set(name, value);
   }
   return read_acl_fields(query, use);
 }
@@ -197,7 +195,7 @@ Outcome<Json> create_acl(const AdminRequest& request) {
 
 Outcome<Json> create_acl_batch(const AdminRequest& request) {
   HW_ASSIGN(const Json body, parse_body(request.http));
-  Fields fields(body, {"data"}, Code::bad_request);
+  Fields fields(body, Code::bad_request);
   const std::span<const Json> items = fields.array("data");
   if (items.empty() || items.size() > max_batch_acls)
     fields.reject("data", fmt::format("must have 1 to {} ACLs", max_batch_acls));
@@ -224,19 +222,22 @@ void add_v3_acl_routes(const Routes& routes) {
                               "own permissions instead, set {}=true in the proxy's properties.",
                               lending_key));
   };
-  const auto add = [&](std::string_view method, std::string_view path, AdminHandler handler) {
+  const auto add = [&](std::string_view method, std::string_view path, AdminHandler handler, http::Accepts accepts) {
     routes.router.add(
         method, fmt::format("/v3/clusters/{{cluster}}{}", path),
-        [call, handler](const http::Request& request) { return to_response(call(request, handler), plain_json); });
+        [call, handler](const http::Request& request) { return to_response(call(request, handler), plain_json); },
+        {.accepts = std::move(accepts)});
   };
-  add("GET", "/acls", search_acls);
-  add("DELETE", "/acls", delete_acls);
-  add("POST", "/acls:batch", create_acl_batch);
-  routes.router.add("POST", "/v3/clusters/{cluster}/acls", [call](const http::Request& request) {
-    const Outcome<Json> url = call(request, create_acl);
-    if (!url) return error_response(url.error());
-    return http::Response{.status = 201, .headers = {{"Location", url->text()}}};
-  });
+  add("GET", "/acls", search_acls, {acl_fields});
+  add("DELETE", "/acls", delete_acls, {acl_fields});
+  add("POST", "/acls:batch", create_acl_batch, {.members = fmt::format("data{{{}}}", acl_fields)});
+  routes.router.add("POST", "/v3/clusters/{cluster}/acls",
+                    [call](const http::Request& request) {
+                      const Outcome<Json> url = call(request, create_acl);
+                      if (!url) return error_response(url.error());
+                      return http::Response{.status = 201, .headers = {{"Location", url->text()}}};
+                    },
+                    {.accepts = {.members = acl_fields}});
 }
 
 }  // namespace highwater::rest

@@ -96,7 +96,7 @@ Outcome<Json> change_configs(const AdminRequest& request, const ConfigChanges& l
 Outcome<Json> put_config(const AdminRequest& request) {
   const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
-  Fields fields(*body, {"value"});
+  Fields fields(*body);
   fields.require({"value"});
   if (fields.error()) return refuse(*fields.error());
   return change_configs(request, {{request.http.parameter("config"), fields["value"].text()}});
@@ -109,11 +109,11 @@ Outcome<Json> delete_config(const AdminRequest& request) {
 Outcome<Json> alter_configs(const AdminRequest& request) {
   const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
-  Fields fields(*body, {"data", "validate_only"});
+  Fields fields(*body);
   const bool only_validates = fields.flag("validate_only").value_or(false);
   ConfigChanges changes;
   for (const Json& item : fields.array("data")) {
-    Fields change(item, {"name", "value", "operation"});
+    Fields change(item);
     const std::string operation = change.text("operation").value_or("SET");
     change.require({"name"});
     if (operation == "SET") change.require({"value"});
@@ -131,9 +131,10 @@ Outcome<Json> alter_configs(const AdminRequest& request) {
 void add_v3_config_routes(const Routes& routes) {
   for (const std::string path : {"/topics/{topic}/configs", "/brokers/{broker}/configs", "/broker-configs"}) {
     add_v3_route(routes, "GET", path, list_configs);
-    add_v3_route(routes, "POST", path + ":alter", alter_configs);
+    add_v3_route(routes, "POST", path + ":alter", alter_configs,
+                 {.members = "data{name value operation} validate_only"});
     add_v3_route(routes, "GET", path + "/{config}", get_config);
-    add_v3_route(routes, "PUT", path + "/{config}", put_config);
+    add_v3_route(routes, "PUT", path + "/{config}", put_config, {.members = "value"});
     add_v3_route(routes, "DELETE", path + "/{config}", delete_config);
   }
 }

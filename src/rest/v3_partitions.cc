@@ -127,7 +127,8 @@ void add_v3_partition_routes(const Routes& routes) {
   add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}", get_partition);
   add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}/replicas", list_replicas);
   add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}/replicas/{replica}", get_replica);
-  add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}/offset", get_partition_offsets);
+  // The response has both offsets, whichever type is asked for.
+  add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}/offset", get_partition_offsets, {"offset_type"});
   add_v3_route(routes, "GET", "/topics/{topic}/partitions/{partition}/reassignment", get_reassignments);
   add_v3_route(routes, "GET", "/brokers/{broker}/partition-replicas", list_replicas_of_broker);
 }

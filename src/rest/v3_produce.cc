@@ -26,6 +26,11 @@ constexpr std::size_t entry_memory_bytes = 32 * sizeof(Json::Member);
 constexpr Duration stream_idle_limit = Duration::from_seconds(600);
 constexpr Duration body_idle_limit = Duration::from_seconds(10);
 
+std::string record_members() {
+  return fmt::format("partition_id headers{{name value}} key{0} value{0} timestamp",
+                     "{type subject subject_name_strategy schema_id schema_version schema data}");
+}
+
 // The records that are complete so far.
 struct RecordBatch {
   std::shared_ptr<http::Reservation> memory;  // to be kept until the producer is done
@@ -49,13 +54,21 @@ struct RecordBatch {
   }
 };
 
+// The server does not check the members of a streamed body.
+Outcome<V3Record> read_streamed_record(std::string_view text, const Json& json, const std::string& topic,
+                                       SchemaCache& schemas) {
+  static const http::MemberRules rules(record_members());
+  if (auto known = rules.check(text); !known) return refuse(Code::bad_request, std::move(known.error().text));
+  return read_v3_record(json, topic, schemas);
+}
+
 RecordBatch read_batch(JsonSplitter& splitter, const http::Request& request, SchemaCache& schemas) {
   RecordBatch batch(request);
   http::Reservation scratch = request.reservation();
   for (auto item = splitter.next(); item && !batch.is_cut_short; item = splitter.next()) {
     const auto json = parse_part(item->text, scratch);
-    const auto added =
-        json ? batch.add(read_v3_record(*json, request.parameter("topic"), schemas)) : refuse(json.error());
+    const auto added = json ? batch.add(read_streamed_record(item->text, *json, request.parameter("topic"), schemas))
+                            : refuse(json.error());
     if (!added) batch.cut_short(added.error());
   }
   if (!batch.is_cut_short && splitter.buffered() > max_record_text_bytes)
@@ -190,16 +203,13 @@ Outcome<void> post_v3_batch(ClientPool& clients, const http::ExchangePtr& exchan
   if (!client) return refuse(client.error());
   const auto body = parse_body(exchange->request());
   if (!body) return refuse(body.error());
-  Fields fields(*body, {"entries"}, Code::bad_request);
+  Fields fields(*body, Code::bad_request);
   const std::span<const Json> entries = fields.array("entries");
   if (fields.error()) return refuse(*fields.error());
   auto ids = read_entry_ids(entries);
   if (!ids) return refuse(ids.error());
   RecordBatch batch(exchange->request());
-  for (Json record : entries) {
-    record.erase("id");
-    HW_TRY(batch.add(read_v3_record(record, topic, (*client)->schemas())));
-  }
+  for (const Json& record : entries) HW_TRY(batch.add(read_v3_record(record, topic, (*client)->schemas())));
   (*client)->produce(std::move(batch.messages), kafka::BadRecord::fails_alone,
                      [exchange, memory = batch.memory, ids = std::move(*ids),
                       pending = std::move(batch.entries)](const Deliveries& deliveries) {
@@ -211,15 +221,19 @@ Outcome<void> post_v3_batch(ClientPool& clients, const http::ExchangePtr& exchan
 }  // namespace
 
 void add_v3_produce_routes(const Routes& routes) {
-  routes.router.add_async("POST", "/v3/clusters/{cluster}/topics/{topic}/records:batch",
-                          [&routes](const http::ExchangePtr& exchange) {
-                            if (const auto sent = post_v3_batch(routes.clients, exchange); !sent)
-                              exchange->respond(error_response(sent.error()));
-                          },
-                          {.audit = http::Audit::denials});
+  routes.router.add_async(
+      "POST", "/v3/clusters/{cluster}/topics/{topic}/records:batch",
+      [&routes](const http::ExchangePtr& exchange) {
+        if (const auto sent = post_v3_batch(routes.clients, exchange); !sent)
+          exchange->respond(error_response(sent.error()));
+      },
+      {.audit = http::Audit::denials, .accepts = {.members = "entries{id " + record_members() + "}"}});
   routes.router.add_async("POST", "/v3/clusters/{cluster}/topics/{topic}/records",
                           [&routes](const http::ExchangePtr& exchange) { post_v3_records(routes.clients, exchange); },
-                          {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
+                          {.run = http::Run::thread,
+                           .body = http::Body::streamed,
+                           .audit = http::Audit::denials,
+                           .accepts = {.members = record_members()}});
 }
 
 }  // namespace highwater::rest

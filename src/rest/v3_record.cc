@@ -36,8 +36,7 @@ serde::SubjectStrategy read_strategy(Fields& fields) {
 }
 
 Outcome<DataRequest> read_data_request(const Json& json, serde::RecordPart part) {
-  Fields fields(json, {"type", "subject", "subject_name_strategy", "schema_id", "schema_version", "schema", "data"},
-                Code::bad_request);
+  Fields fields(json, Code::bad_request);
   DataRequest request{json["data"],
                       part,
                       parse_embedding(fields.text("type").value_or("")),
@@ -133,7 +132,7 @@ ApiError as_v3_error(const ApiError& error, std::string_view place) {
 }  // namespace
 
 Outcome<V3Record> read_v3_record(const Json& json, const std::string& topic, SchemaCache& schemas) {
-  Fields fields(json, {"partition_id", "headers", "key", "value", "timestamp"}, Code::bad_request);
+  Fields fields(json, Code::bad_request);
   V3Record record{{topic, fields.int32("partition_id").value_or(any_partition),
                    fields.time("timestamp", TimeUnit::seconds).value_or(io::read_wall().ms)},
                   {}};

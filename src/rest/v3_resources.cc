@@ -70,11 +70,13 @@ Outcome<Json> call_v3(const Routes& routes, const http::Request& request, AdminH
   return body;
 }
 
-void add_v3_route(const Routes& routes, std::string_view method, std::string_view pattern, AdminHandler handler) {
+void add_v3_route(const Routes& routes, std::string_view method, std::string_view pattern, AdminHandler handler,
+                  http::Accepts accepts) {
   routes.router.add(method, fmt::format("/v3/clusters/{{cluster}}{}", pattern),
                     [&routes, handler](const http::Request& request) {
                       return to_response(call_v3(routes, request, handler), plain_json);
-                    });
+                    },
+                    {.accepts = std::move(accepts)});
 }
 
 }  // namespace highwater::rest

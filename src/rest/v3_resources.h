@@ -22,7 +22,8 @@ std::string topic_path(std::string_view topic);
 std::string partition_path(std::string_view topic, std::int32_t partition);
 
 // `pattern` follows /v3/clusters/{cluster}. Another cluster's id is a 404.
-void add_v3_route(const Routes& routes, std::string_view method, std::string_view pattern, AdminHandler handler);
+void add_v3_route(const Routes& routes, std::string_view method, std::string_view pattern, AdminHandler handler,
+                  http::Accepts accepts = {});
 // Asks for the cluster's id, and calls the handler.
 Outcome<Json> call_v3(const Routes& routes, const http::Request& request, AdminHandler handler);
 

@@ -1,8 +1,13 @@
 // API v3: topics.
+#include <fmt/core.h>
+
 #include <algorithm>
 
+#include "common/foundation/base/try.h"
 #include "common/protocol/api/internal_topics.h"
 #include "rest/v3_resources.h"
+#include "service/host/cluster_user.h"
+#include "toolkit/usage/admin/survey.h"
 
 namespace highwater::rest {
 namespace {
@@ -42,8 +47,12 @@ Outcome<Json> get_topic(const AdminRequest& request) {
 
 Outcome<std::vector<std::vector<NodeId>>> read_assignments(std::span<const Json> items) {
   std::vector<std::vector<NodeId>> assignments(items.size());
+  // The route cannot declare these members, because the other form has partitions in their place.
+  const http::MemberRules rules("partition_id broker_ids");
   for (const Json& item : items) {
-    Fields fields(item, {"partition_id", "broker_ids"});
+    if (const auto known = rules.check(item.dump()); !known)
+      return refuse(Code::bad_request, "replicas_assignments: " + known.error().text);
+    Fields fields(item);
     fields.require({"partition_id", "broker_ids"});
     const auto index = fields.integer("partition_id", 0, std::ssize(items) - 1).value_or(0);
     for (const Json& id : fields.array("broker_ids")) {
@@ -66,15 +75,14 @@ Json assignment_list(const Json& by_partition) {
 bool only_validates(const Json& body) { return body["validate_only"].text() == "true"; }
 
 Outcome<kafka::NewTopic> read_new_topic(const Json& body) {
-  Fields fields(body, {"topic_name", "partitions_count", "replication_factor", "replicas_assignments", "configs",
-                       "validate_only"});
+  Fields fields(body);
   fields.require({"topic_name"});
   fields.flag("validate_only");
   kafka::NewTopic topic{.name = fields.text("topic_name").value_or(""),
                         .partitions = fields.int32("partitions_count", -1),
                         .replicas = fields.integer("replication_factor", -1, INT16_MAX)};
   for (const Json& item : fields.array("configs")) {
-    Fields config(item, {"name", "value"});
+    Fields config(item);
     config.require({"name", "value"});
     topic.settings[config.text("name").value_or("")] = config["value"].text();
     if (config.error()) return refuse(config.error()->at("configs"));
@@ -124,7 +132,7 @@ http::Response post_topic(const Routes& routes, const http::Request& request) {
 Outcome<Json> add_partitions(const AdminRequest& request) {
   const auto body = parse_body(request.http);
   if (!body) return refuse(body.error());
-  Fields fields(*body, {"partitions_count"});
+  Fields fields(*body);
   fields.require({"partitions_count"});
   const std::int32_t total = fields.int32("partitions_count", 1).value_or(0);
   if (fields.error()) return refuse(*fields.error());
@@ -135,8 +143,25 @@ Outcome<Json> add_partitions(const AdminRequest& request) {
   return topic;
 }
 
+// The proxy asks only the cluster, where sinks and queries appear as groups. A recent write is usually the caller's
+// own.
+Outcome<void> require_unused(const AdminRequest& request, const std::string& topic) {
+  HW_ASSIGN(const usage::UseMap map, checked(usage::survey(request.admin(), {}, topic)));
+  const usage::Verdict verdict =
+      map.verdict_on(topic, [](const usage::Dependent& dependent) { return dependent.kind == usage::Kind::producer; });
+  if (verdict.state != usage::Verdict::State::in_use) return {};
+  const services::UserPtr user = services::user_of(request.http);
+  const services::Permission permission{api::AclOperation::remove, api::AclResource::topic, topic};
+  if (!user->may(permission).value_or(true))
+    return refuse(Code::unauthorized, services::denial_message(*user, permission));
+  return refuse(Code::conflict, fmt::format("Topic '{}' is in use: {}. To delete it anyway, add ?confirm=true.", topic,
+                                            verdict.reason));
+}
+
 Outcome<Json> delete_topic(const AdminRequest& request) {
-  const auto done = request.admin("Deleting the topic").delete_topic(request.http.parameter("topic"));
+  const std::string& topic = request.http.parameter("topic");
+  if (!request.http.query_flag("confirm")) HW_TRY(require_unused(request, topic));
+  const auto done = request.admin("Deleting the topic").delete_topic(topic);
   if (!done) return refuse(done.error());
   return Json();
 }
@@ -144,12 +169,14 @@ Outcome<Json> delete_topic(const AdminRequest& request) {
 }  // namespace
 
 void add_v3_topic_routes(const Routes& routes) {
-  add_v3_route(routes, "GET", "/topics", list_topics);
+  add_v3_route(routes, "GET", "/topics", list_topics, {"includeAuthorizedOperations:bool"});
   routes.router.add("POST", "/v3/clusters/{cluster}/topics",
-                    [&routes](const http::Request& request) { return post_topic(routes, request); });
-  add_v3_route(routes, "GET", "/topics/{topic}", get_topic);
-  add_v3_route(routes, "PATCH", "/topics/{topic}", add_partitions);
-  add_v3_route(routes, "DELETE", "/topics/{topic}", delete_topic);
+                    [&routes](const http::Request& request) { return post_topic(routes, request); },
+                    {.accepts = {.members = "topic_name partitions_count replication_factor replicas_assignments "
+                                            "configs{name value} validate_only"}});
+  add_v3_route(routes, "GET", "/topics/{topic}", get_topic, {"include_authorized_operations:bool"});
+  add_v3_route(routes, "PATCH", "/topics/{topic}", add_partitions, {.members = "partitions_count"});
+  add_v3_route(routes, "DELETE", "/topics/{topic}", delete_topic, {"confirm:bool"});
 }
 
 }  // namespace highwater::rest

@@ -10,6 +10,8 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire import txn_client
+from tests.harness.wire.group_client import Speaker
 from tests.rest.support.proxy import NAMES, ProxyTest, b64, v2
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [
@@ -126,6 +128,40 @@ class Proxy(ProxyTest):
         self.assertEqual((self.stored(topic), self.registry.get(f"/subjects?subjectPrefix={topic}-").json()), ([], []))
         self.register(f"{topic}-value", ORDER)
         self.fails(self.rest.post(f"/topics/{topic}", {"value_schema": '"int"', "records": [{"value": 1}]}, v2("avro")), 409)
+
+    def test_a_member_that_the_schema_lacks_is_refused_by_every_api(self):
+        closed = json.dumps(json.loads(JSON_SCHEMA) | {"additionalProperties": False})
+        for embedding, kind, schema, good in (("avro", "AVRO", ORDER, {"id": 1, "note": None}), ("protobuf", "PROTOBUF", PROTO, {"id": 1}),
+                                              ("jsonschema", "JSON", closed, {"id": 1})):
+            with self.subTest(embedding):
+                topic, data = self.topic(), good | {"amount": 1234}
+                for part in ("key", "value"):
+                    number = self.register(f"{topic}-{part}", schema, kind)
+                    self.fails(self.rest.post(f"/topics/{topic}", {f"{part}_schema_id": number, "records": [{part: data}]}, v2(embedding)), 42203, "amount")
+                    self.fails(self.rest.post(f"{self.v3}/topics/{topic}/records", {part: {"data": data}}), 400, "amount")
+                batch = self.ok(self.rest.post(f"{self.v3}/topics/{topic}/records:batch", {"entries": [{"id": "a", "value": {"data": data}}]}), 207)
+                self.assertIn("amount", batch["failures"][0]["message"])
+                self.fails(self.rest.post(f"/events/{topic}", data), 42203, "amount")
+                self.assertEqual(self.ok(self.rest.get(f"/topics/{topic}/partitions/0/offsets"))["end_offset"], 0)
+
+    def test_consumers_skip_aborted_records(self):
+        topic, speaker = self.topic(), Speaker(self.platform.node.port)
+        self.addCleanup(speaker.close)
+        producer = txn_client.Producer(speaker, topic, joins=True)
+        self.assertEqual(producer.begin(), 0)
+        for value, commits in ((b'"aborted"', False), (b'"committed"', True)):
+            self.assertEqual((producer.put(topic, 0, [value]), producer.end(commits=commits)), (0, 0))
+        self.assertEqual([each["value"] for each in self.read(self.consumer(topic), 1)], ["committed"])
+
+    def test_a_topic_in_use_is_deleted_only_with_a_confirmation(self):
+        topic = self.topic()
+        self.ok(self.rest.post(f"/events/{topic}", "1"))
+        consumer, path = self.consumer(topic), f"{self.v3}/topics/{topic}"
+        self.read(consumer, 1)
+        self.fails(self.rest.delete(path), 409, f"group {topic}", "confirm=true")
+        self.ok(self.rest.get(path))
+        self.ok(self.rest.delete(f"{path}?confirm=true"), 204)
+        self.ok(self.rest.delete(consumer), 204)
 
     def test_v2_describes_topics(self):
         topic = self.topic(2)
