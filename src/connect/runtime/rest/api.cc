@@ -4,6 +4,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/http/server/json_body.h"
+#include "common/http/url.h"
 #include "connect/runtime/config/connector_classes.h"
 
 namespace highwater::connect {
@@ -13,18 +14,26 @@ constexpr std::int64_t load_limit_ms = 10'000;
 constexpr std::int64_t forward_limit_ms = 60'000;
 constexpr std::size_t max_config_keys = 10'000;
 
+std::string forwarded_target(const http::Request& request) {
+  std::string target = fmt::format("{}?forward=false", request.path());
+  for (const auto& [name, value] : request.query_parameters)
+    if (name != "forward") target += fmt::format("&{}={}", http::escape(name), http::escape(value));
+  return target;
+}
+
 }  // namespace
 
 Api::Api(services::Context& context, Worker& worker, Owners& owners, LogControl& logs)
     : context_(context), worker_(worker), owners_(owners), logs_(logs), peers_(context.peer_client_options()) {}
 
-void Api::add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler, Guard guard,
-              http::Audit audit) {
+void Api::add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler, http::Accepts accepts,
+              Guard guard, http::Audit audit) {
+  if (kind != RouteKind::plain) accepts.parameters += " forward:bool";
   const auto respond = [this, kind, handler, guard](const http::Request& request) {
     Reply reply = dispatch(request, kind, handler, guard);
     return reply ? std::move(*reply) : http::json_error(reply.error().status, reply.error().text);
   };
-  context_.router().add(method, pattern, respond, {.audit = audit});
+  context_.router().add(method, pattern, respond, {.audit = audit, .accepts = std::move(accepts)});
 }
 
 ApiResult<> Api::wait_until_loaded() const {
@@ -69,7 +78,7 @@ ApiResult<ConnectorPtr> Api::connector(const http::Request& request) const {
 
 Result<http::Response, http::ClientError> Api::forward(const http::Request& request, const std::string& url) const {
   http::ClientRequest copy{request.method,
-                           url + request.target + (request.target.contains('?') ? "&" : "?") + "forward=false",
+                           url + forwarded_target(request),
                            {{"Content-Type", "application/json"}},
                            request.body,
                            Duration::from_seconds(90)};

@@ -36,7 +36,7 @@ class Api {
 
   Api(services::Context& context, Worker& worker, Owners& owners, LogControl& logs);
   void add(std::string_view method, std::string_view pattern, RouteKind kind, Handler handler,
-           Guard guard = Guard::path, http::Audit audit = http::Audit::changes);
+           http::Accepts accepts = {}, Guard guard = Guard::path, http::Audit audit = http::Audit::changes);
 
   services::Context& context() const { return context_; }
   Worker& worker() const { return worker_; }
@@ -78,7 +78,9 @@ inline Reply no_body(int status) { return http::Response{status}; }
 ApiResult<Json> parse_body(const http::Request& request);
 // Numbers and booleans count as their text. Keys that are null go to `null_keys`, if given.
 ApiResult<Properties> parse_config(const Json& json, std::vector<std::string>* null_keys = nullptr);
-// Reads the body of POST /connectors.
+// Of POST /connectors and of a connector's file. "tasks" and "type" come with the output of GET /connectors/NAME.
+inline constexpr char creation_members[] = "name config initial_state tasks type";
+// Reads that body.
 ApiResult<ConfigWriter::Change> parse_creation(const Json& body);
 // "sink", "source" or "unknown".
 std::string_view connector_type(const ConnectorState& state);

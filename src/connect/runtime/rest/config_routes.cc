@@ -119,9 +119,8 @@ services::AuditEvent::Outcome audit_outcome(int status) {
 }
 
 Reply create_connector(Api& api, const Request& request) {
-  HW_ASSIGN(Json body, parse_body(request));
-  HW_ASSIGN(const std::string owner, requested_owner(request, std::as_const(body)["owner"]));
-  body.erase("owner");
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(const std::string owner, requested_owner(request, body["owner"]));
   HW_ASSIGN(const ConfigWriter::Change change, parse_creation(body));
   Reply reply = apply(api, request, change, owner);
   const int status = reply ? reply->status : reply.error().status;
@@ -186,10 +185,6 @@ Reply delete_connector(Api& api, const Request& request) {
 }  // namespace
 
 ApiResult<ConfigWriter::Change> parse_creation(const Json& body) {
-  for (const auto& [key, value] : body.members())
-    if (key != "name" && key != "config" && key != "initial_state" && key != "tasks" && key != "type")
-      return api_error(400,
-                       fmt::format(R"(Unrecognized field "{}"; expected {{"name": ..., "config": {{...}}}})", key));
   if (!body["config"].is_object()) return api_error(400, "The request needs the object \"config\"");
   HW_ASSIGN(auto config, parse_config(body["config"]));
   ConfigWriter::Change change{std::string(trim(body["name"].text())), Mode::create, std::move(config)};
@@ -204,15 +199,20 @@ ApiResult<ConfigWriter::Change> parse_creation(const Json& body) {
 }
 
 void add_config_routes(Api& api) {
-  api.add("GET", "/connectors", RouteKind::read, list_connectors, Guard::handler);
-  api.add("POST", "/connectors", RouteKind::change, create_connector, Guard::handler);
-  api.add("GET", "/connectors/{connector}", RouteKind::read, get_connector);
+  const http::Accepts of_read{"hide_secrets:bool"}, of_change{"owner hide_secrets:bool", "*"};
+  // Kafka UI sends `search`, which Apache's workers ignore too.
+  api.add("GET", "/connectors", RouteKind::read, list_connectors,
+          {"expand:list orphaned:bool hide_secrets:bool search"}, Guard::handler);
+  api.add("POST", "/connectors", RouteKind::change, create_connector,
+          {of_change.parameters, fmt::format("{} owner", creation_members)}, Guard::handler);
+  api.add("GET", "/connectors/{connector}", RouteKind::read, get_connector, of_read);
   api.add("DELETE", "/connectors/{connector}", RouteKind::leader, delete_connector);
-  api.add("GET", "/connectors/{connector}/config", RouteKind::read, get_config);
-  api.add("PUT", "/connectors/{connector}/config", RouteKind::change, change_config<Mode::create_or_replace>);
-  api.add("PATCH", "/connectors/{connector}/config", RouteKind::change, change_config<Mode::patch>);
-  api.add("PUT", "/connectors/{connector}/owner", RouteKind::leader, hand_over);
-  api.add("GET", "/connectors/{connector}/tasks", RouteKind::read, get_tasks);
+  api.add("GET", "/connectors/{connector}/config", RouteKind::read, get_config, of_read);
+  api.add("PUT", "/connectors/{connector}/config", RouteKind::change, change_config<Mode::create_or_replace>,
+          of_change);
+  api.add("PATCH", "/connectors/{connector}/config", RouteKind::change, change_config<Mode::patch>, of_change);
+  api.add("PUT", "/connectors/{connector}/owner", RouteKind::leader, hand_over, {.members = "owner"});
+  api.add("GET", "/connectors/{connector}/tasks", RouteKind::read, get_tasks, of_read);
 }
 
 }  // namespace highwater::connect

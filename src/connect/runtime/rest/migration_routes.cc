@@ -244,8 +244,10 @@ ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change
 // Without {connector} in their paths, they need the right on the cluster.
 void add_migration_routes(Api& api) {
   api.add("GET", "/migrations", RouteKind::change, list_migrations);
-  api.add("PUT", "/migrations/{name}", RouteKind::change, store_progress);
-  api.add("POST", "/migrations/{name}/{step}", RouteKind::change, take_handover_step);
+  api.add("PUT", "/migrations/{name}", RouteKind::change, store_progress,
+          {.members = "phase state edited_keys kept_keys mark old_group old_workers"});
+  api.add("POST", "/migrations/{name}/{step}", RouteKind::change, take_handover_step,
+          {.members = "config apache commits_signals mark offsets{partition offset}"});
 }
 
 }  // namespace highwater::connect

@@ -84,7 +84,8 @@ Reply alter_offsets(Api& api, const Request& request) {
 
 void add_offset_routes(Api& api) {
   api.add("GET", "/connectors/{connector}/offsets", RouteKind::read, get_offsets);
-  api.add("PATCH", "/connectors/{connector}/offsets", RouteKind::leader, alter_offsets);
+  api.add("PATCH", "/connectors/{connector}/offsets", RouteKind::leader, alter_offsets,
+          {.members = "offsets{partition offset}"});
   api.add("DELETE", "/connectors/{connector}/offsets", RouteKind::leader,
           [](Api& self, const Request& request) { return change(self, request, std::nullopt); });
 }

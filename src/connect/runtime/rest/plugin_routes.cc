@@ -142,10 +142,10 @@ Reply validate(Api& api, const Request& request) {
 }  // namespace
 
 void add_plugin_routes(Api& api) {
-  api.add("GET", "/connector-plugins", RouteKind::plain, list_plugins, Guard::handler);
-  api.add("GET", "/connector-plugins/{plugin}/config", RouteKind::plain, get_plugin_keys, Guard::handler);
-  api.add("PUT", "/connector-plugins/{plugin}/config/validate", RouteKind::change, validate, Guard::handler,
-          http::Audit::denials);
+  api.add("GET", "/connector-plugins", RouteKind::plain, list_plugins, {"connectorsOnly:bool"}, Guard::handler);
+  api.add("GET", "/connector-plugins/{plugin}/config", RouteKind::plain, get_plugin_keys, {"version"}, Guard::handler);
+  api.add("PUT", "/connector-plugins/{plugin}/config/validate", RouteKind::change, validate, {.members = "*"},
+          Guard::handler, http::Audit::denials);
 }
 
 }  // namespace highwater::connect

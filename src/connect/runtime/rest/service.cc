@@ -17,6 +17,8 @@ namespace {
 Result<ConfigWriter::Change> read_connector_file(const std::string& path, const WorkerConfig& worker) {
   HW_ASSIGN(const auto text, program::read_text_file(path));
   HW_ASSIGN(const auto body, or_failure(parse_connector_file(text), path + ": "));
+  if (const auto known = http::MemberRules(creation_members).check(body.dump()); !known)
+    return failure(path + ": " + known.error().text);
   auto change = parse_creation(body);
   const std::string error = change ? parse_connector_config(change->config, worker).error_text() : change.error().text;
   if (!error.empty()) return failure(path + ": " + error);

@@ -224,7 +224,8 @@ void add_status_routes(Api& api) {
   api.add("PUT", "/connectors/{connector}/pause", RouteKind::leader, set_target<TargetState::paused>);
   api.add("PUT", "/connectors/{connector}/resume", RouteKind::leader, set_target<TargetState::started>);
   api.add("PUT", "/connectors/{connector}/stop", RouteKind::leader, set_target<TargetState::stopped>);
-  api.add("POST", "/connectors/{connector}/restart", RouteKind::leader, restart_connector);
+  api.add("POST", "/connectors/{connector}/restart", RouteKind::leader, restart_connector,
+          {"includeTasks:bool onlyFailed:bool"});
   api.add("POST", "/connectors/{connector}/tasks/{task}/restart", RouteKind::change, restart_task);
   api.add("GET", "/connectors/{connector}/topics", RouteKind::read, get_topics);
   api.add("PUT", "/connectors/{connector}/topics/reset", RouteKind::change, reset_topics);

@@ -182,6 +182,8 @@ Reply get_uses(Api& api, const http::Request& request) {
 
 }  // namespace
 
-void add_use_routes(Api& api) { api.add("GET", usage::report_path, RouteKind::read, get_uses, Guard::handler); }
+void add_use_routes(Api& api) {
+  api.add("GET", usage::report_path, RouteKind::read, get_uses, {"topic describable"}, Guard::handler);
+}
 
 }  // namespace highwater::connect

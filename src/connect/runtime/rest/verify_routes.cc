@@ -61,8 +61,6 @@ ApiResult<> read_option(const Json::Member& member, verify::Request& options, Ch
   } else if (member.key == "delete_other_rows") {
     HW_ASSIGN(const std::int64_t limit, read_positive(member, INT64_MAX));
     choices.repair.other_rows_limit = static_cast<std::uint64_t>(limit);
-  } else {
-    return api_error(400, fmt::format("A verification has no option \"{:.100}\"", member.key));
   }
   return {};
 }
@@ -202,7 +200,8 @@ Reply cancel_verification(Api& api, const Request& request) {
 
 void add_verify_routes(Api& api) {
   constexpr std::string_view path = "/connectors/{connector}/verification";
-  api.add("POST", path, RouteKind::leader, start_verification);
+  api.add("POST", path, RouteKind::leader, start_verification,
+          {.members = "sources tables topics skip_columns rate timeout repair dry_run delete_other_rows"});
   api.add("GET", path, RouteKind::change, show_verification);
   api.add("DELETE", path, RouteKind::leader, cancel_verification);
 }

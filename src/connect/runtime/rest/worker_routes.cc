@@ -60,13 +60,13 @@ Reply set_logger(Api& api, const Request& request) {
 }  // namespace
 
 void add_worker_routes(Api& api) {
-  api.add("GET", "/", RouteKind::plain, get_root, Guard::handler);
+  api.add("GET", "/", RouteKind::plain, get_root, {}, Guard::handler);
   api.context().router().add("GET", "/health", [&api](const Request&) { return health(api.worker()); },
                              {.access = http::Access::open});
   api.add("GET", "/admin/loggers", RouteKind::plain,
           [](Api& self, const Request&) { return ok(self.logs().describe()); });
   api.add("GET", "/admin/loggers/{logger}", RouteKind::plain, get_logger);
-  api.add("PUT", "/admin/loggers/{logger}", RouteKind::change, set_logger);
+  api.add("PUT", "/admin/loggers/{logger}", RouteKind::change, set_logger, {"scope", "level"});
 }
 
 }  // namespace highwater::connect
