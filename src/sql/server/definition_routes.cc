@@ -21,14 +21,17 @@ SqlResult<Json> handle_definitions(Backend& backend, const http::ExchangePtr& ex
 }  // namespace
 
 void add_definition_routes(Backend& backend, http::Router& router) {
-  for (const std::string_view method : {"GET", "POST", "PUT"}) {
-    router.add_async(method, method == "POST" ? "/highwater/definitions/plan" : "/highwater/definitions",
+  const auto add = [&](std::string_view method, std::string_view path, const std::string& members) {
+    router.add_async(method, path,
                      [&backend, method](const http::ExchangePtr& exchange) {
                        const SqlResult<Json> result = handle_definitions(backend, exchange, method);
                        exchange->respond(result ? http::Response::json(200, *result) : generic_error(result.error()));
                      },
-                     {.run = http::Run::thread, .audit = http::Audit::denials});
-  }
+                     {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = members}});
+  };
+  add("GET", "/highwater/definitions", "");
+  add("POST", "/highwater/definitions/plan", with_session_members("scripts owners topics subjects prunes"));
+  add("PUT", "/highwater/definitions", with_session_members("ksql sql queryId"));
 }
 
 }  // namespace highwater::sql

@@ -3,6 +3,7 @@
 #include <array>
 #include <tuple>
 
+#include "common/http/server/accepted_input.h"
 #include "common/http/server/json_body.h"
 #include "sql/runtime/former_rows.h"
 #include "sql/runtime/query_properties.h"
@@ -96,6 +97,8 @@ class RowWriter {
  public:
   static SqlResult<RowWriter> open(Backend& backend, const http::ExchangePtr& exchange, BodyReader& body) {
     HW_ASSIGN(const Json arguments, body.next());
+    if (const auto known = http::MemberRules(insert_stream_members()).check(arguments.dump()); !known)
+      return invalid(R"(The request must begin with {"target": "NAME"}. )" + known.error().text);
     if (!arguments["target"].is_string()) return invalid(R"(The request must begin with {"target": "NAME"}.)");
     HW_ASSIGN(Session session, Session::open(backend, exchange, arguments));
     HW_TRY(session.refresh());
@@ -160,6 +163,8 @@ SqlResult<SourcePtr> insert_target(const Session& session, const Statement& stat
   if (statement.kind != StatementKind::delete_rows) HW_TRY(note_inserted_rows(topic, session.backend.commands));
   return target;
 }
+
+std::string insert_stream_members() { return with_session_members("target"); }
 
 void run_inserts(Backend& backend, const http::ExchangePtr& exchange) {
   BodyReader body(*exchange);

@@ -53,12 +53,13 @@ http::Response as_response(const SqlResult<Json>& result) {
 void add_owner_list(Backend& backend, http::Router& router) {
   router.add_async("GET", "/highwater/owners",
                    [&backend](const http::ExchangePtr& it) { it->respond(as_response(list_owners(backend, it))); },
-                   {.run = http::Run::thread});
+                   {.run = http::Run::thread, .accepts = {"orphaned:bool"}});
 }
 
 void add_owner_routes(Backend& backend, http::Router& router) {
   router.add("PUT", "/highwater/owners/{query}",
-             [&backend](const http::Request& request) { return as_response(hand_over(backend, request)); });
+             [&backend](const http::Request& request) { return as_response(hand_over(backend, request)); },
+             {.accepts = {.members = "owner"}});
 }
 
 }  // namespace highwater::sql

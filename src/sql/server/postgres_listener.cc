@@ -187,7 +187,7 @@ Result<void> listen_for_postgres(Backend& backend) {
   if (!address) return failure(fmt::format("{}; check the setting {}", address.error().text, postgres_listener_key));
   context.router().add_async("POST", postgres_call_path,
                              [&backend](const http::ExchangePtr& it) { run_postgres_call(backend, it); },
-                             {.run = http::Run::thread, .audit = http::Audit::denials});
+                             {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = "*"}});
   context.log().info("PostgreSQL's clients can connect to {}", io::address_text(*address));
   if (!url->is_loopback() && !(has_tls && context.requires_login()))
     context.log().warn(

@@ -106,38 +106,50 @@ class SqlService final : public services::Service {
  private:
   bool has_applied_file() const { return !headless_ || headless_->is_applied(); }
 
+  static http::RouteOptions on_thread(std::string members) {
+    return {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {.members = std::move(members)}};
+  }
+
   void add_routes(http::Router& router) {
     router.add("GET", "/", [](const Request&) { return Response{.status = 307, .headers = {{"Location", "/info"}}}; });
     router.add("GET", "/info", [this](const Request&) { return info(); });
     router.add("GET", "/healthcheck", [this](const Request&) { return health(); }, {.access = http::Access::open});
     router.add("GET", "/v1/metadata", [this](const Request&) { return metadata(); });
-    router.add_async("POST", query_reports_path,
-                     [this](const http::ExchangePtr& it) { it->respond(report_queries(backend_, it)); },
-                     {.run = http::Run::thread, .audit = http::Audit::denials});
+    router.add_async(
+        "POST", query_reports_path, [this](const http::ExchangePtr& it) { it->respond(report_queries(backend_, it)); },
+        on_thread("queryId commandSequenceNumber"));
     add_owner_list(backend_, router);
     add_use_route(backend_, router);
     if (!headless_) return add_statement_routes(router);
     for (const char* path : {"/ksql", "/query", "/query-stream", "/inserts-stream"})
-      router.add("POST", path, [](const Request&) {
-        return generic_error(403, "This server runs a queries file and does not accept statements.");
-      });
+      router.add("POST", path,
+                 [](const Request&) {
+                   return generic_error(403, "This server runs a queries file and does not accept statements.");
+                 },
+                 {.accepts = {.members = "*"}});
   }
 
   void add_statement_routes(http::Router& router) {
     using http::ExchangePtr;
-    const http::RouteOptions on_thread{.run = http::Run::thread, .audit = http::Audit::denials};
+    const std::string statement = with_session_members("ksql sql");
     router.add_async(
-        "POST", "/ksql", [this](const ExchangePtr& it) { it->respond(run_statements(backend_, it)); }, on_thread);
-    for (const std::string_view path :
-         {std::string_view("/query"), std::string_view("/query-stream"), forwarded_pull_path})
-      router.add_async("POST", path, [this](const ExchangePtr& it) { run_query(backend_, it); }, on_thread);
+        "POST", "/ksql", [this](const ExchangePtr& it) { it->respond(run_statements(backend_, it)); },
+        on_thread(statement));
+    const auto query = [this](const ExchangePtr& it) { run_query(backend_, it); };
+    for (const char* path : {"/query", "/query-stream"}) router.add_async("POST", path, query, on_thread(statement));
+    router.add_async("POST", forwarded_pull_path, query,
+                     on_thread(statement + " application schema scan ordersJoins sessionZone sessionSettings"));
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
-                     {.run = http::Run::thread, .body = http::Body::streamed, .audit = http::Audit::denials});
+                     {.run = http::Run::thread,
+                      .body = http::Body::streamed,
+                      .audit = http::Audit::denials,
+                      .accepts = {.members = insert_stream_members()}});
     add_owner_routes(backend_, router);
     add_definition_routes(backend_, router);
-    router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); });
+    router.add("POST", "/close-query", [this](const Request& request) { return close_query(backend_, request); },
+               {.accepts = {.members = "queryId"}});
     router.add("POST", "/renew-query", [this](const Request& request) { return renew_query(backend_, request); },
-               {.audit = http::Audit::denials});
+               {.audit = http::Audit::denials, .accepts = {.members = "queryId"}});
     router.add("GET", "/status", [this](const Request& request) { return statuses(request); });
     router.add("GET", "/status/{id...}", [this](const Request& request) { return status(request); });
     router.add("GET", "/is_valid_property/{name}", [](const Request& request) {

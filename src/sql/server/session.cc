@@ -164,6 +164,10 @@ SqlResult<void> apply_to_session(const Statement& statement, Properties& overrid
   return {};
 }
 
+std::string with_session_members(std::string_view own) {
+  return fmt::format("{} streamsProperties properties sessionVariables commandSequenceNumber requestProperties", own);
+}
+
 SqlResult<Json> parse_body(const http::Request& request) {
   auto body = http::parse_json_body(request);
   if (!body) return rejected(body.error());

@@ -105,6 +105,9 @@ Properties with_defaults(Properties all, const Engine& engine, const ServerSetti
 bool changes_session(StatementKind kind);
 SqlResult<void> apply_to_session(const Statement& statement, Properties& overrides, Variables& variables);
 // A request's body, which must be a JSON object.
+// The members that Session::open() reads, and `own`. ksqlDB's clients also send requestProperties, which is for
+// requests between its servers.
+std::string with_session_members(std::string_view own);
 SqlResult<Json> parse_body(const http::Request& request);
 // The statements of the member "ksql" or "sql".
 SqlResult<std::vector<StatementText>> statements_of(const http::Request& request, const Json& body);

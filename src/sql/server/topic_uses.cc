@@ -143,7 +143,8 @@ void add_use_route(Backend& backend, http::Router& router) {
     const SqlResult<Json> report = report_uses(backend, exchange);
     exchange->respond(report ? http::Response::json(200, *report) : generic_error(report.error()));
   };
-  router.add_async("GET", usage::report_path, respond, {.run = http::Run::thread, .audit = http::Audit::denials});
+  router.add_async("GET", usage::report_path, respond,
+                   {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {"topic"}});
 }
 
 std::string deletion_warning(const Session& session, const std::string& topic) {
