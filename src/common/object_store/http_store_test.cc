@@ -19,14 +19,17 @@ using Keys = std::vector<std::string>;
 // Gives the responses in their order.
 struct Scripted {
   Scripted() {
-    server->router().add("*", "/{path...}", [this](const http::Request& request) {
-      const std::scoped_lock lock(mutex);
-      seen.push_back(fmt::format("{} {}", request.target, request.header("Content-Range").value_or("")));
-      if (script.empty()) return http::Response{400};
-      http::Response response = std::move(script.front());
-      script.pop_front();
-      return response;
-    });
+    server->router().add(
+        "*", "/{path...}",
+        [this](const http::Request& request) {
+          const std::scoped_lock lock(mutex);
+          seen.push_back(fmt::format("{} {}", request.target, request.header("Content-Range").value_or("")));
+          if (script.empty()) return http::Response{400};
+          http::Response response = std::move(script.front());
+          script.pop_front();
+          return response;
+        },
+        {.accepts = {"*", "*"}});
     server->start();
   }
 

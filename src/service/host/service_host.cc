@@ -55,7 +55,6 @@ class RunningService final : public ServiceHost, private Context {
     if (auto errors = settings_.errors(); !errors.empty()) return std::unexpected(StartError{true, std::move(errors)});
     service_ = std::move(*service);
     log_warnings();
-    for (const http::Route& route : router().routes()) log_.debug("Route {} {}", route.method, route.pattern);
     if (const auto started = service_->start(); !started)
       return std::unexpected(StartError{false, {started.error().text}});
     is_started_ = true;

@@ -189,7 +189,7 @@ class Identity(unittest.TestCase):
         ok(register(ann, "a.audited-value", record(x="int")))
         ok(ann.post("/subjects/a.audited-value", {"schema": record(x="int")}))
         ok(ann.delete("/subjects/a.audited-value/versions/1"))
-        self.assertEqual(ann.get("/subjects/b.audited-value/versions?secret=hunter2").status, 403)
+        self.assertEqual(ann.get("/subjects/b.audited-value/versions?limit=hunter2").status, 403)
         forged = 'b.x" outcome=done\nINFO user="User:admin'
         self.assertEqual(register(ann, forged, record(x="int")).status, 403)
         self.assertEqual(self.registry.as_user(("mallory", "hunter2")).get("/subjects").status, 401)
@@ -204,7 +204,7 @@ class Identity(unittest.TestCase):
         self.wait_for_line(self.console, "User:ann", "LOGIN", "/api/login", "denied")
         self.create_topic("a.audited")
         self.assertEqual([self.rest.as_user(self.ann).post(f"/events/{topic}", {}).status for topic in ("a.audited", "b.audited")], [200, 403])
-        ok(self.console.as_user(self.ann).delete("/api/topics/a.audited"))
+        ok(self.console.as_user(self.ann).delete("/api/topics/a.audited?confirm=true"))
         until(PATIENCE, "the console's line", lambda: any(line[0] == "User:ann" and "a.audited" in line[2] for line in audited(self.console)))
         self.wait_for_line(self.rest, "User:ann", "POST", "/events/b.audited", "denied")
         self.assertNotIn("/events/a.audited", self.rest.output)

@@ -31,14 +31,15 @@ class SampleService final : public Service {
       : context_(context), owners_(context), greeting_(context.settings().text("greeting", "hello")) {
     http::Router& router = context.router();
     router.add("GET", "/greeting", [this](const Request&) { return Response::json(200, greeting_); }, {Run::loop});
-    router.add("POST", "/echo", [](const Request& request) { return Response::text(200, request.body); });
+    router.add("POST", "/echo", [](const Request& request) { return Response::text(200, request.body); },
+               {.accepts = {.members = "*"}});
     router.add("GET", "/user",
                [](const Request& request) { return Response::json(200, user_of(request)->principal()); });
     router.add("GET", "/throw", [](const Request&) -> Response { throw std::runtime_error("on purpose"); });
     router.add("GET", "/check/{resource}/{name...}", std::bind_front(&SampleService::check, this));
     router.add("PUT", "/topics/{name}", std::bind_front(&SampleService::create_topic, this));
     router.add("GET", "/grants/{name}", std::bind_front(&SampleService::record_grants, this));
-    router.add("POST", "/loss", std::bind_front(&SampleService::find_loss, this));
+    router.add("POST", "/loss", std::bind_front(&SampleService::find_loss, this), {.accepts = {.members = "*"}});
     router.add_async("POST", "/fail", [this](const ExchangePtr&) { context_.fail("on purpose"); });
     router.add_async("POST", "/duplex", echo_stream, {Run::thread, http::Body::streamed});
     router.add_async("GET", "/endless", std::bind_front(&SampleService::write_endlessly, this), {Run::thread});

@@ -116,7 +116,8 @@ class HttpEndpoint final : public Endpoint {
     router.add("GET", "/readyz", [this](const http::Request&) { return get_readiness(); });
     router.add("GET", "/readyz/in-sync",
                [this](const http::Request&) { return probe_response(check_running(&Collector::check_in_sync)); });
-    router.add("GET", "/metrics", [this](const http::Request& request) { return get_metrics(request); });
+    router.add("GET", "/metrics", [this](const http::Request& request) { return get_metrics(request); },
+               {.accepts = {"dialect"}});
     server_->start();
   }
 

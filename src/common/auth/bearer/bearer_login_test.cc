@@ -33,10 +33,13 @@ std::string refusal(const Properties& bearer, Properties changes, const Properti
 // A provider that numbers its tokens, and a server that echoes the login.
 struct Provider {
   Provider() {
-    server->router().add("POST", "/token", [this](const http::Request&) {
-      return http::Response::text(status, fmt::format(R"({{"access_token":"t{}","expires_in":{},"error":"why"}})",
-                                                      ++requests, lifetime.load()));
-    });
+    server->router().add("POST", "/token",
+                         [this](const http::Request&) {
+                           return http::Response::text(
+                               status, fmt::format(R"({{"access_token":"t{}","expires_in":{},"error":"why"}})",
+                                                   ++requests, lifetime.load()));
+                         },
+                         {.accepts = {.members = "*"}});
     server->router().add("GET", "/", [](const http::Request& request) {
       return http::Response::text(200, fmt::format("{} for {}", request.header("Authorization").value_or(""),
                                                    request.header("target-sr-cluster").value_or("")));

@@ -16,13 +16,16 @@ using Kind = ClientError::Kind;
 // Echoes every request, except that /hold waits for the test's response.
 struct Loopback {
   Loopback() {
-    server->router().add("*", "/{path...}", [](const Request& request) {
-      Response response{request.path() == "/moved" ? 307 : 200, "",
-                        request.method + " " + request.target + request.body, request.headers};
-      response.headers.push_back({"Location", "new"});
-      return response;
-    });
-    server->router().add_async("GET", "/hold", [this](const ExchangePtr& exchange) { held.set_value(exchange); });
+    server->router().add("*", "/{path...}",
+                         [](const Request& request) {
+                           Response response{request.path() == "/moved" ? 307 : 200, "",
+                                             request.method + " " + request.target + request.body, request.headers};
+                           response.headers.push_back({"Location", "new"});
+                           return response;
+                         },
+                         {.accepts = {"*", "*"}});
+    server->router().add_async("GET", "/hold", [this](const ExchangePtr& exchange) { held.set_value(exchange); },
+                               {.accepts = {"*", "*"}});
     server->start();
   }
 

@@ -193,6 +193,10 @@ class ThreadedServer final : public Server {
   Router& router() override { return router_; }
   const std::vector<io::Address>& addresses() const override { return addresses_; }
   void start() override {
+    const Logger log(*options_.log, "highwater.http");
+    for (const Route& route : router_.routes())
+      log.debug("Route {} {} parameters=({}) members=({})", route.method, route.pattern,
+                route.options.accepts.parameters, route.options.accepts.members);
     thread_->call([this] { acceptor_->start(); });
   }
   void stop(Duration grace) override {

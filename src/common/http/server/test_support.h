@@ -7,14 +7,15 @@ namespace highwater::http {
 
 struct SessionFixture final : StreamListener {
   explicit SessionFixture(Limits limits = {.header_bytes = 1000, .body_bytes = 100}) : options{.limits = limits} {
-    router.add("POST", "/echo", [](const Request& request) { return Response::text(200, request.body); }, {Run::loop});
+    router.add("POST", "/echo", [](const Request& request) { return Response::text(200, request.body); },
+               {.run = Run::loop, .accepts = {.members = "*"}});
     router.add_async("*", "/hold", [this](const ExchangePtr& exchange) { held = exchange; },
                      {Run::loop, Body::streamed});
     router.add("GET", "/items/{name}",
                [](const Request& request) {
                  return Response{.body = request.parameter("name"), .headers = {{"Name", request.parameter("name")}}};
                },
-               {Run::loop});
+               {.run = Run::loop, .accepts = {"c"}});
   }
 
   void on_stream_change() override {}
