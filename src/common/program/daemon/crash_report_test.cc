@@ -13,7 +13,7 @@
 namespace highwater::program {
 namespace {
 
-std::size_t recurse(const volatile std::size_t& depth) {
+std::size_t recurse(std::size_t depth) {
   const volatile std::size_t deeper = depth + 1;
   return deeper == 0 ? 0 : recurse(deeper) + deeper;
 }
