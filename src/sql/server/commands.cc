@@ -273,6 +273,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     return status_entity(statement, expected, "", session.state->sequence);
   }
   HW_TRY(check_server_may_run(session, first.query_id, copy));
+  if (expected.topic_to_delete) HW_TRY(check_topic_unused(session, expected.topic_to_delete->topic));
   // An owner that cannot be checked is refused before anything is created.
   if (!first.query_id.empty()) HW_TRY(backend.owners.record(*first.owner, copy.queries().at(first.query_id).latest()));
   FormerRows former;
@@ -318,10 +319,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   backend.queries.settle();
   if (statement.kind == Kind::terminate || statement.kind == Kind::drop_source)
     note_ended_tables(*before, backend.commands, *backend.own_clients, backend.context.log());
-  if (applied.topic_to_delete) {
-    warn(deletion_warning(session, applied.topic_to_delete->topic));
-    HW_TRY(environment.delete_topic(*applied.topic_to_delete));
-  }
+  if (applied.topic_to_delete) HW_TRY(environment.delete_topic(*applied.topic_to_delete));
   return status_entity(statement, applied, outcome.query_id, outcome.sequence);
 }
 

@@ -147,7 +147,7 @@ void add_use_route(Backend& backend, http::Router& router) {
                    {.run = http::Run::thread, .audit = http::Audit::denials, .accepts = {"topic"}});
 }
 
-std::string deletion_warning(const Session& session, const std::string& topic) {
+SqlResult<void> check_topic_unused(const Session& session, const std::string& topic) {
   const Backend& backend = session.backend;
   const auto ask_connect = [&](http::ClientRequest request) {
     request.url.insert(0, backend.settings.connect_url);
@@ -157,14 +157,17 @@ std::string deletion_warning(const Session& session, const std::string& topic) {
   usage::Services known;
   if (!backend.settings.connect_url.empty()) known.addresses.push_back({usage::Service::connect, ask_connect});
   const auto map = usage::survey(session.clients->admin(), known, topic);
-  if (!map) return "";
+  if (!map) return cluster_error("Cannot find out whether topic " + topic + " is in use", map.error());
   // The engine has checked the queries, and the one that wrote the topic ends with the statement. A recent
   // write is usually that query's, or an INSERT.
   const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
     return dependent.kind == usage::Kind::producer || dependent.name.starts_with(backend.settings.prefix());
   });
-  if (verdict.state != usage::Verdict::State::in_use) return "";
-  return fmt::format("Topic '{}' was in use: {}.", topic, verdict.reason);
+  if (verdict.state != usage::Verdict::State::in_use) return {};
+  return invalid(
+      fmt::format("Topic '{0}' is in use: {1}. To delete it anyway, leave out DELETE TOPIC, and then run: highwater "
+                  "topic delete {0} --yes",
+                  topic, verdict.reason));
 }
 
 }  // namespace highwater::sql

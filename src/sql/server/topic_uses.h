@@ -9,7 +9,7 @@ namespace highwater::sql {
 
 // GET /highwater/uses: the topics of all queries, streams and tables, and of the server itself.
 void add_use_route(Backend& backend, http::Router& router);
-// Before DROP ... DELETE TOPIC: names the groups, connectors and mirrors that lose the topic. Empty if none is known.
-std::string deletion_warning(const Session& session, const std::string& topic);
+// Before DROP ... DELETE TOPIC: fails if a group, a connector or a mirror is known to use the topic.
+SqlResult<void> check_topic_unused(const Session& session, const std::string& topic);
 
 }  // namespace highwater::sql
