@@ -70,6 +70,16 @@ class Capture(CaptureTest):
         self.lab.wait("one member", lambda: self.database.rows(members) == [{"tablename": "kept"}])
         self.database.run("UPDATE gone SET id = 1")
 
+    def test_the_default_publication_leaves_tables_without_a_key_writable(self):
+        self.database.run("CREATE TABLE mild (id int PRIMARY KEY); CREATE TABLE mild_log (n int); CREATE TABLE bystander (n int); INSERT INTO mild_log VALUES (1)")
+        self.stream("mild", "public.mild.*", {"publication.autocreate.mode": None})
+        self.database.run("UPDATE mild_log SET n = 2; UPDATE bystander SET n = 2")
+        self.wait_for_gap("mild", "public.mild_log", "give it a primary key")
+        self.stop("mild")
+        self.resume("mild")
+        self.database.run("CREATE TABLE mild_later (id int PRIMARY KEY); INSERT INTO mild_later VALUES (1)")
+        self.assertEqual(self.rows("mild", 1, "mild_later")[0][1], {"id": 1})
+
     def test_no_event_has_a_part_of_a_key(self):
         self.database.run("""CREATE TABLE coded (maybe int UNIQUE, code text NOT NULL UNIQUE); ALTER TABLE coded REPLICA IDENTITY FULL; INSERT INTO coded VALUES (1, 'a');
                              CREATE TABLE folded (shop int, name text, low text GENERATED ALWAYS AS (lower(name)) STORED, PRIMARY KEY (shop, low));

@@ -55,6 +55,25 @@ class Postgres18(postgres_capture.CaptureTest):
         self.assertEqual(self.rows("made", 4), [("r", {"a": 1, "g": 2}), ("d", None), ("c", {"a": 2, "g": 4})])
         self.wait_for_log("Leaving out the generated column public.made.v")
 
+    def test_no_table_is_published_that_would_then_refuse_updates(self):
+        self.database.run("""CREATE TABLE kept_plain (id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (n * 2));
+                             CREATE TABLE kept_virtual (LIKE kept_plain INCLUDING ALL); ALTER TABLE kept_virtual REPLICA IDENTITY FULL;
+                             CREATE TABLE kept_stored (id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (n * 2) STORED);
+                             ALTER TABLE kept_stored REPLICA IDENTITY FULL; CREATE PUBLICATION kept;
+                             INSERT INTO kept_plain VALUES (1, 1); INSERT INTO kept_virtual VALUES (1, 1); INSERT INTO kept_stored VALUES (1, 1)""")
+        updates = "UPDATE kept_plain SET n = n + 1; UPDATE kept_virtual SET n = n + 1; UPDATE kept_stored SET n = n + 1"
+        for table, settings in (("virtual", {}), ("plain", {"replica.identity.autoset.values": "public.kept_plain:FULL"}),
+                                ("stored", {"publication.autocreate.mode": "all_tables"})):
+            errors = self.lab.errors(self.database.source("refused", f"public.kept_{table}") | postgres_capture.COPY | settings)
+            self.assertIn("has a virtual generated column", str(errors))
+        self.stream("kept", "public.kept_.*")
+        self.database.run(updates)
+        self.wait_for_gap("kept", "public.kept_virtual", "has a virtual generated column")
+        self.wait_for_gap("kept", "public.kept_stored", 'ALTER PUBLICATION "kept" SET (publish_generated_columns = stored)')
+        self.database.run("ALTER PUBLICATION kept SET (publish_generated_columns = stored)")
+        self.lab.wait("the row", lambda: self.rows("kept", 1, "kept_stored")[-1] == ("r", {"id": 1, "n": 2, "twice": 4}))
+        self.database.run(updates)
+
     def test_the_types_of_pgvector_are_captured(self):
         insert = "INSERT INTO embedded VALUES ('[1.5,2]', '[0.5]', '{2:3.5}/4')"
         self.database.run(f"CREATE EXTENSION vector; CREATE TABLE embedded (a vector(2), b halfvec(1), c sparsevec(4)); {insert}")

@@ -24,7 +24,10 @@ SELECT c.oid, nspname, relname, relkind = 'p', (SELECT inhparent FROM pg_inherit
        facts IS NOT NULL, m.oid, facts->>'attnames', facts->>'rowfilter', (SELECT t.xmin FROM pg_type t WHERE t.oid = reltype), relowner,
        coalesce((SELECT oid FROM pg_publication WHERE pubname = {0} AND puballtables), {2}),
        relfilenode, c.xmin, c.cmin, (SELECT i.xmin FROM pg_inherits i WHERE inhrelid = c.oid AND relispartition),
-       relkind = 'p' AND EXISTS (SELECT FROM pg_inherits JOIN pg_class f ON f.oid = inhrelid WHERE inhparent = c.oid AND f.relkind = 'f')
+       relkind = 'p' AND EXISTS (SELECT FROM pg_inherits JOIN pg_class f ON f.oid = inhrelid WHERE inhparent = c.oid AND f.relkind = 'f'),
+       (SELECT string_agg(attgenerated::text, '') FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped),
+       (SELECT string_agg(attgenerated::text, '') FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped AND (relreplident = 'f' OR EXISTS (
+          SELECT FROM pg_index WHERE indrelid = c.oid AND (indisreplident OR (indisprimary AND relreplident = 'd')) AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))))
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN p ON schemaname = nspname AND tablename = relname
      LEFT JOIN pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_publication WHERE pubname = {0})
 WHERE relkind IN ('r', 'p') AND {1} ORDER BY nspname, relname)";
@@ -168,7 +171,9 @@ TaskResult<std::vector<Table>> read_tables(postgres::Connection& connection, std
                     oid_in(rows, row, 15),
                     {oid_in(rows, row, 16), oid_in(rows, row, 17)},
                     oid_in(rows, row, 18),
-                    rows.flag(row, 5)}};
+                    rows.flag(row, 5)},
+        .generated = rows.text(row, 20),
+        .generated_in_identity = rows.text(row, 21)};
   });
 }
 
@@ -202,13 +207,14 @@ TaskResult<std::optional<Attachment>> find_attachment(postgres::Connection& conn
 TaskResult<std::optional<Publication>> find_publication(postgres::Connection& connection, std::string_view name) {
   HW_ASSIGN(const postgres::Rows rows,
             connection.query("SELECT pubinsert, pubupdate, pubdelete, pubtruncate, pubviaroot, puballtables, "
-                             "concat(hashtext(to_jsonb(p)::text), ':', p.xmin) FROM pg_publication p WHERE pubname = " +
+                             "concat(hashtext(to_jsonb(p)::text), ':', p.xmin), to_jsonb(p)->>'pubgencols' = 's', "
+                             "obj_description(oid, 'pg_publication') FROM pg_publication p WHERE pubname = " +
                              quote_literal(name)));
   if (rows.size() == 0) return std::nullopt;
   std::string operations;
   for (int column = 0; const char operation : Publication().operations)
     if (rows.flag(0, column++)) operations += operation;
-  return Publication{rows.flag(0, 4), rows.flag(0, 5), operations, rows.text(0, 6)};
+  return Publication{rows.flag(0, 4), rows.flag(0, 5), operations, rows.text(0, 6), rows.flag(0, 7), rows.text(0, 8)};
 }
 
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, std::string_view name) {

@@ -77,6 +77,9 @@ struct Table {
   std::string row_filter;
   Versions versions;
   Storage storage;
+  // The kinds of its generated columns, as in pg_attribute.attgenerated: s for stored and v for virtual.
+  std::string generated;
+  std::string generated_in_identity;
 };
 
 // Ordered by name, without the server's own. The publication need not exist.
@@ -115,6 +118,8 @@ struct Publication {
   bool has_all_tables = false;
   std::string operations = "cudt";  // those that it publishes, as the letters of change events
   std::string version = {};         // HASH:TRANSACTION, of its settings and of their last change
+  bool has_stored_columns = false;  // publish_generated_columns = stored
+  std::string comment = {};
 };
 
 TaskResult<std::optional<Publication>> find_publication(postgres::Connection& connection, std::string_view name);

@@ -32,7 +32,9 @@ Keys server_keys() {
       {"slot.failover", boolean, "false", "Create a slot that PostgreSQL 17 and later copy to standbys."},
       {"slot.drop.on.stop", boolean, "false", "Has no effect: the replication slot is kept when the connector stops."},
       {"publication.name", string, "dbz_publication", "Publication name."},
-      {"publication.autocreate.mode", string, "all_tables", "What a new publication contains.",
+      {"publication.autocreate.mode", string, unset,
+       "What a new publication contains. By default, an existing one is used as it is, and a new one is filtered; "
+       "without copy mode, it has all tables if PostgreSQL would still allow their updates.",
        "all_tables,filtered,no_tables,disabled"},
       {"publish.via.partition.root", boolean, "false", "Publish partition changes under the root table."},
       {"replica.identity.autoset.values", string, unset,

@@ -146,7 +146,7 @@ class SlotHandover {
     const bool adds_tables = options_.publication_mode == "filtered";
     HW_ASSIGN(const std::vector<CapturedTable> tables, list_tables(connection_, options_));
     for (const CapturedTable& table : tables)
-      if (table.is_logged && !table.is_published && (!table.has_identity || (publication && !adds_tables)))
+      if (table.is_logged && !table.is_published && (!table.stays_writable() || (publication && !adds_tables)))
         handover_.obstacles.push_back(
             table.has_identity ? describe_unpublished(table, options_) + "."
                                : fmt::format("PostgreSQL would refuse updates of {} once it is published; give it a "

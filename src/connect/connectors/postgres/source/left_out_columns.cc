@@ -20,9 +20,9 @@ std::vector<LeftOutColumn> describe_left_out_columns(const CapturedTable& table,
       problems.emplace_back(
           attribute.column.name,
           fmt::format(
-              "The generated column {} is not published. Publishing it needs PostgreSQL 18 and "
-              "publish_generated_columns = "
-              "stored; otherwise generate the column in the target table too, and list it in column.exclude.list",
+              "The generated column {} is not published. Only a STORED one can be, on PostgreSQL 18 with "
+              "publish_generated_columns = stored; otherwise generate the column in the target table too, and list it "
+              "in column.exclude.list",
               column));
     if (sent != published.end() && !events.uses(static_cast<std::size_t>(sent - published.begin())))
       problems.emplace_back(

@@ -37,6 +37,7 @@ class Inspection {
       findings_.obstacles.push_back(
           fmt::format("The publication {} does not exist; create it", postgres::quote_name(options_.publication)));
     if (!publication_ && options_.publication_mode != "disabled") HW_TRY(check_may_create_publication());
+    if (!publication_ && options_.publication_mode == "all_tables") HW_TRY(check_other_tables());
     HW_ASSIGN(const std::string missing, find_missing_operations(connection_, options_));
     if (!missing.empty()) findings_.obstacles.push_back(describe_missing_operations(missing, options_));
     return {};
@@ -76,6 +77,16 @@ class Inspection {
     return {};
   }
 
+  // A publication of all tables also concerns those that are not captured.
+  TaskResult<> check_other_tables() {
+    HW_ASSIGN(const std::vector<CapturedTable> tables, list_unwritable(connection_, options_));
+    for (const CapturedTable& table : tables)
+      if (!options_.captures(table.relation.schema, table.relation.name))
+        (table.blocking_column == BlockingColumn::none ? findings_.risks : findings_.obstacles)
+            .push_back(describe_unwritable(table, options_) + ", or remove publication.autocreate.mode");
+    return {};
+  }
+
   void check_access(const CapturedTable& table, const postgres_catalog::Access& access) {
     const std::string name = full_name(table.relation);
     const bool is_read = options_.snapshot_mode != "no_data" && options_.is_in_snapshot(name) &&
@@ -85,16 +96,25 @@ class Inspection {
       add(name, fmt::format("Row-level security may hide rows of {}; give the user BYPASSRLS", name), is_read);
   }
 
+  bool gets_identity(const CapturedTable& table) const {
+    return table.blocking_column == BlockingColumn::none &&
+           std::ranges::any_of(options_.replica_identities, [&](const capture::TableRule& rule) {
+             return rule.value != "NOTHING" && rule.tables.matches(full_name(table.relation));
+           });
+  }
+
   // Whether the table is published, once the task has created or extended the publication.
   bool check_published(CapturedTable& table, const postgres_catalog::Access& access) {
     if (table.is_published) return true;
     const std::string name = full_name(table.relation);
     const std::string& mode = options_.publication_mode;
-    if (table.is_logged && (mode == "filtered" ? access.is_owner : mode == "all_tables" && !publication_)) {
-      table.has_published_generated_columns = !publication_ && publishes_generated_columns(connection_);
+    const bool is_added = mode == "filtered" && (may_publish(table, options_) || gets_identity(table));
+    if (table.is_logged && (is_added ? access.is_owner : mode == "all_tables" && !publication_)) {
+      table.has_published_generated_columns =
+          publication_ ? publication_->has_stored_columns : publishes_generated_columns(connection_);
       return true;
     }
-    if (table.is_logged && mode == "filtered") {
+    if (table.is_logged && is_added) {
       add(name,
           fmt::format("The database user cannot add {} to the publication, because the user does not own the table; "
                       "ask the table's owner to add it",
@@ -103,7 +123,8 @@ class Inspection {
     } else if (is_expected_in_publication(table, options_) && (publication_ || mode != "disabled")) {
       // An empty table can be published later.
       const auto rows = connection_.query(fmt::format("SELECT FROM {} LIMIT 1", table.source()));
-      add(name, describe_unpublished(table, options_), options_.lists_by_name(name) && (!rows || rows->size() > 0));
+      const bool is_needed = !rows || rows->size() > 0 || table.blocking_column != BlockingColumn::none;
+      add(name, describe_unpublished(table, options_), options_.lists_by_name(name) && is_needed);
     }
     return false;
   }
@@ -126,19 +147,14 @@ class Inspection {
 
   void check_key(const CapturedTable& table, const Attributes& attributes, std::span<const capture::Column> key) {
     const std::string name = full_name(table.relation);
-    const bool is_set_later = std::ranges::any_of(
-        options_.replica_identities, [&](const capture::TableRule& rule) { return rule.tables.matches(name); });
+    const bool is_set_later = gets_identity(table);
     const auto is_identity = [&](const capture::Column& column) {
       return std::ranges::any_of(attributes, [&](const Attribute& attribute) {
         return attribute.column.name == column.name && attribute.key_position;
       });
     };
-    if (!table.has_identity && !is_set_later) {
-      add(name,
-          fmt::format("PostgreSQL refuses updates and deletes of {} while it is published; give it a primary key or "
-                      "REPLICA IDENTITY FULL",
-                      name),
-          false);
+    if (!table.stays_writable() && !is_set_later) {
+      add(name, describe_unwritable(table, options_), table.blocking_column != BlockingColumn::none);
     } else if (key.empty()) {
       add(name,
           fmt::format(
@@ -162,7 +178,9 @@ class Inspection {
 
 TaskResult<> find_obstacles(const Options& options, const TaskContext& context, Findings& findings) {
   HW_ASSIGN(postgres::Connection connection, open_database(options, context));
-  Inspection inspection(connection, options, findings);
+  Options chosen = options;
+  HW_TRY(choose_publication_mode(connection, chosen));
+  Inspection inspection(connection, chosen, findings);
   if (options.streams()) HW_TRY(inspection.check_server(context));
   return inspection.check_tables();
 }

@@ -44,6 +44,7 @@ struct Options : capture::Options {
   std::string reader_name;  // of replication connections, if it is not the usual one; see slot_owner.h
   bool is_failover_slot;
   std::string publication;
+  bool has_publication_mode;  // otherwise see choose_publication_mode()
   std::string publication_mode;
   bool publishes_via_root;
   std::vector<capture::TableRule> replica_identities;  // the value is DEFAULT, FULL, NOTHING or INDEX NAME

@@ -14,6 +14,9 @@ using postgres::Connection;
 using postgres::quote_name;
 using postgres_catalog::Publication;
 
+// Marks a filtered publication that was created without publication.autocreate.mode.
+constexpr std::string_view own_comment = "Highwater Connect adds the captured tables.";
+
 struct CatalogTable : CapturedTable {
   bool is_captured = false;
   std::string replica_identity;
@@ -32,6 +35,7 @@ void count_leaves(CatalogTables& tables) {
     for (auto above = leaf.parent; above && !leaf.is_partitioned; above = tables[*above].parent) {
       const bool is_first = tables[*above].leaves++ == 0;
       tables[*above].has_identity = leaf.has_identity && (is_first || tables[*above].has_identity);
+      tables[*above].blocking_column = std::max(tables[*above].blocking_column, leaf.blocking_column);
       tables[*above].partitions.push_back(leaf.relation.id);
       tables[*above].captured_leaves += leaf.is_captured ? 1 : 0;
       tables[*above].published_leaves += leaf.is_published ? 1 : 0;
@@ -60,7 +64,30 @@ void follow_attachments(CatalogTables& tables) {
   for (std::size_t place = 0; place < tables.size(); ++place) tables[place].versions.route = routes[place];
 }
 
+// Empty if replica.identity.autoset.values leaves the table as it is.
+std::string_view wanted_identity(const CatalogTable& table, const Options& options) {
+  const auto rule = std::ranges::find_if(options.replica_identities, [&](const capture::TableRule& known) {
+    return known.tables.matches(full_name(table.relation));
+  });
+  if (!table.is_captured || rule == options.replica_identities.end() || rule->value == table.replica_identity)
+    return {};
+  return rule->value;
+}
+
+BlockingColumn find_blocking_column(const postgres_catalog::Table& entry, std::string_view wanted_identity,
+                                    bool publishes_stored) {
+  if (!wanted_identity.empty() && wanted_identity != "FULL") return BlockingColumn::none;
+  const std::string& kinds = wanted_identity.empty() ? entry.generated_in_identity : entry.generated;
+  if (kinds.contains('v')) return BlockingColumn::virtual_column;
+  return kinds.contains('s') && !publishes_stored ? BlockingColumn::stored_column : BlockingColumn::none;
+}
+
 TaskResult<CatalogTables> read_catalog(Connection& connection, const Options& options) {
+  const bool checks_generated = options.streams() && publishes_generated_columns(connection);
+  std::optional<Publication> publication;
+  if (checks_generated) {
+    HW_ASSIGN(publication, postgres_catalog::find_publication(connection, options.publication));
+  }
   HW_ASSIGN(auto entries, postgres_catalog::read_tables(connection, options.streams() ? options.publication : ""));
   std::map<std::uint32_t, std::size_t> places;
   for (std::size_t place = 0; place < entries.size(); ++place) places[entries[place].id] = place;
@@ -83,6 +110,9 @@ TaskResult<CatalogTables> read_catalog(Connection& connection, const Options& op
     table.has_published_generated_columns = table.is_published && publishes_generated_columns(connection);
     table.replica_identity = std::move(entry.replica_identity);
     table.is_captured = options.captures(table.relation.schema, table.relation.name);
+    if (checks_generated)
+      table.blocking_column =
+          find_blocking_column(entry, wanted_identity(table, options), !publication || publication->has_stored_columns);
   }
   count_leaves(tables);
   follow_attachments(tables);
@@ -129,10 +159,18 @@ TaskResult<Publication> create_publication(Connection& connection, const Options
       return fatal(fmt::format("the publication {} does not exist, and publication.autocreate.mode is disabled", name));
     std::string settings = options.publishes_via_root ? "true" : "false";
     if (publishes_generated_columns(connection)) settings += ", publish_generated_columns = stored";
-    HW_TRY(
-        connection.execute(fmt::format("CREATE PUBLICATION {}{} WITH (publish_via_partition_root = {})", name,
-                                       options.publication_mode == "all_tables" ? " FOR ALL TABLES" : "", settings)));
-    return Publication{options.publishes_via_root, options.publication_mode == "all_tables"};
+    const bool has_all_tables = options.publication_mode == "all_tables";
+    if (has_all_tables) {
+      HW_ASSIGN(const std::vector<CapturedTable> unwritable, list_unwritable(connection, options));
+      for (const CapturedTable& table : unwritable)
+        if (table.blocking_column != BlockingColumn::none) return fatal(describe_unwritable(table, options));
+    }
+    std::string create = fmt::format("CREATE PUBLICATION {}{} WITH (publish_via_partition_root = {})", name,
+                                     has_all_tables ? " FOR ALL TABLES" : "", settings);
+    if (!has_all_tables && !options.has_publication_mode)
+      create += fmt::format("; COMMENT ON PUBLICATION {} IS {}", name, postgres::quote_text(own_comment));
+    HW_TRY(connection.execute(create));
+    return Publication{options.publishes_via_root, has_all_tables};
   }
   const Publication& existing = *found;
   if (existing.is_via_root || !options.publishes_via_root) return existing;
@@ -179,7 +217,9 @@ TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables,
     const auto is_left_out = [&](const CatalogTable& table) {
       return table.is_member && !is_signal_table(table, options);
     };
-    if (start == Start::first || (!options.is_copy && std::ranges::any_of(tables, is_left_out))) return fatal(problem);
+    if (options.has_publication_mode &&
+        (start == Start::first || (!options.is_copy && std::ranges::any_of(tables, is_left_out))))
+      return fatal(problem);
     log.warn("At present, {}", problem);
     return {};
   }
@@ -190,9 +230,7 @@ TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables,
     for (auto above = table.parent; above; above = tables[*above].parent)
       is_leaving = is_leaving || (tables[*above].is_member && !belongs(tables[*above]));
     const bool is_published = owner_of(table, tables, options).is_published;
-    const bool may_add = start == Start::first || table.has_identity || is_signal_table(table, options) ||
-                         options.lists_by_name(full_name(table.relation));
-    if (belongs(table) && !table.is_member && (is_published ? is_leaving : may_add))
+    if (belongs(table) && !table.is_member && (is_published ? is_leaving : may_publish(table, options)))
       HW_TRY(add_member(connection, table, options, log));
   }
   for (const CatalogTable& table : tables)
@@ -201,15 +239,13 @@ TaskResult<> adjust_members(Connection& connection, const CatalogTables& tables,
 }
 
 TaskResult<> set_replica_identity(Connection& connection, const CatalogTable& table, const Options& options) {
-  const auto rule = std::ranges::find_if(options.replica_identities, [&](const capture::TableRule& known) {
-    return known.tables.matches(full_name(table.relation));
-  });
-  if (!table.is_captured || rule == options.replica_identities.end() || rule->value == table.replica_identity)
-    return {};
+  const std::string_view wanted = wanted_identity(table, options);
+  if (wanted.empty()) return {};
+  if (table.blocking_column != BlockingColumn::none)
+    return fatal("replica.identity.autoset.values is not applied. " + describe_unwritable(table, options));
   constexpr std::string_view index = "INDEX ";
-  const std::string identity = rule->value.starts_with(index)
-                                   ? "USING INDEX " + quote_name(trim(rule->value.substr(index.size())))
-                                   : rule->value;
+  const std::string identity =
+      wanted.starts_with(index) ? "USING INDEX " + quote_name(trim(wanted.substr(index.size()))) : std::string(wanted);
   return connection.execute(fmt::format("ALTER TABLE {} REPLICA IDENTITY {}", quoted_name(table.relation), identity));
 }
 
@@ -262,6 +298,48 @@ TaskResult<std::vector<CapturedTable>> list_tables(Connection& connection, const
   for (const CatalogTable& table : tables)
     if (has_own_events(table, tables, options)) captured.push_back(table);
   return captured;
+}
+
+TaskResult<std::vector<CapturedTable>> list_unwritable(Connection& connection, const Options& options) {
+  HW_ASSIGN(const CatalogTables tables, read_catalog(connection, options));
+  std::vector<CapturedTable> unwritable;
+  for (const CatalogTable& table : tables)
+    if (table.is_logged && !table.is_partitioned && !table.stays_writable()) unwritable.push_back(table);
+  return unwritable;
+}
+
+TaskResult<> choose_publication_mode(Connection& connection, Options& options) {
+  if (options.has_publication_mode || !options.streams()) return {};
+  HW_ASSIGN(const auto found, postgres_catalog::find_publication(connection, options.publication));
+  bool is_filtered = found ? found->comment == own_comment : options.is_copy;
+  // An event stream needs the first changes of a new table, which a filtered publication does not have yet.
+  if (!found && !is_filtered) {
+    HW_ASSIGN(const std::vector<CapturedTable> unwritable, list_unwritable(connection, options));
+    is_filtered = !unwritable.empty();
+  }
+  options.publication_mode = is_filtered ? "filtered" : "all_tables";
+  return {};
+}
+
+bool may_publish(const CapturedTable& table, const Options& options) {
+  return table.blocking_column == BlockingColumn::none &&
+         (table.has_identity || options.lists_by_name(full_name(table.relation)) ||
+          options.is_signal_table(table.relation.schema, table.relation.name));
+}
+
+std::string describe_unwritable(const CapturedTable& table, const Options& options) {
+  const std::string problem =
+      fmt::format("PostgreSQL refuses updates and deletes of {} while it is published", full_name(table.relation));
+  if (table.blocking_column == BlockingColumn::none)
+    return problem + "; give it a primary key or REPLICA IDENTITY FULL";
+  if (table.blocking_column == BlockingColumn::virtual_column)
+    return problem +
+           ", because its replica identity has a virtual generated column; use a primary key with REPLICA IDENTITY "
+           "DEFAULT, or create the column as STORED";
+  return fmt::format(
+      "{}, because its replica identity has a generated column that the publication leaves out; run ALTER PUBLICATION "
+      "{} SET (publish_generated_columns = stored)",
+      problem, quote_name(options.publication));
 }
 
 TaskResult<> prepare_publication(Connection& connection, const Options& options, Start start, const Logger& log) {
@@ -323,12 +401,16 @@ bool is_expected_in_publication(const CapturedTable& table, const Options& optio
 std::string describe_unpublished(const CapturedTable& table, const Options& options) {
   const std::string name = quoted_name(table.relation);
   const std::string publication = quote_name(options.publication);
+  if (table.is_logged && table.blocking_column != BlockingColumn::none)
+    return fmt::format("The changes of {} are not captured. {}", full_name(table.relation),
+                       describe_unwritable(table, options));
   std::string remedy = fmt::format("run ALTER PUBLICATION {} ADD TABLE {}", publication, name);
   if (!table.is_logged) {
     remedy = fmt::format("run ALTER TABLE {} SET LOGGED", name);
   } else if (!table.has_identity) {
     const bool is_added = options.publication_mode == "filtered" && !table.is_partitioned;
     remedy = "give it a primary key or REPLICA IDENTITY FULL" + (is_added ? "" : " and " + remedy);
+    if (is_added) remedy += ", or put its exact name into table.include.list if it has only inserts";
   }
   return fmt::format(
       "The table {} is {}, so its changes are not captured; {}, or leave it out of the connector's tables",

@@ -10,6 +10,10 @@
 
 namespace highwater::connect::postgres_source {
 
+// Since release 18, PostgreSQL refuses updates and deletes of a published table whose replica identity has a generated
+// column that is not published. A virtual one never is.
+enum class BlockingColumn : std::uint8_t { none, stored_column, virtual_column };
+
 struct CapturedTable {
   Relation relation;                             // without columns
   bool is_partitioned = false;                   // so its events include those of its partitions
@@ -17,15 +21,18 @@ struct CapturedTable {
   std::string row_filter;                        // the publication's
   bool has_published_generated_columns = false;  // those of published_columns
   bool is_logged = false;
-  bool is_published = false;  // under its own name
-  bool is_member = false;     // the publication names it
-  bool has_identity = false;  // so PostgreSQL allows updates while it is published
+  bool is_published = false;                              // under its own name
+  bool is_member = false;                                 // the publication names it
+  bool has_identity = false;                              // a replica identity
+  BlockingColumn blocking_column = BlockingColumn::none;  // once replica.identity.autoset.values is applied
   bool has_full_identity = false;
   bool has_foreign_partition = false;
   std::vector<std::uint32_t> partitions;  // those with rows, at any depth
   std::vector<Heap> heaps;                // its own, or those of these partitions
   postgres_catalog::Versions versions;    // `route` also covers the tables above a partition
 
+  // Whether PostgreSQL allows updates and deletes while the table is published.
+  bool stays_writable() const { return has_identity && blocking_column == BlockingColumn::none; }
   // For a FROM clause.
   std::string source() const { return (is_partitioned ? "" : "ONLY ") + quoted_name(relation); }
   // For a WHERE clause.
@@ -41,8 +48,18 @@ TaskResult<std::vector<CapturedTable>> list_tables(postgres::Connection& connect
 
 enum class Start : bool { first, later };
 
-// Creates or adjusts the publication and the replica identities. PostgreSQL refuses updates of a published table
-// without a replica identity, so a later start adds such a table only if the settings name it.
+// Without publication.autocreate.mode, a publication that somebody else has created is used as it is. A new one is
+// filtered, except for an event stream from a database where all tables would stay writable.
+TaskResult<> choose_publication_mode(postgres::Connection& connection, Options& options);
+// The tables, captured or not, that a publication of all tables would make unwritable.
+TaskResult<std::vector<CapturedTable>> list_unwritable(postgres::Connection& connection, const Options& options);
+// Whether a filtered publication gets the table. One without a replica identity may only have inserts, which the user
+// states by naming it.
+bool may_publish(const CapturedTable& table, const Options& options);
+// For a table that does not stay writable. With the remedy.
+std::string describe_unwritable(const CapturedTable& table, const Options& options);
+
+// Creates or adjusts the publication and the replica identities.
 TaskResult<> prepare_publication(postgres::Connection& connection, const Options& options, Start start,
                                  const Logger& log);
 bool publishes_generated_columns(const postgres::Connection& connection);

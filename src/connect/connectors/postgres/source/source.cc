@@ -54,6 +54,7 @@ class ChangeSource final : public CaptureTask {
     HW_ASSIGN(postgres::Connection connection, open_database(options_, context_));
     HW_ASSIGN(const std::string level_problem, check_wal_level(connection));
     if (!level_problem.empty()) return fatal(level_problem);
+    HW_TRY(choose_publication_mode(connection, options_));
     // The slot that an interrupted snapshot has created is beyond the offset, like one that Debezium has advanced.
     if (stored) stored->is_own = stored->is_own || may_repeat_snapshot();
     if (!stored) {

@@ -321,11 +321,12 @@ TaskResult<> TableWatch::check_settings(Check& check, std::span<const CapturedTa
 
 void TableWatch::show(Check& check) {
   std::set<std::string> reasons;
-  const auto log = [&](const TableGap& gap) {
-    if (reasons.insert(gap.reason).second && !logged_.contains(gap.reason)) context_.log().warn("{}", gap.reason);
+  const auto log = [&](const std::string& reason) {
+    if (reasons.insert(reason).second && !logged_.contains(reason)) context_.log().warn("{}", reason);
   };
-  for (const TableGap& gap : check.lasting_gaps) log(gap);
-  for (const CaptureGap& one : check.left_out) log(one.gap);
+  for (const std::string& warning : check.warnings) log(warning);
+  for (const TableGap& gap : check.lasting_gaps) log(gap.reason);
+  for (const CaptureGap& one : check.left_out) log(one.gap.reason);
   logged_ = std::move(reasons);
   gaps_.set_lasting(TableEvent::gained_rows, std::move(check.lasting_gaps));
   gaps_.set_left_out(std::move(check.left_out));
@@ -361,6 +362,8 @@ TaskResult<> TableWatch::check_table(Check& check, CapturedTable& table, ColumnS
     check.lasting_gaps.push_back(
         {name,
          "A partition of " + name + " is unlogged, so its changes are not captured; run ALTER TABLE ... SET LOGGED"});
+  if (table.is_published && table.blocking_column != BlockingColumn::none)
+    check.warnings.push_back(describe_unwritable(table, options_));
   if (table.has_foreign_partition)
     check.lasting_gaps.push_back(
         {name, "A partition of " + name + " is a foreign table, so its changes are not captured"});
@@ -416,11 +419,11 @@ TaskResult<> TableWatch::check_operations(Check& check, std::span<const Captured
   return {};
 }
 
-// A table without a replica identity is not added, because PostgreSQL would then refuse its updates.
+// A table is not added if PostgreSQL would then refuse its updates.
 TaskResult<> TableWatch::check_unpublished(Check& check, CapturedTable& table) {
   const std::string name = full_name(table.relation);
   const std::uint32_t id = table.relation.id;
-  if (options_.publication_mode == "filtered" && table.is_logged && check.streamed && table.has_identity &&
+  if (options_.publication_mode == "filtered" && table.is_logged && check.streamed && table.stays_writable() &&
       !table.is_partitioned) {
     const TaskResult<> published = publish_table(check.connection, table.relation, options_);
     if (!published && may_pass(published.error())) return retriable(published.error().text);

@@ -76,6 +76,7 @@ class TableWatch {
     std::vector<Record>& records;
     std::vector<TableGap> lasting_gaps = {};
     std::vector<CaptureGap> left_out = {};
+    std::vector<std::string> warnings = {};
     std::map<std::uint32_t, int> unpublished = {};
     std::size_t described_tables = 0;
     StreamedTables::Entries changes = {};
@@ -131,7 +132,7 @@ class TableWatch {
   // The tables that have a gap because they are not published, each with the number of checks that have found that.
   std::map<std::uint32_t, int> unpublished_;
   std::map<std::uint32_t, LeftOut> left_out_;  // by table
-  std::set<std::string> logged_;               // the reasons of the lasting gaps
+  std::set<std::string> logged_;               // the warnings, and the reasons of the lasting gaps
   std::vector<std::string> stored_;            // known_, in parts that fit into an offset
   bool is_stored_ = false;
   bool has_changed_ = false;
