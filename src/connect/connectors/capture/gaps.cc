@@ -153,8 +153,6 @@ std::vector<CaptureGap> Gaps::listed() const {
 
 void Gaps::add_to(Json& offset) const {
   if (!entries_.empty()) offset.add("gaps", stored_);
-  // For connect/runtime/config/merged_tables.h.
-  if (options_.merges_topics && !options_.has_copy_setting) offset.add("merged", true);
 }
 
 // The first reason stays, since it tells from when on a copy is incomplete.

@@ -21,30 +21,30 @@ Keys selection_keys() {
       {"column.include.list", list, unset, "Regexes for the full names of the columns to capture."},
       {"column.exclude.list", list, unset, "Regexes for the full names of the columns to exclude."},
       {"skipped.operations", list, unset,
-       "Operations to skip: c, u, d, t or none; default: t, or none with highwater.copy=true."},
+       "Operations to skip: c, u, d, t or none; default: none in copy mode, otherwise t."},
       {"truncate.handling.mode", string, unset, "Older form of skipped.operations=t or none.", "skip,include"},
       {"skip.messages.without.change", boolean, "false", "Skip updates that change no captured column."},
       {"event.processing.failure.handling.mode", string, "fail",
        "Action for a row that cannot be converted: fail stops the task; other values log and skip the row.",
        "fail,warn,skip,ignore"},
       {"event.converting.failure.handling.mode", string, unset,
-       "Action for a value that does not fit its field: fail (always used with highwater.copy=true) rejects the "
+       "Action for a value that does not fit its field: fail (always used in copy mode) rejects the "
        "record; warn and skip replace the value and report a data gap in the status.",
        "fail,warn,skip"},
       {"highwater.copy", boolean, unset,
        "Copy mode, for consumers that replicate the tables: if a change produces no events (such as DROP TABLE), send "
        "a truncate event or a new snapshot so that the replicas stay correct; if that is not possible, fail the task. "
-       "If false, only report a data gap in the status. Default: true with skipped.operations=none."},
+       "If false, only report a data gap in the status. Default: true, unless another setting asks for an event "
+       "stream, as an outbox or skipped operations do; the status says which."},
       {"highwater.incomplete.tables", list, unset,
-       "With highwater.copy=true, the task fails if it cannot capture some changes of a table. For the tables that "
+       "In copy mode, the task fails if it cannot capture some changes of a table. For the tables that "
        "match these regexes, it continues and reports a data gap in the status instead."},
       {"highwater.snapshot.altered.tables", list, unset,
        "Regexes for the tables to snapshot again when ALTER TABLE may have changed their values; default: all tables "
-       "if highwater.copy=true."},
-      {"highwater.merged.tables", boolean, unset,
+       "in copy mode."},
+      {"highwater.merged.tables", boolean, "false",
        "Set to true if a consumer merges several tables into one. The connector then sends truncate events only for "
-       "TRUNCATE statements, and not to clear a table that was dropped or is snapshotted again. Default: false, but a "
-       "connector whose transforms merge tables keeps true if its earlier runs used true."},
+       "TRUNCATE statements, and not to clear a table that was dropped or is snapshotted again."},
       {"snapshot.mode", string, "initial", "When to read the existing rows.",
        "initial,initial_only,no_data,always,when_needed,never,schema_only,exported"},
       {"snapshot.include.collection.list", list, unset, "Regexes for the full names of the tables to snapshot."},
@@ -80,7 +80,6 @@ Keys event_keys() {
       {"time.precision.mode", string, "adaptive", "How date and time values are represented.",
        "adaptive,adaptive_time_microseconds,connect,isostring,microseconds,nanoseconds"},
       {"binary.handling.mode", string, "bytes", "Encoding of binary values.", "bytes,base64,base64-url-safe,hex"},
-      {"include.unknown.datatypes", boolean, "false", "Emit columns of unknown types as bytes."},
       {"schema.name.adjustment.mode", string, "none", "Make the names of schemas valid in Avro.", name_modes},
       {"field.name.adjustment.mode", string, "none", "Make the names of fields valid in Avro.", name_modes},
       {"sanitize.field.names", boolean, unset, "Older form of field.name.adjustment.mode=avro."},

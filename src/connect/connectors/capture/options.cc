@@ -190,8 +190,7 @@ Options::Options(Config& config)
       columns(config, "column"),
       filters(StoredFilters::text_of(config)),
       skipped_operations(read_skipped_operations(config)),
-      is_copy(config.has("highwater.copy") ? config.flag("highwater.copy") : skipped_operations.empty()),
-      has_copy_setting(config.has("highwater.copy")),
+      is_copy(config.flag("highwater.copy")),
       skips_unchanged_rows(config.flag("skip.messages.without.change")),
       skips_bad_changes(config.text("event.processing.failure.handling.mode") != "fail"),
       substitutes_values(!is_copy && !skips_bad_changes &&
@@ -214,7 +213,6 @@ Options::Options(Config& config)
       masks(read_length_rules(config, "column.mask.with.")),
       truncations(read_length_rules(config, "column.truncate.to.")),
       type_modes(TypeModes::read(config)),
-      includes_unknown_types(config.flag("include.unknown.datatypes")),
       described_columns(config, "column.propagate.source.type"),
       described_types(config, "datatype.propagate.source.type") {
   read_signal_channels(config, *this);
@@ -254,10 +252,8 @@ std::string Options::topic_of(const std::string& table) const {
 
 TablePolicy Options::policy_for(const std::string& table) const {
   using enum TablePolicy::Altered;
-  const bool is_incomplete = incomplete_tables.matches(table);
   return {.is_copy = is_copy,
-          .accepts_gaps = is_incomplete,
-          .is_left_alone = is_incomplete && !has_copy_setting,
+          .accepts_gaps = incomplete_tables.matches(table),
           .sends_truncates = !skips('t'),
           .is_merged = merges_topics,
           .wants_old_rows = snapshot_mode != "no_data" || !skips('t'),
@@ -268,7 +264,7 @@ TablePolicy Options::policy_for(const std::string& table) const {
 
 std::vector<std::string> Options::copy_obstacles() const {
   std::vector<std::string> obstacles;
-  if (!is_copy || !has_copy_setting) return obstacles;
+  if (!is_copy) return obstacles;
   if (!skipped_operations.empty())
     obstacles.push_back(
         fmt::format("skipped.operations leaves out {}; remove that setting", fmt::join(skipped_operations, ", ")));
@@ -287,10 +283,10 @@ void Options::report_obstacles(Config& config, std::vector<std::string> obstacle
     risks.insert(risks.begin(), obstacles.begin(), obstacles.end());
   }
   if (risks.empty()) return;
-  if (is_copy && has_copy_setting)
+  if (is_copy)
     return config.warn(
         "highwater.copy",
-        "is set, but the copy may be incomplete (consumers may not get every change): " + numbered(risks));
+        "is true, but the copy may be incomplete (consumers may not get every change): " + numbered(risks));
   config.warn("database.hostname", "names a server where the connector may fail or miss changes: " + numbered(risks));
 }
 
@@ -299,8 +295,8 @@ TaskResult<> Options::refuse_obstacles(std::vector<std::string> obstacles) const
   obstacles.insert(obstacles.begin(), own.begin(), own.end());
   if (!is_copy || obstacles.empty()) return {};
   return fatal(
-      fmt::format("A complete copy is not possible: {}. With highwater.copy=false, this is only a warning, but the "
-                  "task may then fail or miss changes",
+      fmt::format("A complete copy is not possible: {}. If consumers need only a stream of events, which may miss "
+                  "changes, set highwater.copy=false",
                   numbered(obstacles)));
 }
 

@@ -89,8 +89,7 @@ struct Options {
   NameFilter columns;
   std::string filters;  // all such lists; see stored_filters.h
   std::string skipped_operations;
-  bool is_copy;           // highwater.copy, or its default
-  bool has_copy_setting;  // it is given
+  bool is_copy;  // highwater.copy, which the worker sets if the user has not
   bool skips_unchanged_rows;
   bool skips_bad_changes;
   bool substitutes_values;              // as Debezium does for those that a field cannot hold
@@ -120,7 +119,6 @@ struct Options {
   std::vector<LengthRule> masks;
   std::vector<LengthRule> truncations;
   TypeModes type_modes;
-  bool includes_unknown_types;
   Patterns described_columns;
   Patterns described_types;
 };

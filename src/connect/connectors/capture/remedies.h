@@ -7,10 +7,10 @@ namespace highwater::connect::capture {
 
 // A snapshot alone does not show deletes.
 inline constexpr std::string_view reset_remedy =
-    "reset the connector's offsets to take a new snapshot, with highwater.copy=true so that sinks also remove the rows "
+    "reset the connector's offsets to take a new snapshot, in copy mode so that sinks also remove the rows "
     "that were deleted in the meantime";
 inline constexpr std::string_view lost_log_remedy =
-    "Otherwise set snapshot.mode=when_needed, with highwater.copy=true so that sinks also remove the rows that were "
+    "Otherwise set snapshot.mode=when_needed, in copy mode so that sinks also remove the rows that were "
     "deleted in the meantime";
 
 }  // namespace highwater::connect::capture

@@ -101,11 +101,8 @@ TEST_CASE("the offset of 1.4.0 has a gap in one column, and one that the paused 
   CHECK(task.gaps.listed() == std::vector{listed[0]});
 }
 
-TEST_CASE("the documented copy settings of earlier releases declare a copy") {
-  CHECK(QueueTask({{"skipped.operations", "none"}}).options.is_copy);
-  CHECK(!QueueTask(Properties()).options.is_copy);
-  CHECK(!QueueTask({{"skipped.operations", "d"}}).options.is_copy);
-  CHECK(!QueueTask({{"skipped.operations", "none"}, {"highwater.copy", "false"}}).options.is_copy);
+TEST_CASE("only a copy sends truncate events by default") {
+  CHECK(QueueTask(Properties()).options.skips('t'));
   CHECK(!QueueTask(declared_copy()).options.skips('t'));
 }
 

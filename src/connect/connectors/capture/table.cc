@@ -84,7 +84,7 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     if (info.stated_type.starts_with("enum:")) stated.push_back({column.field.name, "enum"});
     if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});
     made.shorten(column, info, log);
-    if (options.is_copy && options.has_copy_setting) column.field.schema = keeping_null(column.field.schema);
+    if (options.is_copy) column.field.schema = keeping_null(column.field.schema);
     if (is_included) made.value_columns_.push_back(std::move(column));
   }
   for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));

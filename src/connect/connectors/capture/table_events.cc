@@ -5,8 +5,7 @@ namespace {
 
 constexpr Decision gap_decision{.is_gap = true};
 
-bool heals(const TablePolicy& policy) { return policy.is_copy && !policy.is_left_alone; }
-bool may_remove_rows(const TablePolicy& policy) { return heals(policy) && !policy.is_merged; }
+bool may_remove_rows(const TablePolicy& policy) { return policy.is_copy && !policy.is_merged; }
 
 Decision unhealed(const TablePolicy& policy) {
   return policy.is_copy && !policy.accepts_gaps ? Decision{.stops = true} : gap_decision;
@@ -22,7 +21,6 @@ Decision send_rows(HasKey key, const TablePolicy& policy) {
 }
 
 Decision on_gained_rows(HasKey key, const TablePolicy& policy) {
-  if (policy.is_left_alone) return gap_decision;
   return policy.wants_old_rows ? send_rows(key, policy) : Decision();
 }
 
@@ -35,7 +33,7 @@ Decision on_replaced(HasKey key, const TablePolicy& policy) {
 // Old values never stop a connector, because its user may have chosen them to spare the reads.
 Decision on_altered_values(HasKey key, const TablePolicy& policy) {
   using enum TablePolicy::Altered;
-  const bool reads = policy.altered == listed || (policy.altered == by_default && heals(policy));
+  const bool reads = policy.altered == listed || (policy.altered == by_default && policy.is_copy);
   return reads && (key == HasKey::yes || may_remove_rows(policy)) ? send_rows(key, policy) : gap_decision;
 }
 
@@ -79,7 +77,7 @@ Decision decide(TableEvent event, HasKey key, const TablePolicy& policy) {
       return policy.altered == TablePolicy::Altered::listed ? on_altered_values(key, policy) : Decision();
     case TableEvent::lost_log:
       // All truncate events precede all rows, so merged tables are right too.
-      return heals(policy) ? Decision{.truncates = true} : unhealed(policy);
+      return policy.is_copy ? Decision{.truncates = true} : unhealed(policy);
     case TableEvent::unsent:
       return gap_decision;
     case TableEvent::repeated_rows:

@@ -37,7 +37,6 @@ struct TablePolicy {
 
   bool is_copy = false;          // highwater.copy
   bool accepts_gaps = false;     // highwater.incomplete.tables
-  bool is_left_alone = false;    // it is listed there, and the configuration is older than highwater.copy
   bool sends_truncates = false;  // skipped.operations
   bool is_merged = false;        // highwater.merged.tables: a consumer would apply a truncate to other tables' rows
   bool wants_old_rows = true;    // false if the topic has only the changes

@@ -14,20 +14,15 @@ constexpr TablePolicy copy_policy{.is_copy = true, .sends_truncates = true};
 
 template <class Check>
 void for_each_case(const Check& check) {
-  for (unsigned bits = 0; bits < 3 * 128; ++bits) {
+  for (unsigned bits = 0; bits < 3 * 64; ++bits) {
     const auto has = [&](unsigned bit) { return (bits >> bit & 1U) != 0; };
-    const TablePolicy policy{has(0),
-                             has(1),
-                             has(1) && has(2),
-                             has(0) || has(3),
-                             has(4),
-                             has(0) || has(5),
-                             static_cast<TablePolicy::Altered>(bits / 128)};
+    const TablePolicy policy{has(0), has(1),           has(0) || has(2),
+                             has(3), has(0) || has(4), static_cast<TablePolicy::Altered>(bits / 64)};
     for (int number = 0; number <= static_cast<int>(rebuilt); ++number) {
       CAPTURE(bits);
       CAPTURE(number);
       const auto event = static_cast<TableEvent>(number);
-      check(event, HasKey{has(6)}, policy, decide(event, HasKey{has(6)}, policy));
+      check(event, HasKey{has(5)}, policy, decide(event, HasKey{has(5)}, policy));
     }
   }
 }
@@ -68,7 +63,7 @@ TEST_CASE("a doubt never stops a connector") {
 TEST_CASE("the source makes up a truncate event only for a declared copy") {
   for_each_case([](TableEvent event, HasKey, const TablePolicy& policy, const Decision& decision) {
     if (event == truncated || !removes_rows(decision)) return;
-    CHECK((policy.is_copy && !policy.is_left_alone && (!policy.is_merged || event == lost_log)));
+    CHECK((policy.is_copy && (!policy.is_merged || event == lost_log)));
   });
 }
 
@@ -92,13 +87,11 @@ TEST_CASE("under default settings a renamed table gets its rows, and the rest is
     CHECK(decide(event, HasKey::yes, plain_policy) == Decision{.is_gap = true});
 }
 
-TEST_CASE("an incomplete table is not read after each cascade, but follows drops if the copy is declared explicitly") {
+TEST_CASE("an incomplete table is not read after each cascade, but follows drops") {
   TablePolicy policy = copy_policy;
   policy.accepts_gaps = true;
   CHECK(decide(cascaded, HasKey::yes, policy) == Decision{.is_gap = true});
   CHECK(decide(dropped, HasKey::yes, policy) == Decision{.truncates = true});
-  policy.is_left_alone = true;
-  CHECK(decide(dropped, HasKey::yes, policy) == Decision{.is_gap = true});
 }
 
 }  // namespace

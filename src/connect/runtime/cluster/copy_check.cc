@@ -5,13 +5,11 @@
 #include <algorithm>
 #include <set>
 
-#include "connect/runtime/config/copy_topics.h"
-#include "connect/runtime/config/merged_tables.h"
+#include "connect/runtime/config/capture_mode.h"
 
 namespace highwater::connect {
 namespace {
 
-constexpr char copy_key[] = "highwater.copy";
 constexpr std::size_t max_checked_topics = 1000;
 
 // One of those below the connector's prefix; empty if there is none, or if Kafka does not tell.
@@ -33,24 +31,7 @@ std::string find_compacted_topic(const TaskEnvironment& environment, const Conne
 }  // namespace
 
 void add_copy_risks(const TaskEnvironment& environment, ConnectorConfig& parsed) {
-  if (!declares_copy(parsed.own)) return;
-  if (const ConverterClass* converter = parsed.value_converter.type;
-      converter != nullptr && converter->uses_registry && !parsed.own.has(copy_key))
-    parsed.warnings.emplace("value.converter",
-                            "Unless its subjects have the compatibility NONE, the registry refuses some changes of a "
-                            "table, such as a new NOT NULL column without a default. The source then fails until you "
-                            "set highwater.copy=true, or set the compatibility to NONE and restart the connector.");
-  if (const auto& [type, settings] = parsed.value_converter;
-      type != nullptr && type->name.ends_with(".ProtobufConverter") && !settings.flag("optional.for.nullables") &&
-      !settings.flag("wrapper.for.nullables"))
-    parsed.warnings.emplace("value.converter.optional.for.nullables",
-                            "In Protobuf, consumers read NULL as zero or as empty text. Set "
-                            "value.converter.optional.for.nullables=true to keep it.");
-  if (may_merge_tables(parsed))
-    parsed.warnings.emplace("highwater.merged.tables",
-                            "The transforms may merge tables. If another product's sink writes them to one target "
-                            "table, set highwater.merged.tables=true; otherwise a truncate event for one source table "
-                            "would empty the whole target table.");
+  if (parsed.type->is_sink() || !parsed.own.flag(copy_key)) return;
   std::string risks;
   for (const TransformConfig& step : parsed.transforms)
     if (const std::string_view name = step.transform.type->name;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "connect/api/kafka_source.h"
+#include "connect/runtime/config/capture_mode.h"
 #include "connect/runtime/config/config_reader.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/config/connector_keys.h"
@@ -191,6 +192,7 @@ ConnectorConfig parse_connector_config(const Properties& given, const WorkerConf
   const std::string_view name = trimmed_value(reader.rest(), "connector.class");
   config.type = find_connector_class(name);
   if (config.type != nullptr) {
+    add_capture_mode(reader.rest());
     read_parts(reader, config, worker);
   } else {
     config.errors["connector.class"] =

@@ -1,15 +1,11 @@
 #include "connect/runtime/config/copy_topics.h"
 
+#include "connect/runtime/config/capture_mode.h"
+
 namespace highwater::connect {
 
-bool declares_copy(const Config& own) {
-  if (own.has("highwater.copy")) return own.flag("highwater.copy");
-  return own.has("skipped.operations") ? own.text("skipped.operations") == "none"
-                                       : own.text("truncate.handling.mode") == "include";
-}
-
 bool holds_copied_rows(const Config& own, const std::string& topic) {
-  if (!declares_copy(own)) return false;
+  if (!own.flag(copy_key) || !own.has("topic.prefix")) return false;
   const std::string prefix = own.text("topic.prefix");
   return topic != prefix && topic != prefix + "." + own.text("topic.transaction") &&
          topic != own.text("topic.heartbeat.name") && topic != own.text("topic.heartbeat.prefix") + "." + prefix;

@@ -7,8 +7,7 @@
 
 namespace highwater::connect {
 
-bool declares_copy(const Config& own);
-// False for a copy's heartbeats and transaction metadata.
+// False for a sink, and for a copy's heartbeats and transaction metadata.
 bool holds_copied_rows(const Config& own, const std::string& topic);
 // Unless its settings choose a retention or a cleanup policy.
 void keep_all_events(kafka::NewTopic& topic);

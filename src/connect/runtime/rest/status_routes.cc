@@ -7,6 +7,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/runtime/cluster/server_check.h"
 #include "connect/runtime/config/capture_advice.h"
+#include "connect/runtime/config/capture_mode.h"
 #include "connect/runtime/rest/api.h"
 #include "service/host/work_problem.h"
 
@@ -209,6 +210,7 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
   Json status = Json::object(
       {{"name", name}, {"connector", to_json({name}, own)}, {"tasks", tasks}, {"type", connector_type(state)}});
   if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
+  if (const auto mode = capture_mode(state.config)) status.add("capture", mode->to_json());
   if (owner_has_left(state)) status.add("orphaned", true);
   if (const std::string phase = migration_phase(api, name); !phase.empty()) status.add("migration", phase);
   if (const std::string note = deletion_note(api.environment(), name, state.config); !note.empty())

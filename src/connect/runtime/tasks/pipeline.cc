@@ -37,7 +37,7 @@ TaskResult<Pipeline> Pipeline::create(const ConnectorConfig& config) {
   for (const TransformConfig& step : config.transforms)
     pipeline.steps_.push_back({&step, instantiate(step.transform, error), instantiate(step.predicate, error)});
   if (!error.empty()) return fatal(error);
-  if (config.own.flag("highwater.copy")) {
+  if (config.own.flag("highwater.copy") && !config.type->is_sink()) {
     pipeline.key_->follow_tables();
     pipeline.value_->follow_tables();
   }

@@ -5,7 +5,6 @@
 #include "client/internal/settings.h"
 #include "common/foundation/base/backoff.h"
 #include "common/foundation/base/whole_number.h"
-#include "connect/runtime/config/merged_tables.h"
 #include "connect/runtime/tasks/batch_writer.h"
 #include "connect/runtime/tasks/source_offsets.h"
 
@@ -35,8 +34,7 @@ class SourceRunner final : public WorkerSourceContext {
     auto offsets = store_->read(spec_.id.connector);
     if (!offsets) return store_error("Reading the offsets", offsets.error());
     start_offsets_ = std::move(*offsets);
-    const std::optional<Config> inherited = with_inherited_merging(config(), *this);
-    HW_ASSIGN(task_, config().type->start_source(inherited ? *inherited : config().own, *this));
+    HW_ASSIGN(task_, config().type->start_source(config().own, *this));
     for (const auto& [id, aborting] : aborting_records_)
       writer_->copying_task()->hold_back(aborting.partition, aborting.record, time_until(aborting.retry_at_ms));
     if (const CaptureTask* capture = writer_->capture_task()) capture_facts_.on_started(*capture);

@@ -333,6 +333,8 @@ class Interpreter {
     effect_.adds_columns = std::ranges::any_of(edit.definitions, [](const auto& one) { return one.replaces.empty(); });
     Result<Table> table = edited(id, std::move(edit), syntax_error);
     if (table) {
+      effect_.drops_columns = std::ranges::any_of(
+          old->table->columns, [&](const Column& column) { return !table->find(column.name).has_value(); });
       effect_.changes_key = changes_key(*old->table, *table);
       effect_.changes_values = effect_.changes_values || restores_column(*old->table, *table);
       note_former_columns(*old->table, *table);

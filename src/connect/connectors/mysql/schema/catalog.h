@@ -114,6 +114,7 @@ struct Effect {
   // added a column, which may be one that a copy still has.
   bool changes_values = false;
   bool adds_columns = false;
+  bool drops_columns = false;
   bool changes_key = false;  // its rows may have other keys than before
   // Those that an UPDATE sets. It writes only those of `tables` that have one of them.
   std::vector<std::string> set_columns = {};

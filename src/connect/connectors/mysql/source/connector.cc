@@ -1,5 +1,6 @@
 // The keys of Debezium's MySQL and MariaDB connectors, from release 0.9 to 3.3.
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/former_defaults.h"
 #include "connect/connectors/capture/keys.h"
 #include "connect/connectors/mysql/source/obstacles.h"
 #include "connect/connectors/mysql/source/options.h"
@@ -66,7 +67,8 @@ Keys capture_keys() {
        "Regexes for the ENUM and SET columns whose allowed values contain a literal '?'. MySQL also shows '?' for "
        "characters that it cannot display in a table definition, so for other columns the connector looks up the real "
        "value."},
-      {"enable.time.adjuster", boolean, "true", "Read years of two digits as 1970 to 2069."},
+      {"enable.time.adjuster", boolean, "false",
+       "Send the years 1 to 99 as 1970 to 2069, as Debezium does by default."},
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},
       {"boolean.type", string, unset, "The class TinyIntOneToBooleanConverter."},
       {"boolean.selector", list, unset, "Regexes for the columns to convert to boolean; default: all."},
@@ -184,6 +186,12 @@ OtherTopics binlog_source_topics(const Config& config) {
   return topics;
 }
 
+Properties former_mysql_defaults(const Properties& given) {
+  Properties settings = capture::former_defaults(given);
+  settings["enable.time.adjuster"] = "true";
+  return settings;
+}
+
 }  // namespace
 
 void add_mysql_source_connectors(std::vector<ConnectorClass>& classes) {
@@ -199,7 +207,8 @@ void add_mysql_source_connectors(std::vector<ConnectorClass>& classes) {
       .defines_transactions = true,
       .validate_offset = validate_binlog_offset,
       .other_topics = binlog_source_topics,
-      .check_server = mysql_source::check_server};
+      .check_server = mysql_source::check_server,
+      .former_defaults = former_mysql_defaults};
   classes.push_back(type);
   type.name = "io.debezium.connector.mariadb.MariaDbConnector";
   type.task_class = "io.debezium.connector.mariadb.MariaDbConnectorTask";

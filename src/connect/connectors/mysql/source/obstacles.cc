@@ -35,11 +35,10 @@ class ObstacleSearch {
           hidden && !options_.incomplete_tables.matches(hidden->table))
         found_.obstacles.push_back(hidden->reason);
     for (const TableId& id : tables) HW_TRY(note(check_table(id)));
-    // The source can read those tables again, so only an explicit highwater.copy is refused.
-    add(options_.has_copy_setting ? found_.obstacles : found_.risks, cascading_,
-        "A foreign key changes rows of {} when a parent row is deleted, and the server does not write those changes to "
-        "the binlog; remove the foreign key's ON DELETE action, use MySQL 9.6, or add the tables to "
-        "highwater.incomplete.tables");
+    add(found_.risks, cascading_,
+        fmt::format("A foreign key changes rows of {{}} when a parent row is deleted, and the server does not write "
+                    "those changes to the binlog before MySQL 9.6{}",
+                    options_.is_copy ? ", so the table is read again after such deletes" : ""));
     if (!options_.is_copy) return std::move(found_);
     add(found_.risks, keyless_, "Sinks can apply inserts, but not updates or deletes, for tables without a key: {}");
     add(found_.risks, unsigned_columns_,

@@ -131,7 +131,7 @@ TaskResult<std::size_t> Snapshot::read_row(std::vector<Record>& records) {
   if (!row) return during("Reading " + table_->full_name(), row.error());
   if (row->empty()) {
     marker_.end_table(records);
-    if (marker_.is_table_empty() && options_.is_copy && options_.has_copy_setting) {
+    if (marker_.is_table_empty() && options_.is_copy) {
       table_->append_truncate(origin_, records);
       table_->events().keep_schemas_only(records.back());
     }

@@ -88,14 +88,15 @@ std::vector<UnloggedRows> find_unlogged_rows(const mysql_schema::Effect& effect,
                      fmt::format("{} has changed the rows of {} at {}, and the binlog has no events for that",
                                  effect.unlogged_by, id.to_string(), at)});
   add_moves(effect, at, found);
-  if (effect.changes_values || effect.adds_columns || effect.changes_key) {
+  // Consumers learn of a dropped column only from a row without it.
+  const bool changes_values = effect.changes_values || (effect.drops_columns && options.is_copy);
+  if (changes_values || effect.adds_columns || effect.changes_key) {
     const TableId& id = effect.tables.back();
     const auto problem = [&](const char* what) {
       return fmt::format("ALTER TABLE at {} may have changed {} of {} without producing change events", at, what,
                          id.to_string());
     };
-    found.push_back(
-        {id, effect.changes_values ? TableEvent::altered_values : TableEvent::altered_columns, problem("values")});
+    found.push_back({id, changes_values ? TableEvent::altered_values : TableEvent::altered_columns, problem("values")});
     if (effect.changes_key) found.push_back({id, TableEvent::changed_rows, problem("the keys")});
   }
   std::erase_if(found, [&](const UnloggedRows& rows) { return !options.captures(rows.id); });

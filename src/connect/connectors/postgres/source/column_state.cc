@@ -12,6 +12,14 @@
 namespace highwater::connect::postgres_source {
 namespace {
 
+constexpr std::string_view hex_digits = "0123456789abcdef";
+constexpr std::string_view dropped_digits = "ghijklmnopqrstuv";
+
+std::string with_first_digit(std::string name, std::string_view from, std::string_view to) {
+  if (const std::size_t digit = from.find(name.front()); digit != std::string_view::npos) name.front() = to[digit];
+  return name;
+}
+
 bool has_same_columns(const std::string& keys, const std::string& next_keys) {
   const auto number_of = [](std::string_view column) { return column.substr(0, column.find('=') + 1); };
   return std::ranges::equal(http::split_list(keys), http::split_list(next_keys), {}, number_of, number_of);
@@ -48,6 +56,7 @@ ColumnChange advance_columns(ColumnState& state, ColumnState next) {
   }
   const bool is_rewritten = state.files != next.files;
   bool is_changed = is_rewritten || next.last_filled > state.names.size() / width;
+  bool has_lost_column = false;
   std::set<std::string> earlier;
   for (std::size_t at = 0; at < next.names.size(); at += width) {
     const std::string name = next.names.substr(at, width);
@@ -55,14 +64,18 @@ ColumnChange advance_columns(ColumnState& state, ColumnState next) {
       is_changed = is_changed || (name != dropped_name && earlier.contains(name));
       continue;
     }
-    const std::string& old = *earlier.insert(state.names.substr(at, width)).first;
+    const std::string& old =
+        *earlier.insert(with_first_digit(state.names.substr(at, width), dropped_digits, hex_digits)).first;
     is_changed = is_changed || (name != dropped_name && name != old);
-    if (name == dropped_name) next.names.replace(at, width, old);
+    if (name != dropped_name) continue;
+    has_lost_column = has_lost_column || hex_digits.contains(state.names[at]);
+    next.names.replace(at, width, with_first_digit(old, hex_digits, dropped_digits));
   }
   const ColumnState old = std::exchange(state, std::move(next));
   if (old.xmin_hash == 0) return ColumnChange::none;
   if (has_other_key || (is_rewritten && has_converted_key(old.keys, state.keys))) return ColumnChange::key;
-  return is_changed ? ColumnChange::values : ColumnChange::definition;
+  if (is_changed) return ColumnChange::values;
+  return has_lost_column ? ColumnChange::dropped_column : ColumnChange::definition;
 }
 
 TaskResult<std::map<std::uint32_t, ColumnState>> read_column_states(postgres::Connection& connection,

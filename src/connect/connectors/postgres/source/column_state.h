@@ -10,7 +10,8 @@
 
 namespace highwater::connect::postgres_source {
 
-// Unknown if its xmin_hash is 0. Its `files` are the sum over the table and its partitions.
+// Unknown if its xmin_hash is 0. Its `files` are the sum over the table and its partitions. Its `names` keep that of a
+// dropped column, with one of the letters g to v for the first digit.
 using ColumnState = postgres_catalog::ColumnDigest;
 // In place of `keys`, for an offset that is older than those.
 inline constexpr char unknown_keys[] = "?";
@@ -18,6 +19,7 @@ inline constexpr char unknown_keys[] = "?";
 enum class ColumnChange : std::uint8_t {
   none,
   definition,  // only
+  dropped_column,
   // A column was renamed, converted, or added with values or under a name that the table has had; or a label was
   // renamed.
   values,

@@ -1,4 +1,5 @@
 // The keys of Debezium's PostgreSQL connector, from release 0.9 to 3.3.
+#include "connect/connectors/capture/former_defaults.h"
 #include "connect/connectors/capture/keys.h"
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/position.h"
@@ -55,7 +56,12 @@ Keys capture_keys() {
        "Key format: 2 is Debezium's, 1 is that of earlier Highwater releases; default: the stored offset's format.",
        "1,2"},
       {"money.fraction.digits", int32, "2", "The scale of money as a decimal.", "", 0, 18},
-      {"interval.handling.mode", string, "numeric", "How intervals are represented.", "numeric,string"},
+      {"interval.handling.mode", string, "string",
+       "How intervals are represented: as exact ISO 8601 text, or as microseconds with 30.4375 days a month.",
+       "numeric,string"},
+      {"include.unknown.datatypes", boolean, unset,
+       "Emit columns of unknown types as bytes (true), or leave them out (false); default: as text in copy mode, "
+       "otherwise false."},
       {"hstore.handling.mode", string, "json", "How hstore is represented.", "json,map"},
       {"highwater.text.types", list, unset, "Regexes for the types to emit as text, as in timetz,_int4."},
       {"unavailable.value.placeholder", string, cdc::default_placeholder,
@@ -159,6 +165,12 @@ Result<void> validate_position(const SourceOffset& offset) {
   return {};
 }
 
+Properties former_postgres_defaults(const Properties& given) {
+  Properties settings = capture::former_defaults(given);
+  settings.insert({{"interval.handling.mode", "numeric"}, {"include.unknown.datatypes", "false"}});
+  return settings;
+}
+
 }  // namespace
 
 void add_postgres_source_connectors(std::vector<ConnectorClass>& classes) {
@@ -173,7 +185,8 @@ void add_postgres_source_connectors(std::vector<ConnectorClass>& classes) {
        .defines_transactions = true,
        .validate_offset = validate_position,
        .other_topics = capture::heartbeat_and_signal_topics,
-       .check_server = check_database});
+       .check_server = check_database,
+       .former_defaults = former_postgres_defaults});
 }
 
 }  // namespace highwater::connect

@@ -70,9 +70,10 @@ Options::Options(Config& config)
             .has_text_intervals = config.text("interval.handling.mode") == "string",
             .has_hstore_maps = config.text("hstore.handling.mode") == "map",
             .money_digits = static_cast<int>(config.integer("money.fraction.digits")),
-            .includes_unknown = includes_unknown_types,
+            .includes_unknown = config.flag("include.unknown.datatypes"),
             .placeholder = config.text("unavailable.value.placeholder")},
       text_types(config, "highwater.text.types"),
+      has_unknown_types_as_text(is_copy && !config.has("include.unknown.datatypes")),
       has_key_format(!config.text("highwater.key.format").empty()) {
   if (config.text("highwater.key.format") == "1") key_format = KeyFormat::first;
   skips_parts_of_updates = true;

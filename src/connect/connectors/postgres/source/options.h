@@ -54,6 +54,7 @@ struct Options : capture::Options {
   std::set<std::string> listed_names;  // of table.include.list, in lower case and without the syntax of patterns
   TypeOptions types;
   capture::Patterns text_types;
+  bool has_unknown_types_as_text;  // outside keys
   KeyFormat key_format = KeyFormat::debezium;
   bool has_key_format;  // from its key; otherwise the task takes that of the offset
 };

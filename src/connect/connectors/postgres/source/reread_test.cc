@@ -39,7 +39,7 @@ TEST_CASE("a change of columns changes values if it rewrites, renames or fills, 
   };
   using enum ColumnChange;
   CHECK(change([](ColumnState& next) { next.names += "ccccc"; }) == definition);
-  CHECK(change([](ColumnState& next) { next.names = "aaaaa-----"; }) == definition);
+  CHECK(change([](ColumnState& next) { next.names = "aaaaa-----"; }) == dropped_column);
   CHECK(change([](ColumnState& next) { next.keys = "1=800:23"; }) == definition);
   CHECK(change([](ColumnState& next) { next.names = "aaaaa-----bbbbb"; }) == values);
   CHECK(change([](ColumnState& next) { next.names = "aaaaaccccc"; }) == values);

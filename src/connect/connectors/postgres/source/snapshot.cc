@@ -127,7 +127,7 @@ TaskResult<bool> Snapshot::read(std::vector<Record>& records) {
       if (data.is_end) {
         gaps_->on_losses(table_->full_name(), table_->take_losses());
         marker_.end_table(records);
-        if (marker_.is_table_empty() && options_->is_copy && options_->has_copy_setting) {
+        if (marker_.is_table_empty() && options_->is_copy) {
           table_->append_truncate(origin_, records);
           table_->events().keep_schemas_only(records.back());
         }

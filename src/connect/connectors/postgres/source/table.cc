@@ -32,7 +32,9 @@ std::optional<ColumnType> find_type(const ColumnInfo& info, KeyFormat format, co
   TypeOptions types = options.types;
   types.includes_unknown = types.includes_unknown || info.key_position;  // a part of a key must not be lost
   types.knows_extensions = !info.key_position || format != KeyFormat::first;
-  return ColumnType::find(info.type, types);
+  auto found = ColumnType::find(info.type, types);
+  if (!found && options.has_unknown_types_as_text) return ColumnType::verbatim(info.type, Type::string);
+  return found;
 }
 
 void set_schemas(const std::string& table, const ColumnInfo& info, const ColumnType& type, KeyFormat format,

@@ -685,7 +685,10 @@ TaskResult<> TableWatch::on_altered(postgres::Connection& connection, const Capt
   const auto reads = [&](TableEvent event) {
     return decide(event, HasKey::yes, policy).reread != capture::Reread::none;
   };
-  TableEvent event = change == ColumnChange::definition ? TableEvent::altered_columns : TableEvent::altered_values;
+  // Consumers learn of a dropped column only from a row without it.
+  const bool keeps_values =
+      change == ColumnChange::definition || (change == ColumnChange::dropped_column && !policy.is_copy);
+  TableEvent event = keeps_values ? TableEvent::altered_columns : TableEvent::altered_values;
   if (event == TableEvent::altered_columns && !reads(event)) return {};
   if (change == ColumnChange::key && reads(event) && reads(TableEvent::changed_rows)) {
     event = TableEvent::changed_rows;
