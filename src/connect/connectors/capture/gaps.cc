@@ -44,7 +44,8 @@ Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context) : o
       entries_.push_back({{item.at(0).text(), item.at(2).text()},
                           static_cast<TableEvent>(item.at(1).as_int().value_or(0)),
                           item.at(3).as_bool().value_or(false),
-                          item.at(4).text()});
+                          item.at(4).text(),
+                          item.at(5).as_bool().value_or(false)});
   publish();
 }
 
@@ -123,7 +124,9 @@ void Gaps::on_reread(const std::string& table, Reread read) {
 }
 
 void Gaps::close(const std::function<bool(const std::string&)>& is_chosen) {
-  remove([&](const Entry& entry) { return is_chosen(entry.gap.table); });
+  for (Entry& entry : entries_)
+    if (is_chosen(entry.gap.table) && !std::exchange(entry.is_closed, true)) has_changed_ = true;
+  publish();
 }
 
 void Gaps::set_lasting(TableEvent cause, std::vector<TableGap> gaps) {
@@ -162,14 +165,16 @@ void Gaps::add(const std::string& table, TableEvent event, const std::string& pr
   const bool is_after_read_start = table == reading_ && closes_gap(Reread::replace, event);
   if (!recurs(event)) log().warn("{}", problem);
   if (known != entries_.end()) {
-    if (!is_after_read_start || std::exchange(known->is_after_read_start, true)) return;
+    if (!known->is_closed && (!is_after_read_start || known->is_after_read_start)) return;
+    if (std::exchange(known->is_closed, false)) known->gap.reason = shortened_reason(problem);
+    known->is_after_read_start = known->is_after_read_start || is_after_read_start;
     has_changed_ = true;
     return publish();
   }
   if (entries_.size() == max_gaps) {
     // Gaps that recur would displace each other at every event.
-    const auto oldest =
-        std::ranges::find_if(entries_, [&](const Entry& one) { return !recurs(event) || !recurs(one.event); });
+    const auto oldest = std::ranges::find_if(
+        entries_, [&](const Entry& one) { return !recurs(event) || !recurs(one.event) || one.is_closed; });
     if (oldest == entries_.end()) return widen(table);
     entries_.erase(oldest);
   }
@@ -185,28 +190,33 @@ void Gaps::widen(const std::string& table) {
   for (Entry& entry : entries_)
     if (entry.gap.table == table && !entry.column.empty()) {
       entry.column.clear();
+      entry.is_closed = false;
       entry.gap.reason += ". The table has further gaps";
       has_changed_ = has_widened = true;
     }
   if (has_widened) publish();
 }
 
-void Gaps::remove(const std::function<bool(const Entry&)>& is_closed) {
-  if (std::erase_if(entries_, is_closed) == 0) return;
+void Gaps::remove(const std::function<bool(const Entry&)>& is_healed) {
+  if (std::erase_if(entries_, is_healed) == 0) return;
   has_changed_ = true;
   publish();
 }
 
 void Gaps::publish() {
   Json stored = Json::array();
+  std::vector<TableGap> shown;
   for (const Entry& entry : entries_) {
     Json item = Json::array({entry.gap.table, static_cast<std::int64_t>(entry.event), entry.gap.reason});
-    if (entry.is_after_read_start || !entry.column.empty()) item.push(entry.is_after_read_start);
-    if (!entry.column.empty()) item.push(entry.column);
+    if (entry.is_after_read_start || !entry.column.empty() || entry.is_closed) item.push(entry.is_after_read_start);
+    if (!entry.column.empty() || entry.is_closed) item.push(entry.column);
+    if (entry.is_closed) item.push(true);
     stored.push(std::move(item));
+    if (!entry.is_closed) shown.push_back(entry.gap);
   }
-  std::vector<TableGap> shown;
-  for (CaptureGap& one : listed()) shown.push_back(std::move(one.gap));
+  for (const auto& [cause, gaps] : lasting_) shown.insert(shown.end(), gaps.begin(), gaps.end());
+  for (const CaptureGap& one : left_out_)
+    if (options_.is_copy || !one.column.empty()) shown.push_back(one.gap);
   stored_ = stored.dump();
   context_.report_gaps(shown);
 }

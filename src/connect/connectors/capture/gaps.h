@@ -47,14 +47,17 @@ class Gaps {
   enum class FromStart : bool { no, yes };
   void on_reading(const std::string& table, FromStart from_start);
   void on_reread(const std::string& table, Reread read);
-  // The user has declared these tables complete.
+  // The user has declared the sinks of these tables complete. Their topics still lack the changes, so the gaps leave
+  // the status, but stay in listed().
   void close(const std::function<bool(const std::string& table)>& is_chosen);
   // Replaces the gaps that last as long as their cause, such as a foreign key. They are shown, but not stored. `cause`
   // tells the callers apart.
   void set_lasting(TableEvent cause, std::vector<TableGap> gaps);
-  // The same for the columns that events lack.
+  // The same for the columns that events lack. One without a column is for a key that does not identify rows, which
+  // the status of an event stream does not show.
   void set_left_out(std::vector<CaptureGap> gaps);
 
+  // For readers that apply the topics themselves, as SQL does.
   std::vector<CaptureGap> listed() const;
   const Options& options() const { return options_; }
   const Logger& log() const { return context_.log(); }
@@ -68,9 +71,10 @@ class Gaps {
     TableEvent event = TableEvent::unrecoverable;
     bool is_after_read_start = false;
     std::string column = {};
+    bool is_closed = false;
   };
 
-  void remove(const std::function<bool(const Entry&)>& is_closed);
+  void remove(const std::function<bool(const Entry&)>& is_healed);
   void widen(const std::string& table);
   void publish();
 

@@ -134,6 +134,19 @@ TEST_CASE("a gap outlasts a restart, until the rows are read or the user closes 
   CHECK(second.context.shown.empty());
 }
 
+TEST_CASE("a closed gap is still told to readers of the topic, until the table is replaced") {
+  QueueTask first({});
+  first.gaps.add("s.a", TableEvent::truncated, "earlier");
+  first.signal("close-gaps", "{}");
+  QueueTask second({}, first.offset());
+  CHECK(second.context.shown.empty());
+  CHECK(second.gaps.listed().size() == 1);
+  second.gaps.add("s.a", TableEvent::truncated, "later");
+  CHECK(second.context.shown == std::vector<TableGap>{{"s.a", "later"}});
+  first.gaps.on_read("s.a", Reread::replace);
+  CHECK(first.gaps.listed().empty());
+}
+
 TEST_CASE("a first snapshot replaces the tables that this connector has sent, and lists the others with events") {
   const std::vector<EarlierRows::CapturedTable> tables{{"s.a"}, {"s.b", InSnapshot::no}, {"s.new"}};
   for (const bool has_run : {true, false}) {

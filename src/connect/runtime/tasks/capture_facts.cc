@@ -7,7 +7,8 @@
 namespace highwater::connect {
 namespace {
 
-constexpr std::int64_t read_linger_ms = 1000;  // the last rows of a read are still on their way to Kafka
+constexpr std::int64_t read_linger_ms = 1000;    // the last rows of a read are still on their way to Kafka
+constexpr std::int64_t gaps_interval_ms = 1000;  // the task also has gaps that its status does not show
 
 std::set<std::string> captured_topics(const CaptureTask& task, const ConnectorConfig& config,
                                       const std::set<std::string>& tables) {
@@ -44,8 +45,9 @@ bool CaptureFacts::on_polled(const CaptureTask& task, const ConnectorConfig& con
   const std::int64_t now = monotonic_ms();
   const MutexLock lock(mutex_);
   facts_.current_ms = progress.current_ms;
-  if (gaps != gaps_) {
+  if (gaps != gaps_ || now >= gaps_due_ms_) {
     gaps_ = gaps;
+    gaps_due_ms_ = now + gaps_interval_ms;
     facts_.gaps.clear();
     facts_.column_gaps.clear();
     for (const CaptureGap& one : task.gaps()) {

@@ -36,6 +36,7 @@ class CaptureFacts {
   mutable Mutex mutex_;
   Snapshot facts_ HW_GUARDED_BY(mutex_);  // without the first member and `rereads`
   GapList gaps_ HW_GUARDED_BY(mutex_);
+  std::int64_t gaps_due_ms_ HW_GUARDED_BY(mutex_) = 0;
   TableNames tables_ HW_GUARDED_BY(mutex_);  // that facts_.captured follows from
   // Until when each read is reported, in monotonic_ms(). cdc::every_topic stands for the snapshot.
   std::map<std::string, std::int64_t> reads_ HW_GUARDED_BY(mutex_);
