@@ -37,6 +37,7 @@ class NameFilter {
  public:
   NameFilter(Config& config, const std::string& name);
   bool admits(std::string_view name) const { return patterns_.matches(name) == includes_; }
+  bool admits_all() const { return patterns_.empty(); }
   bool is_include_list() const { return includes_; }
 
  private:
@@ -68,6 +69,7 @@ struct Options {
   explicit Options(Config& config);
 
   bool skips(char operation) const { return skipped_operations.contains(operation); }
+  bool hides_columns() const { return !masks.empty() || !truncations.empty() || !columns.admits_all(); }
   bool streams() const { return snapshot_mode != "initial_only"; }
   // The places in `names` of the key that message.key.columns gives the table; none if it names none of its columns.
   // The log gets those that the table lacks.

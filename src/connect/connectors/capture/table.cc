@@ -43,6 +43,8 @@ Schema keeping_null(const Schema& field) {
   return plain.with_parameter(std::string(default_parameter), text);
 }
 
+bool is_shown_whole(const Column& column) { return column.mask.is_null() && column.max_length == SIZE_MAX; }
+
 }  // namespace
 
 std::string schema_name(std::string_view name, const Options& options) {
@@ -84,8 +86,15 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     if (info.stated_type.starts_with("enum:")) stated.push_back({column.field.name, "enum"});
     if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});
     made.shorten(column, info, log);
+    if (info.key_position && (!is_included || !is_shown_whole(column)))
+      return failure(fmt::format(
+          "the key of {} has the column {}, which the connector's settings mask, truncate or exclude, and every "
+          "record's "
+          "key would show it. Name other unique columns in message.key.columns, or do not hide that column, or leave "
+          "the table out",
+          made.name_, info.name));
     if (options.is_copy) column.field.schema = keeping_null(column.field.schema);
-    if (is_included) made.value_columns_.push_back(std::move(column));
+    made.value_columns_.push_back(std::move(column));
   }
   for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));
   if (!stated.empty()) made.stated_types_ = {Type::string, Value::string(cdc::column_types_text(stated))};
@@ -93,7 +102,6 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
   return made;
 }
 
-// As in Debezium, a key keeps the column's value.
 void Table::shorten(Column& column, const ColumnInfo& info, const Logger& log) const {
   const std::string name = full_name() + "." + column.name;
   const auto applies = [&](const LengthRule& rule) { return rule.columns.matches(name); };
@@ -129,6 +137,11 @@ void Table::make_schemas() {
 bool Table::uses(std::size_t cell) const {
   const auto reads = [&](const Column& column) { return column.cell == cell && column.mask.is_null(); };
   return std::ranges::any_of(key_columns_, reads) || std::ranges::any_of(value_columns_, reads);
+}
+
+bool Table::shows_whole(std::string_view column) const {
+  const auto found = std::ranges::find(value_columns_, column, &Column::name);
+  return found != value_columns_.end() && is_shown_whole(*found);
 }
 
 void Table::make_optional(std::size_t cell) {

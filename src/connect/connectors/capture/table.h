@@ -60,7 +60,8 @@ class Table {
 
  public:
   // `name` is SCHEMA.TABLE or DATABASE.TABLE. Applies the column lists, masks, truncations and name adjustments; see
-  // Options::key_cells() and Options::describes() for the rest. The options must outlive the table.
+  // Options::key_cells() and Options::describes() for the rest. A key with a hidden column is an error. The options
+  // must outlive the table.
   static Result<Table> create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
                               const Options& options, const Logger& log);
 
@@ -71,6 +72,8 @@ class Table {
   const Schema& key_schema() const { return key_schema_; }
   // Whether events need this cell of a row.
   bool uses(std::size_t cell) const;
+  // False if the column is masked, truncated or left out. Its values must then reach no offset or message either.
+  bool shows_whole(std::string_view column) const;
 
   // Makes the fields optional for which `is_null(cell)`, where a row may be older than a NOT NULL constraint.
   template <class IsNull>

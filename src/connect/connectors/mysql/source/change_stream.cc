@@ -218,7 +218,7 @@ TaskResult<> ChangeStream::deliver(std::vector<Record>& records) {
   // A rollback does not undo what a statement did to a table without transactions.
   if (const auto* statement = std::get_if<Statement>(&entry.body)) return on_statement(*statement, records);
   const std::string& sql = std::get<RowsStatement>(entry.body).sql;
-  origin_.query = Value::string(is_utf8(sql) ? sql : printable(sql));
+  if (!options_.hides_columns()) origin_.query = Value::string(is_utf8(sql) ? sql : printable(sql));
   return {};
 }
 

@@ -32,10 +32,15 @@ bool has_unique_key(const Table& table) {
 
 TaskResult<Cells> order_cells(const Table& table, const std::string& surrogate_key) {
   const mysql_schema::Table& definition = table.definition();
-  Cells cells = definition.key.empty() ? event_key_cells(table) : definition.key_cells();
+  // The offset has values of these columns, so none may be hidden.
+  const auto is_shown = [&](std::size_t cell) { return table.events().shows_whole(definition.columns[cell].name); };
+  Cells cells = definition.key_cells();
+  if (cells.empty() || !std::ranges::all_of(cells, is_shown)) cells = event_key_cells(table);
   if (!surrogate_key.empty()) {
     const auto cell = definition.find(replace_all(replace_all(surrogate_key, "`", ""), "\"", ""));
-    if (!cell) return fatal(TaskError::Cause::no_row_order, "the signal's surrogate-key is not a column of the table");
+    if (!cell || !is_shown(*cell))
+      return fatal(TaskError::Cause::no_row_order,
+                   "the signal's surrogate-key is not a column of the table that events show in full");
     cells = {*cell};
   }
   if (cells.empty())

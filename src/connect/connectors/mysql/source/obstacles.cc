@@ -89,6 +89,7 @@ class ObstacleSearch {
         std::ranges::any_of(read_cascades(present->ddl, server_.dialect, {.database = id.database}), deletes))
       cascading_.push_back(name);
     const auto table = Table::create(present->table, options_, {silent_log_sink(), ""});
+    if (!table && options_.hides_columns()) found_.refusal = table.error().text;
     if (!table) return fatal(fmt::format("The table {} cannot be captured: {}", name, table.error().text));
     if (table->events().key_columns().empty()) keyless_.push_back(name);
     for (std::size_t cell = 0; cell < present->table->columns.size(); ++cell) {
@@ -144,6 +145,7 @@ TaskResult<> check_server(Config& config, TaskContext& context) {
     return find_obstacles(connection, server, config.list("table.include.list"), options, context);
   }();
   const Findings findings = found.value_or(Findings());
+  if (!findings.refusal.empty() && !options.is_copy) config.reject("table.include.list", findings.refusal);
   options.report_obstacles(config, findings.obstacles, findings.risks);
   if (!found) return std::unexpected(found.error());
   return {};

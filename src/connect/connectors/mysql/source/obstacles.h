@@ -13,6 +13,7 @@ namespace highwater::connect::mysql_source {
 struct Findings {
   std::vector<std::string> obstacles;
   std::vector<std::string> risks;  // these matter only with some rows or statements, and only for a declared copy
+  std::string refusal;             // in any mode: a table cannot be captured with its hidden columns
 };
 
 // `listed` is table.include.list.

@@ -122,6 +122,8 @@ Options::Options(Config& config, std::string_view connector)
             .booleans = read_booleans(config)},
       boolean_columns(config, "boolean.selector"),
       literal_label_columns(config, "highwater.literal.label.columns") {
+  if (includes_query && hides_columns())
+    config.warn("include.query", "has no effect, because statements would show the masked or excluded columns");
   if (snapshot_mode == "schema_only_recovery") snapshot_mode = "recovery";
   for (auto& [table, query] : std::exchange(snapshot_queries, {})) snapshot_queries[unquoted(table)] = std::move(query);
   for (std::string& table : signal_tables) table = unquoted(table);

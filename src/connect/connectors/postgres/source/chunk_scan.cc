@@ -23,12 +23,13 @@ std::string quoted_list(const Texts& texts, std::string (*quote)(std::string_vie
 }
 
 // A comparison with null is never true, so a column that allows it would miss rows. A list of keys asks for none of
-// them.
+// them. The offset has values of these columns, so none may be hidden.
 Texts order_columns(const Attributes& attributes, const capture::SnapshotRequest& request, const Table& table) {
+  const auto is_shown = [&](const std::string& name) { return table.events().shows_whole(name); };
   const auto is_usable = [&](const std::string& name) {
-    return std::ranges::any_of(attributes, [&](const Attribute& attribute) {
-      return attribute.column.name == name && (attribute.is_required || !request.keys.columns.empty());
-    });
+    return is_shown(name) && std::ranges::any_of(attributes, [&](const Attribute& attribute) {
+             return attribute.column.name == name && (attribute.is_required || !request.keys.columns.empty());
+           });
   };
   Texts names;
   if (!request.surrogate_key.empty()) {
@@ -38,6 +39,7 @@ Texts order_columns(const Attributes& attributes, const capture::SnapshotRequest
     for (const Attribute& attribute : attributes)
       if (attribute.key_position) key[*attribute.key_position] = attribute.column.name;
     for (const auto& entry : key) names.push_back(entry.second);
+    if (!std::ranges::all_of(names, is_shown)) names.clear();
   }
   // Those of message.key.columns. Without an index, one query for the whole table is faster, where that is possible.
   if (names.empty() && !request.replaces)
@@ -100,11 +102,11 @@ TaskResult<std::string> ChunkScan::prepare_query(postgres::Connection& connectio
   if (order_.empty()) {
     HW_ASSIGN(const postgres::Rows any, connection.query(whole_query() + " LIMIT 1"));
     if (any.size() == 0 && request_.is_required) return "";
-    return fatal(TaskError::Cause::no_row_order,
-                 !request_.surrogate_key.empty() ? "the signal's surrogate-key is not a NOT NULL column"
-                 : request_.is_required
-                     ? "it has no key, so consumers would get rows twice if the table were read again"
-                     : "it has no key; name a column as the signal's surrogate-key");
+    return fatal(
+        TaskError::Cause::no_row_order,
+        !request_.surrogate_key.empty() ? "the signal's surrogate-key is not a NOT NULL column that events show in full"
+        : request_.is_required ? "it has no key, so consumers would get rows twice if the table were read again"
+                               : "it has no key; name a column as the signal's surrogate-key");
   }
   HW_ASSIGN(const std::string listed, look_for_keys(connection, lsn, chunk));
   const std::string key = quoted_list(order_, postgres::quote_name);

@@ -149,6 +149,7 @@ TaskResult<> check_database(Config& config, TaskContext& context) {
   postgres_source::Findings findings;
   TaskResult<> checked = postgres_source::find_obstacles(options, context, findings);
   if (!findings.slot_problem.empty()) config.warn("slot.name", "cannot be used yet: " + findings.slot_problem);
+  if (!findings.refusal.empty() && !options.is_copy) config.reject("table.include.list", findings.refusal);
   if (findings.ignores_filter)
     config.warn("publication.autocreate.mode",
                 "has no effect, because the publication " + options.publication +

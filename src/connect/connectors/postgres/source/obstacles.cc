@@ -136,6 +136,7 @@ class Inspection {
     const auto events = describe_table(connection_, relation, attributes, options_, Logger(silent_log_sink(), ""));
     if (!events && events.error().is_retriable()) return std::unexpected(events.error());
     if (!events) {
+      if (options_.hides_columns()) findings_.refusal = events.error().text;
       add(name, events.error().text, true);
       return {};
     }

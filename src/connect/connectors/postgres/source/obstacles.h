@@ -12,6 +12,7 @@ namespace highwater::connect::postgres_source {
 struct Findings {
   std::vector<std::string> obstacles;
   std::vector<std::string> risks;  // they depend on the data, or concern tables that the user may not care about
+  std::string refusal;             // in any mode: a table cannot be captured with its hidden columns
   std::string slot_problem;        // that a migration solves
   bool ignores_filter = false;     // the mode is `filtered`, but the existing publication has all tables
 };
