@@ -51,6 +51,13 @@ std::string schema_name(std::string_view name, const Options& options) {
   return adjusted_name(name, options.schema_name_mode, true);
 }
 
+std::string describe_shared_key(const std::string& table) {
+  return fmt::format(
+      "No unique index of {} is within its message.key.columns, so rows with the same key would replace each other in "
+      "a copy; add the columns of a unique index to that setting, or create such an index",
+      table);
+}
+
 Table::Table(std::string name, Schema source_schema, const Options& options)
     : options_(&options),
       name_(std::move(name)),

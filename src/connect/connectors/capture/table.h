@@ -147,6 +147,9 @@ class Table {
   Schema envelope_schema_;
 };
 
+// For a key of message.key.columns that no unique index covers. With the remedy.
+std::string describe_shared_key(const std::string& table);
+
 // Applies schema.name.adjustment.mode.
 std::string schema_name(std::string_view name, const Options& options);
 

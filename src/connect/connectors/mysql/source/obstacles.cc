@@ -92,6 +92,7 @@ class ObstacleSearch {
     if (!table && options_.hides_columns()) found_.refusal = table.error().text;
     if (!table) return fatal(fmt::format("The table {} cannot be captured: {}", name, table.error().text));
     if (table->events().key_columns().empty()) keyless_.push_back(name);
+    if (has_shared_key(*present->table, options_)) found_.obstacles.push_back(capture::describe_shared_key(name));
     for (std::size_t cell = 0; cell < present->table->columns.size(); ++cell) {
       const mysql_schema::Column& column = present->table->columns[cell];
       // A counter does not get that far.

@@ -65,6 +65,7 @@ class BinlogSource final : public CaptureTask {
     const std::vector<TableId> tables = schemas_->captured_tables();
     if (!options_.reads_whole_binlog) HW_TRY(check_missing_tables(connection, config, tables));
     HW_TRY(schemas_->check_topics());
+    list_shared_keys();
     return options_.streams() ? check_unlogged_tables(connection, tables) : TaskResult<>();
   }
 
@@ -132,6 +133,17 @@ class BinlogSource final : public CaptureTask {
           text);
     }
     return {};
+  }
+
+  // Again after each change of the definitions.
+  void list_shared_keys() {
+    if (options_.key_columns.empty()) return;
+    if (std::string head = schemas_->history_head(); std::exchange(keys_head_, head) == head) return;
+    std::vector<CaptureGap> found;
+    for (const TableId& id : schemas_->captured_tables())
+      if (const auto table = schemas_->catalog().find(id); table && has_shared_key(*table, options_))
+        found.push_back({{id.to_string(), capture::describe_shared_key(id.to_string())}});
+    gaps_.set_left_out(std::move(found));
   }
 
   TaskResult<> check_unlogged_tables(mysql::Connection& connection, std::span<const TableId> tables) {
@@ -337,6 +349,7 @@ class BinlogSource final : public CaptureTask {
     batch.ends_transaction = stream_->is_between_transactions();
     if (!incremental_->holds_stream()) HW_TRY(stream_->read(batch, incremental_->stream_limit()));
     HW_TRY(incremental_->advance(stream_->offset(), stream_->transactions(), batch));
+    list_shared_keys();
     const Clock::time_point now = Clock::now();
     Clock::time_point due = std::min(now + offset_interval, std::max(now, incremental_->due()));
     if (const bool has_new_gaps = gaps_.take_changed(); incremental_->take_changed() || has_new_gaps) {
@@ -378,6 +391,7 @@ class BinlogSource final : public CaptureTask {
   std::optional<Schemas> schemas_;
   mutable TableNames names_;
   mutable std::string names_head_;  // of the history that they follow from
+  std::string keys_head_;           // the same for list_shared_keys()
   std::optional<IncrementalReader> incremental_;
   capture::EarlierRows earlier_;
   Offset offset_;  // where the stream starts

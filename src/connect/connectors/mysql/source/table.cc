@@ -42,6 +42,17 @@ std::unexpected<Failure> in_column(std::string_view name, const Failure& error) 
 
 }  // namespace
 
+bool has_shared_key(const mysql_schema::Table& definition, const Options& options) {
+  const auto names = map_items(definition.columns, &mysql_schema::Column::name);
+  const std::vector<std::size_t> cells = options.key_cells(definition.id.to_string(), names);
+  const auto is_in_key = [&](const mysql_schema::Index::Part& part) {
+    return std::ranges::count(cells, definition.find(part.column).value_or(SIZE_MAX)) > 0;
+  };
+  return !cells.empty() && std::ranges::none_of(definition.indexes, [&](const mysql_schema::Index& index) {
+    return index.kind != mysql_schema::Index::Kind::other && std::ranges::all_of(index.parts, is_in_key);
+  });
+}
+
 SourceBlock::SourceBlock(const Options& options, const TableId& id) {
   const Schema text = Schema(Type::string).optional();
   schema_ = capture::source_schema(options.connector_name, {{"table", text},

@@ -101,4 +101,7 @@ class Table {
 void append_truncate(const std::shared_ptr<const mysql_schema::Table>& definition, const Origin& origin,
                      const Options& options, const Logger& log, std::vector<Record>& records);
 
+// Whether message.key.columns gives the table a key that no unique index covers.
+bool has_shared_key(const mysql_schema::Table& definition, const Options& options);
+
 }  // namespace highwater::connect::mysql_source

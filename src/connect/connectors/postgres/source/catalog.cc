@@ -126,7 +126,8 @@ TaskResult<Attributes> list_attributes(postgres::Connection& connection, const R
                           .primary_position = column.primary_position,
                           .has_deferrable_key = column.has_deferrable_key,
                           .default_expression = column.default_expression,
-                          .ignores_spelling = column.ignores_spelling});
+                          .ignores_spelling = column.ignores_spelling,
+                          .number = column.number});
   return attributes;
 }
 

@@ -20,6 +20,7 @@ struct Attribute {
   bool has_deferrable_key = false;
   std::string default_expression;
   bool ignores_spelling = false;
+  std::int64_t number = 0;
 };
 using Attributes = std::vector<Attribute>;
 

@@ -300,6 +300,13 @@ TaskResult<> ChangeStream::append_events(StreamTable& table, char operation, std
   }
   number_events(name, records, first);
   if (appended || is_delivered_) return {};
+  // The log keeps this change as it is, whatever the replica identity becomes.
+  if (options_->is_copy && table.events->lacks_key(change)) {
+    HW_ASSIGN(const capture::Decision decision,
+              gaps_->on_event(name, capture::TableEvent::unlogged_write, capture::HasKey::yes,
+                              "A delete of " + name + " lacks the columns of message.key.columns"));
+    return incremental_->machine().require(name, decision.reread);
+  }
   return capture::reject_row(name,
                              fmt::format("the change of {} at {}: {}", table.events->full_name(),
                                          format_lsn(message_.lsn), appended.error().text),

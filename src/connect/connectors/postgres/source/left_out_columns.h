@@ -9,7 +9,7 @@
 namespace highwater::connect::postgres_source {
 
 struct LeftOutColumn {
-  std::string name;
+  std::string name;     // empty for a problem of chosen_key.h
   std::string problem;  // a sentence with the remedy
 };
 

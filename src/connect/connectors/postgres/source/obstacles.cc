@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/catalog/tables.h"
+#include "connect/connectors/postgres/source/chosen_key.h"
 #include "connect/connectors/postgres/source/left_out_columns.h"
 #include "connect/connectors/postgres/source/replication.h"
 
@@ -140,31 +141,21 @@ class Inspection {
       add(name, events.error().text, true);
       return {};
     }
-    check_key(table, attributes, events->events().key_columns());
+    check_key(table, events->events().key_columns());
+    HW_ASSIGN(std::string key_problem, find_key_problem(connection_, table, attributes, options_));
+    if (!key_problem.empty()) add(name, std::move(key_problem), true);
     for (LeftOutColumn& column : describe_left_out_columns(table, attributes, *events, options_))
       add(name, std::move(column.problem), false);
     return {};
   }
 
-  void check_key(const CapturedTable& table, const Attributes& attributes, std::span<const capture::Column> key) {
+  void check_key(const CapturedTable& table, std::span<const capture::Column> key) {
     const std::string name = full_name(table.relation);
-    const bool is_set_later = gets_identity(table);
-    const auto is_identity = [&](const capture::Column& column) {
-      return std::ranges::any_of(attributes, [&](const Attribute& attribute) {
-        return attribute.column.name == column.name && attribute.key_position;
-      });
-    };
-    if (!table.stays_writable() && !is_set_later) {
+    if (!table.stays_writable() && !gets_identity(table)) {
       add(name, describe_unwritable(table, options_), table.blocking_column != BlockingColumn::none);
     } else if (key.empty()) {
       add(name,
-          fmt::format(
-              "{} has no key, so a sink cannot apply its updates and deletes; give it one, or set message.key.columns",
-              name),
-          false);
-    } else if (!table.has_full_identity && !is_set_later && !std::ranges::all_of(key, is_identity)) {
-      add(name,
-          fmt::format("Deletes of {} lack the columns of message.key.columns; give it REPLICA IDENTITY FULL", name),
+          fmt::format("{} has no key, so a sink cannot apply its updates and deletes; give it a primary key", name),
           false);
     }
   }

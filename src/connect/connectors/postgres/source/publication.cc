@@ -35,6 +35,7 @@ void count_leaves(CatalogTables& tables) {
     for (auto above = leaf.parent; above && !leaf.is_partitioned; above = tables[*above].parent) {
       const bool is_first = tables[*above].leaves++ == 0;
       tables[*above].has_identity = leaf.has_identity && (is_first || tables[*above].has_identity);
+      tables[*above].has_full_identity = leaf.has_full_identity && (is_first || tables[*above].has_full_identity);
       tables[*above].blocking_column = std::max(tables[*above].blocking_column, leaf.blocking_column);
       tables[*above].partitions.push_back(leaf.relation.id);
       tables[*above].captured_leaves += leaf.is_captured ? 1 : 0;
@@ -110,6 +111,7 @@ TaskResult<CatalogTables> read_catalog(Connection& connection, const Options& op
     table.has_published_generated_columns = table.is_published && publishes_generated_columns(connection);
     table.replica_identity = std::move(entry.replica_identity);
     table.is_captured = options.captures(table.relation.schema, table.relation.name);
+    table.has_full_identity = table.has_full_identity || wanted_identity(table, options) == "FULL";
     if (checks_generated)
       table.blocking_column =
           find_blocking_column(entry, wanted_identity(table, options), !publication || publication->has_stored_columns);

@@ -21,10 +21,11 @@ struct CapturedTable {
   std::string row_filter;                        // the publication's
   bool has_published_generated_columns = false;  // those of published_columns
   bool is_logged = false;
-  bool is_published = false;                              // under its own name
-  bool is_member = false;                                 // the publication names it
-  bool has_identity = false;                              // a replica identity
-  BlockingColumn blocking_column = BlockingColumn::none;  // once replica.identity.autoset.values is applied
+  bool is_published = false;  // under its own name
+  bool is_member = false;     // the publication names it
+  bool has_identity = false;  // a replica identity
+  // These two count replica.identity.autoset.values as applied.
+  BlockingColumn blocking_column = BlockingColumn::none;
   bool has_full_identity = false;
   bool has_foreign_partition = false;
   std::vector<std::uint32_t> partitions;  // those with rows, at any depth

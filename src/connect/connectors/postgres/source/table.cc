@@ -183,6 +183,12 @@ Result<std::pair<Value, Value>> Table::read_keys(const Change& change) const {
   return std::pair(std::move(old_key), std::move(new_key));
 }
 
+bool Table::lacks_key(const Change& change) const {
+  return change.operation == 'd' && change.is_before_partial &&
+         std::ranges::any_of(events_.key_columns(),
+                             [&](const capture::Column& column) { return !cells_[column.cell].is_identity; });
+}
+
 Value Table::source_block(const Origin& origin) const {
   Value source = source_;
   const auto fields = source.mutable_items();

@@ -61,6 +61,8 @@ class Table {
   const std::vector<std::pair<std::size_t, std::string>>& enum_labels() const { return enum_labels_; }
   // Whether events need this cell of a tuple.
   bool uses(std::size_t cell) const { return events_.uses(cell); }
+  // Whether it is a delete that lacks a column of the key.
+  bool lacks_key(const Change& change) const;
   // Appends the records of the change. Applies skipped.operations. An error appends none.
   Result<void> append_events(const Change& change, const Origin& origin, std::vector<Record>& records);
   // Why append_events() has left out a value or a part of one since the last call, by column. The empty name is for

@@ -8,6 +8,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "connect/connectors/postgres/catalog/locks.h"
 #include "connect/connectors/postgres/catalog/tables.h"
+#include "connect/connectors/postgres/source/chosen_key.h"
 #include "connect/connectors/postgres/source/log_end.h"
 #include "connect/connectors/postgres/source/row_evidence.h"
 
@@ -377,8 +378,10 @@ TaskResult<> TableWatch::check_table(Check& check, CapturedTable& table, ColumnS
 // An error that is not temporary fails the task once the table has a change.
 TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table, std::int64_t xmin_hash) {
   LeftOut& known = left_out_[table.relation.id];
-  if ((known.xmin_hash != xmin_hash || known.published_columns != table.published_columns) &&
-      ++check.described_tables <= max_described_per_check) {
+  // The remedies for a key change no column.
+  const bool had_key_problem = std::ranges::count(known.columns, "", &LeftOutColumn::name) > 0;
+  if (had_key_problem || ((known.xmin_hash != xmin_hash || known.published_columns != table.published_columns) &&
+                          ++check.described_tables <= max_described_per_check)) {
     HW_ASSIGN(const Attributes attributes, list_attributes(check.connection, table.relation));
     const auto events = describe_table(check.connection, table.published(attributes), attributes, options_,
                                        Logger(silent_log_sink(), ""));
@@ -393,6 +396,14 @@ TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table
     if (std::ranges::any_of(attributes, is_sent_now))
       HW_TRY(on_event(check.connection, table, TableEvent::altered_values,
                       "The earlier events of " + full_name(table.relation) + " lack a column that is published now"));
+    HW_ASSIGN(std::string key_problem, find_key_problem(check.connection, table, attributes, options_));
+    std::erase_if(columns, [](const LeftOutColumn& column) { return column.name.empty(); });
+    if (!key_problem.empty()) {
+      columns.push_back({"", std::move(key_problem)});
+    } else if (had_key_problem && options_.is_copy) {
+      HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
+                      "The keys of the earlier events of " + full_name(table.relation) + " did not identify its rows"));
+    }
     known = {xmin_hash, table.published_columns, std::move(columns)};
   }
   for (const LeftOutColumn& column : known.columns)
