@@ -74,8 +74,8 @@ WHERE contype = 'f' AND {} IN (conrelid, confrelid) ORDER BY k.oid, place)";
 
 constexpr std::string_view slot_query = R"(
 SELECT confirmed_flush_lsn - '0/0', restart_lsn - '0/0', database = current_database(), active, wal_status = 'lost', plugin,
-  (SELECT application_name FROM pg_stat_activity WHERE pid = active_pid)
-FROM pg_replication_slots WHERE slot_name = {})";
+  (SELECT application_name FROM pg_stat_activity WHERE pid = active_pid), to_jsonb(s)->>'failover' = 'true', to_jsonb(s)->>'synced' = 'true'
+FROM pg_replication_slots s WHERE slot_name = {})";
 
 constexpr std::string_view earlier_slots_query = R"(
 SELECT slot_name FROM pg_replication_slots
@@ -220,8 +220,8 @@ TaskResult<std::optional<Publication>> find_publication(postgres::Connection& co
 TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, std::string_view name) {
   HW_ASSIGN(const postgres::Rows rows, connection.query(fmt::format(slot_query, quote_literal(name))));
   if (rows.size() == 0) return std::nullopt;
-  return Slot{rows.integer(0, 0), rows.integer(0, 1), rows.flag(0, 2), rows.flag(0, 3),
-              rows.flag(0, 4),    rows.text(0, 5),    rows.text(0, 6)};
+  return Slot{rows.integer(0, 0), rows.integer(0, 1), rows.flag(0, 2), rows.flag(0, 3), rows.flag(0, 4),
+              rows.text(0, 5),    rows.text(0, 6),    rows.flag(0, 7), rows.flag(0, 8)};
 }
 
 TaskResult<std::string> find_slot_before(postgres::Connection& connection, std::int64_t position) {

@@ -131,7 +131,9 @@ struct Slot {
   bool is_active = false;
   bool is_lost = false;
   std::string plugin;
-  std::string reader;  // the application_name of the connection that has it
+  std::string reader;         // the application_name of the connection that has it
+  bool has_failover = false;  // standbys copy it
+  bool is_synced = false;     // from a primary
 
   bool has_other_plugin() const { return is_in_database && plugin != "pgoutput"; }
 };

@@ -41,6 +41,13 @@ std::string format_settings(Scope scope) {
   return statements;
 }
 
+std::string no_timeouts(const Connection& connection, Scope scope) {
+  const char* set = scope == Scope::transaction ? "SET LOCAL" : "SET";
+  std::string statements = fmt::format("{0} statement_timeout = 0; {0} idle_in_transaction_session_timeout = 0;", set);
+  if (PQserverVersion(connection.native()) >= 17'00'00) statements += fmt::format("{} transaction_timeout = 0;", set);
+  return statements;
+}
+
 std::string Rows::text(int row, int column) const {
   return row < size() && column < PQnfields(result_.get()) ? PQgetvalue(result_.get(), row, column) : "";
 }

@@ -123,4 +123,7 @@ std::string quote_literal(std::string_view text);
 // libpq reads an empty host or a path as a local socket, where the worker's own account would log in.
 bool is_network_host(std::string_view host);
 
+// Statements that lift the server's limits on the time of statements and transactions. They end with a semicolon.
+std::string no_timeouts(const Connection& connection, Scope scope);
+
 }  // namespace highwater::connect::postgres

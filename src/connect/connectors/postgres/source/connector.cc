@@ -30,7 +30,7 @@ Keys server_keys() {
       {"plugin.name", string, "pgoutput", "The output plugin. Only pgoutput is used.",
        "pgoutput,decoderbufs,wal2json,wal2json_rds,wal2json_streaming,wal2json_rds_streaming"},
       {"slot.name", string, "debezium", "The replication slot. Each connector needs its own."},
-      {"slot.failover", boolean, "false", "Create a slot that PostgreSQL 17 and later copy to standbys."},
+      {"slot.failover", boolean, "false", "Let PostgreSQL 17 and later copy the slot to standbys."},
       {"slot.drop.on.stop", boolean, "false", "Has no effect: the replication slot is kept when the connector stops."},
       {"publication.name", string, "dbz_publication", "Publication name."},
       {"publication.autocreate.mode", string, unset,

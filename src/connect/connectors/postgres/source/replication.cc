@@ -9,7 +9,7 @@
 namespace highwater::connect::postgres_source {
 namespace {
 
-TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const std::string& name) {
+TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, const std::string& name, bool is_standby) {
   HW_ASSIGN(const auto slot, postgres_catalog::find_slot(connection, name));
   if (!slot) return std::nullopt;
   if (!slot->is_in_database)
@@ -18,6 +18,9 @@ TaskResult<std::optional<Slot>> find_slot(postgres::Connection& connection, cons
                     "new connector its own slot.name",
                     name));
   if (slot->has_other_plugin() && !slot->is_lost) return fatal(describe_other_plugin(name, slot->plugin));
+  if (slot->is_synced && is_standby)
+    return retriable(fmt::format(
+        "the server is a standby that copies the replication slot {}, which can be read once it is promoted", name));
   // Until its reader has gone, the slot may advance beyond the offset that this task has read.
   if (slot->is_active)
     return retriable(fmt::format(
@@ -45,8 +48,12 @@ TaskResult<Server> inspect_server(postgres::Connection& connection, const Option
     server.timeline_ends = parse_timeline_history(history.text(0, 1));
     if (!server.timeline_ends.empty()) server.timeline.start = server.timeline_ends.rbegin()->second;
   }
-  HW_ASSIGN(server.slot, find_slot(connection, options.slot));
+  HW_ASSIGN(server.slot, find_slot(connection, options.slot, is_standby));
   return server;
+}
+
+bool has_failover_slots(const Replication& replication) {
+  return PQserverVersion(replication.connection.native()) >= 17'00'00;
 }
 
 }  // namespace
@@ -73,13 +80,14 @@ TaskResult<Replication> open_replication(const Options& options, const TaskConte
   settings["replication"] = "database";
   if (!options.reader_name.empty()) settings["application_name"] = options.reader_name;
   HW_ASSIGN(auto connection, postgres::Connection::open(std::move(settings), context, options.connection_options));
+  // Creating a slot and decoding take transactions.
+  HW_TRY(connection.execute(postgres::no_timeouts(connection, postgres::Scope::session)));
   HW_ASSIGN(Server server, inspect_server(connection, options));
   return Replication{std::move(connection), std::move(server)};
 }
 
-TaskResult<std::string> create_slot(Replication& replication, const Options& options, const Logger& log) {
-  const bool has_failover = options.is_failover_slot && PQserverVersion(replication.connection.native()) >= 17'00'00;
-  if (options.is_failover_slot && !has_failover) log.warn("slot.failover has no effect before PostgreSQL 17");
+TaskResult<std::string> create_slot(Replication& replication, const Options& options) {
+  const bool has_failover = options.is_failover_slot && has_failover_slots(replication);
   const auto created = replication.connection.query(
       fmt::format("CREATE_REPLICATION_SLOT {} LOGICAL pgoutput {}", postgres::quote_name(options.slot),
                   has_failover ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT"));
@@ -90,6 +98,19 @@ TaskResult<std::string> create_slot(Replication& replication, const Options& opt
   if (!start) return fatal("PostgreSQL did not say where the new slot starts");
   replication.server.slot = Slot{*start, *start};
   return created->text(0, 2);
+}
+
+TaskResult<> enable_failover(Replication& replication, const Options& options, const Logger& log) {
+  if (!options.is_failover_slot) return {};
+  if (!has_failover_slots(replication) || replication.server.timeline.number == 0) {
+    log.warn("slot.failover has no effect before PostgreSQL 17, or on a standby");
+    return {};
+  }
+  HW_ASSIGN(const auto slot, postgres_catalog::find_slot(replication.connection, options.slot));
+  if (!slot || slot->has_failover) return {};
+  log.info("Letting standbys copy the replication slot {}", options.slot);
+  return replication.connection.execute(
+      fmt::format("ALTER_REPLICATION_SLOT {} (FAILOVER true)", postgres::quote_name(options.slot)));
 }
 
 TaskResult<> drop_slot(Replication& replication, const Options& options) {

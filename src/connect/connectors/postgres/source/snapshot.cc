@@ -42,11 +42,12 @@ TaskResult<> lock_unchanged(postgres::Connection& connection, postgres::Connecti
 TaskResult<Snapshot> Snapshot::begin(const std::string& exported, Lsn lsn, const capture::EarlierRows& earlier,
                                      const Options& options, capture::Gaps& gaps, SourceContext& context) {
   HW_ASSIGN(postgres::Connection connection, open_database(options, context));
+  HW_TRY(connection.execute(postgres::no_timeouts(connection, postgres::Scope::session)));
   // With row_security off, a policy that would hide rows is an error.
   HW_ASSIGN(
       const postgres::Rows begun,
       connection.query(fmt::format(
-          "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SET row_security = off; "
+          "SET row_security = off; "
           "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; {} SELECT txid_snapshot_xmax(txid_current_snapshot())",
           exported.empty() ? "" : "SET TRANSACTION SNAPSHOT " + postgres::quote_text(exported) + ";")));
   HW_ASSIGN(std::vector<CapturedTable> tables, list_tables(connection, options));

@@ -89,9 +89,10 @@ class ChangeSource final : public CaptureTask {
       HW_TRY(find_earlier_rows(connection, replication.server));
     }
     HW_TRY(watch_.start(connection));
+    HW_TRY(enable_failover(replication, options_, context_.log()));
     std::string exported;
     if (!replication.server.slot) {
-      HW_ASSIGN(exported, create_slot(replication, options_, context_.log()));
+      HW_ASSIGN(exported, create_slot(replication, options_));
     }
     slot_start_ = {.lsn = replication.server.slot->confirmed, .timeline = replication.server.timeline};
     slot_start_.last = {.commit = slot_start_.lsn, .publication = options_.publication};

@@ -29,7 +29,8 @@ TaskResult<std::optional<ReadPoint>> take_snapshot(postgres::Connection& connect
 
 TaskResult<std::optional<WholeRead>> WholeRead::begin(postgres::Connection connection, Table table,
                                                       const std::string& query) {
-  HW_TRY(connection.execute("SET statement_timeout = 0; SET row_security = off; SET lock_timeout = 1000"));
+  HW_TRY(connection.execute(postgres::no_timeouts(connection, postgres::Scope::session) +
+                            "SET row_security = off; SET lock_timeout = 1000"));
   HW_ASSIGN(std::optional<ReadPoint> point, take_snapshot(connection));
   if (!point) return std::nullopt;
   HW_TRY(connection.execute(fmt::format("COPY ({}) TO STDOUT", query)));
