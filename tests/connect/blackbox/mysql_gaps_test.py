@@ -233,7 +233,7 @@ class Gaps(CaptureTest):
 
     def test_a_year_that_the_adjuster_changes_is_a_gap_of_a_copy(self):
         self.database.sql("CREATE TABLE aged1 (id int PRIMARY KEY, d date); CREATE TABLE aged2 LIKE aged1; INSERT INTO aged1 VALUES (1, '0001-01-01')")
-        self.stream("aged", "shop.aged.", COPY)
+        self.stream("aged", "shop.aged.", COPY | {"enable.time.adjuster": "true"})
         self.database.sql("INSERT INTO aged2 SELECT * FROM aged1")
         for table in ("shop.aged1", "shop.aged2"):
             self.has_gap("aged", table, "enable.time.adjuster=false")

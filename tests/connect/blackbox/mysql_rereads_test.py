@@ -5,7 +5,7 @@ import json
 import threading
 import unittest
 
-from tests.connect.support.mysql_capture import COPY, CaptureTest, numbers
+from tests.connect.support.mysql_capture import COPY, DEFAULT_MODE, EVENTS, CaptureTest, numbers
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.paths import BINARY
 
@@ -147,12 +147,25 @@ class Rereads(CaptureTest):
         child = "CREATE TABLE fk_{} (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES fk_up (id) ON {});"
         self.database.sql("CREATE TABLE fk_up (id int PRIMARY KEY);" + child.format("a", "DELETE CASCADE") + child.format("b", "DELETE SET NULL") + child.format("c", "UPDATE CASCADE"))
         config = self.database.source("fk", "shop.fk_.*") | READER
-        error = self.lab.errors(config | COPY | {"skipped.operations": "d"})["highwater.copy"]
-        self.assertRegex(error, "skipped.operations.*rows of shop.fk_a, shop.fk_b when a parent row is deleted")
-        self.assertEqual(self.lab.errors(config | COPY | {"highwater.incomplete.tables": "shop.fk_[ab]"}), {})
+        error = self.lab.errors(config | COPY | {"skipped.operations": "d", "message.key.columns": "shop.fk_a:up"})["highwater.copy"]
+        self.assertRegex(error, "skipped.operations.*No unique index of shop.fk_a")
+        self.assertIn("key would show it", str(self.lab.errors(config | EVENTS | {"column.mask.with.8.chars": "shop.fk_a.id"})))
         self.assertEqual(self.lab.errors(config), {})
 
-    def test_under_default_settings_it_keeps_running_and_lists_its_gaps(self):
+    def test_a_source_without_optional_settings_is_a_copy(self):
+        self.database.sql("""CREATE TABLE usual_up (id int PRIMARY KEY); INSERT INTO usual_up VALUES (1), (2);
+                             CREATE TABLE usual (id int PRIMARY KEY, up int, n int DEFAULT 7, day date, at datetime(6), gone int,
+                                                 FOREIGN KEY (up) REFERENCES usual_up (id) ON DELETE CASCADE);
+                             INSERT INTO usual (id, up) VALUES (1, 1), (2, 1)""")
+        self.stream("usual", config=DEFAULT_MODE)
+        self.database.sql("INSERT INTO usual VALUES (3, 2, NULL, '0001-01-01', '1970-01-01 00:00:00.000001', 3); DELETE FROM usual_up WHERE id = 1")
+        row = {"id": 3, "up": 2, "n": None, "day": -719162, "at": 1}
+        self.assertEqual(self.rows("usual", 5)[2:5], [("c", row | {"gone": 3}), ("t", None), ("r", row | {"gone": 3})])
+        self.database.sql("ALTER TABLE usual DROP gone")
+        self.lab.wait("the row without the column", lambda: self.rows("usual", 6)[-1] == ("r", row))
+        self.assertEqual(self.gaps("usual"), {})
+
+    def test_an_event_stream_keeps_running_and_lists_its_gaps(self):
         self.database.sql("""CREATE DATABASE blog; USE blog; CREATE TABLE post (id int); CREATE TABLE tag (id int PRIMARY KEY); INSERT INTO tag VALUES (1), (2);
                              CREATE TABLE note (id int PRIMARY KEY, tag int, FOREIGN KEY (tag) REFERENCES tag (id) ON DELETE CASCADE);
                              CREATE TABLE log (id int); INSERT INTO log VALUES (1)""")

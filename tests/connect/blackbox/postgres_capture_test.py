@@ -3,7 +3,7 @@
 import base64
 import unittest
 
-from tests.connect.support.postgres_capture import STRICT, CaptureTest, large
+from tests.connect.support.postgres_capture import DEFAULT_MODE, EVENTS, STRICT, CaptureTest, large
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.paths import BINARY
 
@@ -79,6 +79,20 @@ class Capture(CaptureTest):
         self.resume("mild")
         self.database.run("CREATE TABLE mild_later (id int PRIMARY KEY); INSERT INTO mild_later VALUES (1)")
         self.assertEqual(self.rows("mild", 1, "mild_later")[0][1], {"id": 1})
+
+    def test_a_hidden_column_is_in_no_key_and_no_offset(self):
+        self.database.run("""CREATE TABLE people (mail text PRIMARY KEY, id int NOT NULL UNIQUE); ALTER TABLE people REPLICA IDENTITY FULL;
+                             INSERT INTO people SELECT n || '@example.com', n FROM generate_series(1, 3) n""")
+        config = self.database.source("people", "public.people")
+        for key in "column.mask.with.8.chars", "column.truncate.to.2.chars", "column.exclude.list":
+            for mode in {}, EVENTS:
+                self.assertIn("key would show it", str(self.lab.errors(config | mode | {key: "public.people.mail"})))
+        self.stream("people", config=DEFAULT_MODE | {"column.mask.with.8.chars": "public.people.mail", "message.key.columns": "public.people:id",
+                                                     "signal.enabled.channels": "kafka"})
+        self.lab.produce("people-signal", [("people", {"type": "execute-snapshot", "data": {"data-collections": ["public.people"], "surrogate-key": "mail"}})])
+        self.wait_for_log("surrogate-key is not a NOT NULL column that events show in full")
+        self.database.run("UPDATE people SET id = 4 WHERE id = 1")
+        self.assertNotIn("example.com", str((self.lab.wait_for_records("people.public.people", 6), self.offset("people"), self.lab.worker.output)))
 
     def test_no_event_has_a_part_of_a_key(self):
         self.database.run("""CREATE TABLE coded (maybe int UNIQUE, code text NOT NULL UNIQUE); ALTER TABLE coded REPLICA IDENTITY FULL; INSERT INTO coded VALUES (1, 'a');

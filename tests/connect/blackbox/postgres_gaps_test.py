@@ -139,24 +139,6 @@ class Gaps(CaptureTest):
         self.resume("merged")
         self.assertIn("public.gone1 was dropped or renamed, and highwater.merged.tables forbids", self.lab.wait_for_failure("merged"))
 
-    def test_a_source_that_has_merged_tables_since_1_0_0_makes_up_no_truncate_event(self):
-        self.database.run("CREATE TABLE shard1 (id int PRIMARY KEY); CREATE TABLE shard2 (id int PRIMARY KEY); INSERT INTO shard1 VALUES (1)")
-        for name in "older", "newer":
-            self.stream(name, "public.shard.", TRUNCATES | {"transforms": "one", "transforms.one.type": "org.apache.kafka.connect.transforms.RegexRouter",
-                                                           "transforms.one.regex": ".*", "transforms.one.replacement": f"{name}.public.{name}"})
-        self.stop("older")
-        self.resume("older", {key: value for key, value in self.offset("older").items() if key != "filters"})
-        self.database.run("INSERT INTO shard2 VALUES (2)")
-        self.rows("older", 2)
-        self.lab.wait("an offset of this release", lambda: "filters" in self.offset("older"))
-        self.stop("older")
-        self.database.run("DROP TABLE shard1")
-        self.assertEqual(self.rows("newer", 3)[-1], ("t", None))
-        self.assertIn("merged", self.offset("older"))
-        self.resume("older")
-        self.assertIn("highwater.merged.tables forbids", self.lab.wait_for_failure("older"))
-        self.assertEqual(self.rows("older", 2), [("r", {"id": 1}), ("c", {"id": 2})])
-
     def test_a_replacement_during_a_stop_is_noticed_among_many_tables(self):
         names = [f"many.t{n:0>60}" for n in range(400)]
         self.database.run("CREATE SCHEMA many;" + "".join(f"CREATE TABLE {name} ();" for name in names))

@@ -7,11 +7,12 @@ import threading
 import unittest
 
 from tests.connect.support.held_streams import StreamHolder
-from tests.connect.support.postgres_capture import COPY, CaptureTest
+from tests.connect.support.postgres_capture import COPY, DEFAULT_MODE, EVENTS, CaptureTest
 from tests.harness.databases.postgres import PASSWORD, Postgres
 from tests.harness.paths import BINARY
 
 BEGIN, END = "__highwater.reread.begin", "__highwater.reread.end"
+NO_UNKNOWN = {"include.unknown.datatypes": "false"}
 EXISTING = {"publication.autocreate.mode": "disabled"}
 
 
@@ -107,7 +108,7 @@ class Rereads(CaptureTest):
 
     def test_an_added_column_that_events_lack_is_a_gap(self):
         self.database.run("CREATE TABLE wider (id int PRIMARY KEY); CREATE PUBLICATION wider FOR TABLE wider")
-        self.stream("wider", config=COPY | {"column.exclude.list": "public.wider.unwanted", "column.mask.with.2.chars": "public.wider.unwanted_pin"})
+        self.stream("wider", config=COPY | NO_UNKNOWN | {"column.exclude.list": "public.wider.unwanted", "column.mask.with.2.chars": "public.wider.unwanted_pin"})
         self.database.run("ALTER TABLE wider ADD twice int GENERATED ALWAYS AS (id * 2) STORED, ADD words tsvector, ADD unwanted tsvector, ADD unwanted_pin int")
         self.assertRegex(self.wait_for_gap("wider", "public.wider"), "generated column public.wider.twice.*public.wider.words is left out")
         self.assertNotIn("unwanted", self.gaps("wider")["public.wider"])
@@ -116,9 +117,9 @@ class Rereads(CaptureTest):
 
     def test_a_table_is_read_again_once_a_setting_gives_its_column_a_type(self):
         self.database.run("CREATE TABLE worded (id int PRIMARY KEY, words tsvector); INSERT INTO worded VALUES (1, 'a')")
-        self.stream("worded", config=COPY)
+        self.stream("worded", config=COPY | NO_UNKNOWN)
         self.wait_for_gap("worded", "public.worded", "highwater.text.types")
-        self.capture("worded", config=COPY | {"highwater.text.types": "tsvector"})
+        self.capture("worded", config=COPY)
         self.assertEqual(self.rows("worded", 2)[:2], [("r", {"id": 1}), ("r", {"id": 1, "words": "'a'"})])
 
     def test_rows_that_an_open_transaction_wrote_before_their_table_was_published_arrive(self):
@@ -194,7 +195,7 @@ class Rereads(CaptureTest):
         config = self.database.source("v", "v.hidden,v.secured,v.loose,v.outside") | EXISTING | {"database.user": "plain"}
         obstacles = ["cannot use replication", "leaves out deletes", "may not read v.hidden", "rows of v.secured", "v.outside is not in the publication"]
         refusal = self.lab.worker.put("/connectors/v/config", config | COPY)
-        warnings = self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | {"name": "v"})
+        warnings = self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | EVENTS | {"name": "v"})
         self.assertEqual((refusal.status, warnings.json()["error_count"]), (400, 0))
         for words in obstacles:
             self.assertIn(words, refusal.text)
@@ -202,13 +203,41 @@ class Rereads(CaptureTest):
         for words in (*obstacles, "refuses updates and deletes of v.loose", "v.loose.words is left out"):
             self.assertIn(words, warnings.text)
 
+    def test_a_source_without_optional_settings_is_a_copy(self):
+        self.database.run("""CREATE TABLE usual (id int PRIMARY KEY, n int DEFAULT 7, span interval, words tsvector, gone int);
+                             INSERT INTO usual VALUES (1, 1, NULL, NULL, 1)""")
+        self.stream("usual", config=DEFAULT_MODE | {"publication.autocreate.mode": None})
+        self.stream("changes", "public.usual", DEFAULT_MODE | {"snapshot.mode": "no_data"})
+        self.assertEqual([self.lab.worker.get(f"/connectors/{name}/status").json()["capture"] for name in ("usual", "changes")],
+                         [{"mode": "copy"}, {"mode": "events", "reason": "snapshot.mode=no_data leaves out the existing rows"}])
+        self.database.run("TRUNCATE usual; INSERT INTO usual VALUES (2, NULL, '1 mon', 'a', 2)")
+        row = {"id": 2, "n": None, "span": "P0Y1M0DT0H0M0S", "words": "'a'"}
+        self.assertEqual(self.rows("usual", 3)[1:3], [("t", None), ("c", row | {"gone": 2})])
+        self.database.run("ALTER TABLE usual DROP gone")
+        self.lab.wait("the row without the column", lambda: self.rows("usual", 4)[-1] == ("r", row))
+        self.assertEqual(self.gaps("usual"), {})
+        self.wait_for_gap("changes", "public.usual", "was truncated")
+
+    def test_a_copy_needs_a_key_that_identifies_its_rows(self):
+        self.database.run("""CREATE TABLE chosen (id int PRIMARY KEY, customer int, code int NOT NULL UNIQUE);
+                             INSERT INTO chosen VALUES (1, 1, 1), (2, 1, 2)""")
+        config = self.database.source("chosen", "public.chosen")
+        for column, words in ("customer", "No unique index"), ("code", "REPLICA IDENTITY FULL"):
+            key = {"message.key.columns": f"public.chosen:{column}"}
+            self.assertIn(words, self.lab.errors(config | COPY | key)["highwater.copy"])
+            self.assertEqual(self.lab.errors(config | key), {})
+        self.database.run("ALTER TABLE chosen REPLICA IDENTITY FULL")
+        self.stream("chosen", config=COPY | key)
+        self.database.run("ALTER TABLE chosen REPLICA IDENTITY DEFAULT; DELETE FROM chosen WHERE id = 1")
+        self.assertEqual(self.rows("chosen", 4)[2:4], [("t", None), ("r", {"id": 2, "customer": 1, "code": 2})])
+
     def test_the_default_wal_level_is_named_with_its_remedy(self):
         with DefaultPostgres() as server:
             refusal = self.lab.errors(server.source("wal", "public.wal") | COPY)["highwater.copy"]
             self.capture("wal", server=server)
             for text in (refusal, self.lab.wait_for_failure("wal")):
                 self.assertRegex(text, "has wal_level=replica.*ALTER SYSTEM SET wal_level = logical")
-            self.assertIn("the task may then fail", refusal)
+            self.assertIn("set highwater.copy=false", refusal)
 
     def validation(self, name, config):
         return self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | {"name": name}).text

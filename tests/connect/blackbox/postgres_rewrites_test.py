@@ -135,7 +135,7 @@ class Rewrites(CaptureTest):
         self.stream("packed", config=COPY | compact)
         self.stream("flat", "public.packed", COPY | {"transforms": "flat", "transforms.flat.type": "io.debezium.transforms.ExtractNewRecordState"})
         self.stream("skipped", "public.odd", COPY | {"errors.tolerance": "all"})
-        self.stream("lossy", "public.odd", COPY | {"column.exclude.list": "public.odd.n"})
+        self.stream("lossy", "public.odd", COPY | {"column.exclude.list": "public.odd.n", "interval.handling.mode": "numeric"})
         self.database.run("TRUNCATE packed; INSERT INTO packed VALUES (5); INSERT INTO odd VALUES (2, 0, '1 month')")
         self.assertEqual(self.rows("packed", 5)[4:], [("c", {"id": 5, "n": None})])
         self.while_stopped("packed", "")

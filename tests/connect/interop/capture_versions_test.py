@@ -1,5 +1,6 @@
 """The capture sources on the releases of MySQL and PostgreSQL whose logs differ from those of the other tests."""
 
+import subprocess
 import unittest
 from unittest import mock
 
@@ -73,6 +74,35 @@ class Postgres18(postgres_capture.CaptureTest):
         self.database.run("ALTER PUBLICATION kept SET (publish_generated_columns = stored)")
         self.lab.wait("the row", lambda: self.rows("kept", 1, "kept_stored")[-1] == ("r", {"id": 1, "n": 2, "twice": 4}))
         self.database.run(updates)
+
+    def test_a_snapshot_outlasts_the_users_transaction_timeout(self):
+        self.database.run(f"""CREATE TABLE slow (id int PRIMARY KEY); INSERT INTO slow VALUES (1);
+                              CREATE USER hurried SUPERUSER PASSWORD '{postgres.PASSWORD}'; ALTER USER hurried SET transaction_timeout = '2s'""")
+        self.capture("slow", config={"database.user": "hurried", "snapshot.select.statement.overrides": "public.slow",
+                                     "snapshot.select.statement.overrides.public.slow": "SELECT id FROM slow, pg_sleep(3)"})
+        self.assertEqual(self.rows("slow", 1), [("r", {"id": 1})])
+
+    def test_a_slot_becomes_a_failover_slot_and_is_awaited_on_the_standby(self):
+        primary = self.enterContext(postgres.Postgres())
+        primary.run("CREATE TABLE moved (id int PRIMARY KEY); INSERT INTO moved VALUES (1); SELECT pg_create_physical_replication_slot('standby', true)")
+        self.capture("moved", server=primary)
+        self.wait_for_offset("moved", primary)
+        self.capture("moved", config={"slot.failover": "true"}, server=primary)
+        self.lab.wait("the altered slot", lambda: primary.rows("SELECT 1 FROM pg_replication_slots WHERE failover AND active"))
+        primary.stop()
+        standby = self.enterContext(postgres_capture.Copy(primary))
+        primary.start()
+        subprocess.run(["rm", "-r", "moved", "standby"], check=True, cwd=f"{standby.folder}/data/pg_replslot")
+        with open(f"{standby.folder}/data/postgresql.auto.conf", "a", encoding="utf-8") as file:
+            file.write("primary_slot_name = standby\nhot_standby_feedback = on\nsync_replication_slots = on\n")
+        standby.follow(f"host=127.0.0.1 port={primary.port} user={postgres.USER} password={postgres.PASSWORD} dbname=postgres")
+        self.lab.wait("the copied slot", lambda: primary.run("SELECT pg_log_standby_snapshot()") and standby.rows(
+            "SELECT 1 FROM pg_replication_slots WHERE synced AND NOT temporary"))
+        primary.stop()
+        self.capture("moved", config={"slot.failover": "true"}, server=standby)
+        self.lab.wait_for_trouble("moved", "once it is promoted")
+        standby.run("SELECT pg_promote(); INSERT INTO moved VALUES (2)")
+        self.assertEqual(self.rows("moved", 2), [("r", {"id": 1}), ("c", {"id": 2})])
 
     def test_the_types_of_pgvector_are_captured(self):
         insert = "INSERT INTO embedded VALUES ('[1.5,2]', '[0.5]', '{2:3.5}/4')"

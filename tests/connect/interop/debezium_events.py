@@ -112,9 +112,10 @@ def main():
         apache = ApacheWorker(other, arguments.jars, settings | {"plugin.path": downloads.installed("debezium")})
         labs = {"theirs": Lab(other.bootstrap, apache), "ours": Lab(platform.bootstrap, platform.start("connect", settings))}
         database.run(TABLES + inserts(0))
+        defaults = {"highwater.copy": "false", "interval.handling.mode": "numeric"}  # Debezium's
         for side, lab in labs.items():
             for variant, config in VARIANTS.items():
-                lab.create(variant, database.source(f"{side}_{variant}", "public.*") | config | {"topic.prefix": variant})
+                lab.create(variant, database.source(f"{side}_{variant}", "public.*") | defaults | config | {"topic.prefix": variant})
         for sql in (inserts(10) + CHANGES, None):
             for side, lab in labs.items():
                 for variant in VARIANTS:

@@ -29,11 +29,10 @@ class Side:
             tables = [f"{table.name}{'_[0-9]+' * history.is_sharded}" for history in group for table in history.tables] + [f"end_{number}"]
             config = database.server.source(f"{name}_{number}", ",".join(f"{database.schema}.{table}" for table in tables))
             if database.is_postgres:
-                # The default, which publishes all tables.
-                del config["publication.autocreate.mode"]
+                config["publication.autocreate.mode"] = "all_tables"  # Debezium's default
             else:
                 config |= {"schema.history.internal.kafka.topic": f"{name}_{number}-history", "schema.history.internal.kafka.bootstrap.servers": lab.bootstrap}
-            lab.create(f"{name}_{number}", config)
+            lab.create(f"{name}_{number}", config | {"highwater.copy": "false"})
 
     def wait_for(self, mark):
         """Until each connector has sent that row, or has failed."""

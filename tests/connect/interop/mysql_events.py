@@ -43,7 +43,8 @@ def capture(database, labs):
         for variant, (tables, config) in VARIANTS.items():
             name = f"{database.flavor}_{variant}"
             history = {"schema.history.internal.kafka.topic": f"{name}-history", "schema.history.internal.kafka.bootstrap.servers": lab.bootstrap}
-            lab.create(name, database.source(f"{side}_{name}", tables) | history | config | {"topic.prefix": name, "highwater.incomplete.tables": ".*"})
+            defaults = {"highwater.copy": "false", "enable.time.adjuster": "true"}  # Debezium's
+            lab.create(name, database.source(f"{side}_{name}", tables) | defaults | history | config | {"topic.prefix": name, "highwater.incomplete.tables": ".*"})
 
     def wait_for(topic, words, variants=VARIANTS):
         for side, lab in labs.items():

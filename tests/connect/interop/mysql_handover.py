@@ -30,7 +30,7 @@ class Capture:
     def create(self, lab):
         lab.create(self.name, self.database.source(self.name, f"shop.{self.table}") | {
             "schema.history.internal.kafka.topic": f"{self.name}-history", "schema.history.internal.kafka.bootstrap.servers": lab.bootstrap,
-            "heartbeat.interval.ms": 200, "tombstones.on.delete": "false"})
+            "heartbeat.interval.ms": 200, "tombstones.on.delete": "false", "highwater.copy": "false"})
 
     def write(self):
         """One transaction."""

@@ -12,6 +12,8 @@ from tests.harness.services import Platform
 SETTINGS = {"key.converter": JSON, "key.converter.schemas.enable": "false", "value.converter": JSON, "value.converter.schemas.enable": "false",
             "offset.flush.interval.ms": 50}
 COPY = {"highwater.copy": "true"}
+EVENTS = {"highwater.copy": "false"}
+DEFAULT_MODE = {"highwater.copy": None}  # for capture()
 STRICT = {"event.converting.failure.handling.mode": "fail"}
 IS_MARIADB = FLAVOR == "mariadb"
 
@@ -46,7 +48,9 @@ class CaptureTest(unittest.TestCase):
         self.lab.delete_all()
 
     def capture(self, name, tables=None, config=None, server=None):
+        """An event stream, unless `config` chooses a mode or asks for truncate events."""
         settings = (server or self.database).source(name, tables or f"shop.{name}") | {"errors.retry.delay.max.ms": 100}
+        settings |= COPY if (config or {}).get("skipped.operations") == "none" else EVENTS
         self.lab.create(name, {key: value for key, value in (settings | (config or {})).items() if value is not None})
 
     def stream(self, name, tables=None, config=None, server=None):

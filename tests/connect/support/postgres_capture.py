@@ -14,6 +14,8 @@ from tests.harness.services import Platform
 SETTINGS = {"key.converter": JSON, "key.converter.schemas.enable": "false", "value.converter": JSON, "value.converter.schemas.enable": "false",
             "offset.flush.interval.ms": 100}
 COPY = {"highwater.copy": "true"}
+EVENTS = {"highwater.copy": "false"}
+DEFAULT_MODE = {"highwater.copy": None}  # for capture()
 STRICT = {"event.converting.failure.handling.mode": "fail"}
 
 
@@ -54,7 +56,9 @@ class CaptureTest(unittest.TestCase):
         self.lab.delete_all()
 
     def capture(self, name, tables=None, config=None, server=None):
+        """An event stream, unless `config` chooses a mode or asks for truncate events."""
         settings = (server or self.database).source(name, tables or f"public.{name}") | {"errors.retry.delay.max.ms": 100, "status.update.interval.ms": 100}
+        settings |= COPY if (config or {}).get("skipped.operations") == "none" else EVENTS
         self.lab.create(name, {key: value for key, value in (settings | (config or {})).items() if value is not None})
 
     def stream(self, name, tables=None, config=None):

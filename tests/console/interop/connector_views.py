@@ -121,7 +121,7 @@ class ConnectorViews(BrowserTest):
     def test_the_gaps_of_a_source_are_listed_by_table(self):
         database = self.enterContext(Postgres())
         database.run("CREATE UNLOGGED TABLE cache AS SELECT 1 AS id")
-        create(self.worker, "lax", database.source("lax", "public.cache"))
+        create(self.worker, "lax", database.source("lax", "public.cache") | {"highwater.copy": "false"})
         self.addCleanup(self.worker.delete, path_of("lax"))
         self.page.goto("/connectors")
         expect(self.row("lax")).to_contain_text("1 gap")

@@ -272,7 +272,7 @@ class Connectors(StalenessTest):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 12), 1")
         self.start()
-        self.capture(database, "skips", "public.t", JSON | {"highwater.copy": "false", "skipped.operations": "t"})
+        self.capture(database, "skips", "public.t", JSON | {"highwater.copy": "false", "skipped.operations": "t", "signal.enabled.channels": "kafka"})
         self.declare("t", "v INT", "skips.public.t")
         self.ksql("CREATE MATERIALIZED VIEW size AS SELECT COUNT(*) AS n FROM t;")
         view, remedy = "SELECT n FROM size", "highwater.copy=true, then stop the connector, reset its offsets and resume it"
@@ -284,6 +284,13 @@ class Connectors(StalenessTest):
             text := self.platform.command("connector", "show", "skips", "--url", self.worker.url).stdout) and text)
         self.assertIn(remedy, advice)
         self.assertIn("and SQL does not read it, send the signal 'close-gaps'", advice)
+        self.platform.tool("produce", "skips-signal", "--keys", "=", input='skips={"type": "close-gaps", "data": {}}\n')
+        eventually("the closed gap", lambda: "gaps" not in self.worker.get(path_of("skips", "status")).json()["tasks"][0])
+        self.platform.command("connector", "restart", "skips", "--url", self.worker.url)
+        database.run("INSERT INTO t VALUES (20, 1)")
+        eventually("the insert", lambda: self.read(view)[0] == [["13"]])
+        self.await_warning_of(view, "has listed a gap")
+        database.run("TRUNCATE t")
         self.snapshot_again("skips", self.config)
         self.await_answer(view, ["0"])
         database.run("INSERT INTO t VALUES (1, 1), (2, 2)")
@@ -334,13 +341,13 @@ class Connectors(StalenessTest):
 
         advice = "create a copy of the connector with interval.handling.mode=string and its own name, topic.prefix, slot.name and publication.name"
         for name, is_copy in ("plain", "false"), ("copied", "true"):
-            self.assertIn(advice, capture(name, {"highwater.copy": is_copy}))
+            self.assertIn(advice, capture(name, {"highwater.copy": is_copy, "interval.handling.mode": "numeric"}))
             for query in f"SELECT due FROM {name}_due", f"SELECT id FROM {name}_due WHERE due IS NULL":
                 self.assertEqual(self.await_warning_of(query, f"{name.upper()}.PERIOD").count(advice), 1)
         self.await_warning_of("SELECT at FROM copied_due", "has listed a gap for COPIED.AT")
         self.assertEqual(self.read("SELECT id FROM copied_due")[1], "")
         self.assertIn(advice, str(self.worker.get(path_of("copied", "status"))))
-        self.assertNotIn(advice, capture("exact", {"highwater.copy": "true", "interval.handling.mode": "string"}))
+        self.assertNotIn(advice, capture("exact", {}))
         self.await_answer("SELECT due FROM exact_due", ["2023-02-28"])
 
     def test_intervals_warn_only_once_one_may_have_lost_a_part(self):
@@ -349,7 +356,7 @@ class Connectors(StalenessTest):
             INSERT INTO t VALUES (1, '23:59:59.999', '0.001 s', '{1 hour,NULL}', '-23 hours'), (2, NULL, NULL, NULL, NULL)""")
         registry = self.platform.start("registry").url
         self.start({"ksql.schema.registry.url": registry})
-        self.capture(database, "spans", "public.t", avro_converters(registry))
+        self.capture(database, "spans", "public.t", avro_converters(registry) | {"highwater.copy": "false", "interval.handling.mode": "numeric"})
         self.infer("t", "spans.public.t")
         self.ksql("""CREATE MATERIALIZED VIEW spans AS SELECT * FROM t; CREATE TABLE older_plan AS SELECT id, short FROM t;
             CREATE MATERIALIZED VIEW above AS SELECT * FROM older_plan;""")
