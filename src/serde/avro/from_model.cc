@@ -9,6 +9,7 @@
 #include "serde/avro/conventions.h"
 #include "serde/plain/avro_logical_type.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/untyped_field.h"
 
 namespace highwater::serde::avro {
 namespace {
@@ -33,7 +34,12 @@ std::string_view scalar_name(Type type) {
   return type == Type::decimal ? "bytes" : type_name(type);
 }
 
-std::string_view logical_type(Type type) {
+std::string_view logical_type(const Schema& schema) {
+  const Type type = schema.type();
+  const std::string_view named = schema.parameter(avro_logical_type_parameter).value_or("");
+  // A transform may have changed the type and kept the parameters.
+  const Type carrier = named == "uuid" ? Type::string : named.ends_with("-millis") ? Type::timestamp : Type::int64;
+  if (!named.empty() && type == carrier) return named;
   if (type == Type::time) return "time-millis";
   if (type == Type::timestamp) return "timestamp-millis";
   return type == Type::date || type == Type::decimal ? type_name(type) : "";
@@ -122,7 +128,8 @@ class SchemaWriter {
     if (is_record) {
       if (!schema.doc().empty()) json.add("doc", schema.doc());
       Json& fields = json.add("fields", Json::array());
-      for (const Field& field : schema.fields()) fields.push(write_field(field, nested_name(own_name, field.name)));
+      for (const Field& field : schema.fields())
+        if (!is_untyped(field)) fields.push(write_field(field, nested_name(own_name, field.name)));
     } else if (schema.type() == Type::string) {
       Json& symbols = json.add("symbols", Json::array());
       for (const auto& [key, symbol] : schema.parameters()) {
@@ -180,7 +187,7 @@ class SchemaWriter {
     }
     if (options_.connect_metadata) add_connect_attributes(json, schema, name);
     if (type == Type::int8 || type == Type::int16) json.add("connect.type", type_name(type));
-    if (!logical_type(type).empty()) json.add("logicalType", logical_type(type));
+    if (!logical_type(schema).empty()) json.add("logicalType", logical_type(schema));
   }
 
   void add_connect_attributes(Json& json, const Schema& schema, std::string_view name) const {

@@ -3,6 +3,7 @@
 #include "serde/json_schema/model.h"
 #include "serde/plain/avro_logical_type.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/untyped_field.h"
 
 namespace highwater::serde::json_schema {
 namespace {
@@ -19,7 +20,7 @@ Json object_schema(std::span<const Field> fields) {
   if (fields.empty()) return json;
   Json& properties = json.add("properties", Json::object());
   for (std::size_t i = 0; i < fields.size(); ++i)
-    properties.add(fields[i].name, with_index(subschema_of(fields[i].schema), i));
+    if (!is_untyped(fields[i])) properties.add(fields[i].name, with_index(subschema_of(fields[i].schema), i));
   return json;
 }
 

@@ -5,7 +5,7 @@
 
 namespace highwater::serde {
 
-// The parameter that names such a logical type, as in "timestamp-micros". It is not exported with the schema.
+// The parameter that names such a logical type, as in "timestamp-micros". Only an Avro schema exports it.
 inline constexpr std::string_view avro_logical_type_parameter = "highwater.avro.logical.type";
 
 }  // namespace highwater::serde

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/plain/avro_logical_type.h"
+#include "serde/plain/untyped_field.h"
 
 namespace highwater::serde {
 namespace {
@@ -44,7 +45,8 @@ void add_children(Json& json, const Schema& schema, const CodecOptions& options)
   }
   if (schema.type() != Type::structure) return;
   Json& fields = json.add("fields", Json::array());
-  for (const auto& [name, field] : schema.fields()) fields.push(to_envelope_schema(field, options)).add("field", name);
+  for (const Field& field : schema.fields())
+    if (!is_untyped(field)) fields.push(to_envelope_schema(field.schema, options)).add("field", field.name);
 }
 
 Json parameters_of(const Schema& schema) {

@@ -10,12 +10,14 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
+#include "serde/plain/avro_logical_type.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/protobuf/codec.h"
 #include "serde/protobuf/features.h"
 #include "serde/protobuf/json_mapping.h"
 #include "serde/protobuf/known_types.h"
+#include "serde/protobuf/model.h"
 #include "serde/protobuf/stable_order.h"
 
 namespace highwater::serde::protobuf {
@@ -31,6 +33,8 @@ struct ReadSlot {
   bool is_repeated = false;
   bool is_map = false;
   bool has_presence = false;
+  bool has_null_marker = false;
+  bool wants_microseconds = false;
   bool is_key = false;  // of a map that becomes a JSON object
   bool is_standard = false;
   bool is_quoted = false;                           // a 64-bit integer in the standard style
@@ -83,6 +87,7 @@ class ReadPlans {
     slot.is_map = is_map_field(field) && target.type() != Type::array && (use_ == ValueUse::model || field.is_map());
     slot.has_presence =
         has_presence(field) && !(field.containing_type()->options().map_entry() && field.message_type() == nullptr);
+    slot.has_null_marker = use_ == ValueUse::model && has_null_marker(field);
     slot.is_key = use_ != ValueUse::model && field.containing_type()->map_key() == &field;
     slot.is_standard = use_ == ValueUse::standard_json;
     slot.is_quoted = slot.is_standard && (field.cpp_type() == pb::FieldDescriptor::CPPTYPE_INT64 ||
@@ -94,6 +99,7 @@ class ReadPlans {
     slot.unit = static_cast<std::uint32_t>(oneof != nullptr ? oneof->field(0)->number() : field.number());
     slot.target = target;
     slot.item = slot.is_repeated ? (target.type() == Type::array ? target.element() : Schema()) : target;
+    slot.wants_microseconds = slot.item.parameter(avro_logical_type_parameter).value_or("").ends_with("-micros");
     slot.position = position;
     if (field.message_type() != nullptr) plan_message(slot, *field.message_type());
     return slot;
@@ -192,6 +198,7 @@ class RecordReader {
     const ReadSlot* slot = nullptr;
     std::uint64_t bits = 0;
     std::string_view bytes = {};
+    bool is_null = false;  // the null marker of a repeated field
   };
   // Indexes into found_, which grows while nested messages are read.
   struct Run {
@@ -205,12 +212,19 @@ class RecordReader {
       found_.push_back(found);
   }
 
+  void add_null(const ReadPlan& plan, const WireField& marker) {
+    const ReadSlot* slot = plan.find(static_cast<std::uint32_t>(marker.bits));
+    if (slot == nullptr || !slot->has_null_marker || ++values_ > max_record_values) return;
+    found_.push_back({.slot = slot, .is_null = true});
+  }
+
   Result<void> scan(const ReadPlan& plan, std::string_view bytes) {
     const auto first = static_cast<std::ptrdiff_t>(found_.size());
     for (WireField field; !bytes.empty();) {
       const bool is_whole = read_field(bytes, field);
       const ReadSlot* slot = plan.find(field.number);
       if (!is_whole) return record_error("the " + plan.message->full_name() + " is malformed or truncated");
+      if (field.number == null_marker_number && slot == nullptr) add_null(plan, field);
       // A field of another wire type counts as unknown, as in Protobuf's own parsers.
       if (slot == nullptr) continue;
       if (field.type == slot->wire_type) {
@@ -282,6 +296,8 @@ class RecordReader {
   }
 
   Result<Value> field_value(const ReadSlot& slot, Run run, std::size_t depth) {
+    for (std::size_t i = run.begin; slot.has_null_marker && i < run.end; ++i)
+      if (found_[i].is_null) return Value();
     if (slot.is_repeated) return repeated(slot, run, depth);
     if (run.begin == run.end) {
       if (!slot.has_presence) return single(slot, {}, depth);
@@ -327,6 +343,8 @@ class RecordReader {
     if (std::string json;
         slot.has_json_form && to_standard_json(*from_.pool, *slot.message->message, found.bytes, json))
       return json_decoder()->decode(json);
+    if (slot.wants_microseconds && (slot.known == Known::timestamp || slot.known == Known::time))
+      return read_microseconds(slot.known, found.bytes);
     const bool is_plain = slot.known == Known::none || slot.known == Known::wrapper;
     auto value = is_plain ? message(*slot.message, found.bytes, depth) : read_known(slot.known, found.bytes);
     if (!value || (is_plain && slot.known == Known::none && slot.message->target)) return value;

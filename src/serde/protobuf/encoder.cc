@@ -31,6 +31,7 @@ struct WriteSlot {
   bool omits_zero = false;
   bool is_packed = false;
   bool is_map = false;
+  bool has_null_marker = false;
   Known known = Known::none;
   Schema declared;  // of a scalar or a known type
   Schema source;
@@ -69,6 +70,7 @@ class WritePlans {
     slot.omits_zero = !has_presence(field) && !field.is_repeated() && field.containing_type()->map_key() == nullptr;
     slot.is_packed = is_packed(field);
     slot.is_map = is_map_field(field);
+    slot.has_null_marker = has_null_marker(field);
     if (field.message_type() != nullptr) slot.known = known_type(*field.message_type());
     slot.declared = scalar_schema(field);
     return slot;
@@ -181,6 +183,10 @@ class RecordWriter {
 
   Result<void> field(const WriteSlot& slot, const Value* value, std::vector<const WriteSlot*>& cases,
                      std::size_t depth) {
+    if (slot.has_null_marker && value != nullptr && value->is_null()) {
+      write_tag(out_, null_marker_number, WireType::varint);
+      write_varint(out_, slot.number);
+    }
     if (value == nullptr || (value->is_null() && (slot.field->is_repeated() || !holds_null(slot))))
       return slot.field->is_required() ? Result<void>(record_error("it is required but missing")) : Result<void>();
     if (const auto* oneof = slot.field->real_containing_oneof()) {

@@ -9,6 +9,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/untyped_field.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/model.h"
 
@@ -113,6 +114,7 @@ class FileWriter {
     std::string lines;
     std::size_t oneofs = 0;
     for (const Field& field : fields) {
+      if (is_untyped(field)) continue;
       if (!is_oneof(field.schema)) {
         lines += field_line(body, field, Labels::allowed);
         continue;
@@ -163,10 +165,10 @@ class FileWriter {
     }
     const auto tag = declared_tag(field.schema);
     return fmt::format("{}{} {} = {}{};\n", label, type, identifier(field.name), tag ? *tag : next_tag(body),
-                       meta_option(item));
+                       meta_option(item, field.schema));
   }
 
-  std::string meta_option(const Schema& schema) {
+  std::string meta_option(const Schema& schema, const Schema& whole) {
     std::string entries;
     const auto add = [&](std::string_view key, const auto& value) {
       entries += fmt::format("{}{{ key: \"{}\", value: \"{}\" }}", entries.empty() ? "" : ", ", key, value);
@@ -177,6 +179,7 @@ class FileWriter {
     if (const auto name = schema.parameter(name_parameter);
         name && std::ranges::all_of(*name, [](char c) { return is_name_character(c) || c == '.'; }))
       add(name_parameter, *name);
+    if (whole.parameter(nullable_parameter)) add(nullable_parameter, "true");
     if (entries.empty()) return "";
     imports_.insert(meta_file);
     return fmt::format(" [(confluent.field_meta) = {{ params: [{}] }}]", entries);

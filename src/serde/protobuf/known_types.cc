@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <initializer_list>
 
+#include "common/foundation/base/try.h"
 #include "serde/plain/conversion.h"
 
 namespace highwater::serde::protobuf {
@@ -127,6 +128,19 @@ Result<Value> read_known(Known type, std::string_view bytes) {
       __builtin_add_overflow(millis, part(2) / nanos_per_milli, &millis))
     return record_error("the timestamp is out of range");
   return Value::timestamp(millis);
+}
+
+Result<Value> read_microseconds(Known type, std::string_view bytes) {
+  HW_ASSIGN(const Value millis, read_known(type, bytes));
+  const std::uint32_t nanos_number = type == Known::time ? 4 : 2;
+  std::int32_t nanos = 0;
+  for (WireField field; !bytes.empty() && read_field(bytes, field);)
+    if (field.number == nanos_number) nanos = static_cast<std::int32_t>(field.bits);
+  std::int64_t micros = 0;
+  if (__builtin_mul_overflow(millis.as_int(), 1000, &micros) ||
+      __builtin_add_overflow(micros, nanos % nanos_per_milli / 1000, &micros))
+    return record_error("the timestamp is out of range");
+  return Value::int64(micros);
 }
 
 Result<void> write_known(Known type, const Value& value, const Schema& schema, const CodecOptions& options,

@@ -36,6 +36,8 @@ std::string union_field_name(const pb::OneofDescriptor& oneof);
 
 // Between a value and the content of a timestamp, date, time or decimal message. Times are cut to milliseconds.
 Result<Value> read_known(Known type, std::string_view bytes);
+// Of a timestamp or a time, as int64.
+Result<Value> read_microseconds(Known type, std::string_view bytes);
 // `schema` is the type that the field declares; a decimal without one keeps its scale.
 Result<void> write_known(Known type, const Value& value, const Schema& schema, const CodecOptions& options,
                          std::string& out);

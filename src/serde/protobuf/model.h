@@ -1,6 +1,7 @@
 // Translation between message types and the model, with the names and parameters of Confluent's Protobuf converter.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,11 @@ inline constexpr std::string_view union_name_prefix = "io.confluent.connect.prot
 inline constexpr std::string_view general_union_parameter = "org.apache.kafka.connect.data.Union";
 // Highwater's own: the Connect name of a field's type, which its (confluent.field_meta) keeps.
 inline constexpr std::string_view name_parameter = "connect.name";
+// Highwater's own, also in (confluent.field_meta): the repeated field may be null. A record then has the field's number
+// in the undeclared field below, so that other readers see an empty list.
+inline constexpr std::string_view nullable_parameter = "connect.optional";
+inline constexpr std::uint32_t null_marker_number = 536'870'911;
+bool has_null_marker(const pb::FieldDescriptor& field);
 
 // The type of one value of a scalar, enum, timestamp, date or time field, and of a decimal field that declares its
 // scale. Otherwise none.

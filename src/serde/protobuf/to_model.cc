@@ -154,6 +154,10 @@ Schema scalar_schema(const pb::FieldDescriptor& field) {
   return known_schema(field);
 }
 
+bool has_null_marker(const pb::FieldDescriptor& field) {
+  return field.is_repeated() && !meta_parameter(field, nullable_parameter).empty();
+}
+
 Result<Schema> model_of(const pb::Descriptor& message, const TranslationOptions& options) {
   ModelBuilder builder(options);
   Schema schema = builder.structure(message, 0);
