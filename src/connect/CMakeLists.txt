@@ -16,7 +16,7 @@ highwater_compile_together(connect_verify connect/verify*)
 highwater_module(connect/api PARSER
   DEPS common/auth/providers common/foundation/crypto common/foundation/json common/foundation/metrics common/http serde/cdc serde/datetime
     serde/plain)
-highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json connect/api serde/plain serde/protobuf serde/registry)
+highwater_module(connect/runtime/converters PARSER DEPS common/foundation/json common/http connect/api serde/plain serde/protobuf serde/registry)
 highwater_module(connect/runtime/transforms
   DEPS common/foundation/json common/foundation/regex common/http connect/api serde/cdc serde/datetime serde/plain)
 highwater_module(connect/runtime/config COLD
@@ -114,8 +114,8 @@ highwater_module(connect/connectors/web/elasticsearch CONNECTORS elasticsearch
     connect/connectors/web/client serde/cdc serde/datetime serde/plain)
 highwater_module(connect/connectors/web/http CONNECTORS http
   DEPS common/foundation/regex common/http connect/api connect/connectors/web/client)
-highwater_module(connect/cli ADMIN DEPS toolkit/command toolkit/comparison toolkit/service_client common/http common/program connect/api
-  connect/migration/command serde/datetime)
+highwater_module(connect/cli ADMIN DEPS toolkit/command toolkit/comparison toolkit/service_client common/http common/io/linux common/program
+  connect/api connect/migration/command serde/datetime)
 highwater_module(connect/internal_topics ADMIN
   DEPS toolkit/framework common/auth/providers common/protocol/api connect/runtime/config service/host)
 

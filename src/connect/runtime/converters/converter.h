@@ -26,6 +26,8 @@ class Converter {
   virtual std::optional<kafka::Header> header() const { return std::nullopt; }
   // The records are those of a copy, so a schema may change as its table does; see serde/registry/table_schemas.h.
   virtual void follow_tables() {}
+  // Times that the bytes have with more than milliseconds are decoded as in serde/plain/avro_logical_type.h.
+  virtual void keep_microseconds() {}
   // Ends blocking calls. Any thread may call it.
   virtual void cancel() {}
 };
@@ -41,6 +43,9 @@ struct ConverterClass {
   bool converts_records = true;
   bool converts_headers = true;
   bool uses_registry = false;
+  // Optional: as ConnectorClass::former_defaults, for the converter of a source. A connector may set these keys even if
+  // it inherits the converter.
+  Properties (*former_defaults)(const Properties& given) = nullptr;
 };
 
 const std::vector<ConverterClass>& converter_classes();

@@ -39,7 +39,7 @@ TEST_CASE("an envelope keeps every type and attribute") {
             .contains(R"("b":12.34)"));
 }
 
-TEST_CASE("a default replaces null in a captured row only on request") {
+TEST_CASE("a default replaces null only on request") {
   const auto payload = [](const std::string& name, const Properties& settings) {
     const ConverterPtr json = make("Json", settings);
     const std::string text = reencoded(
@@ -50,7 +50,7 @@ TEST_CASE("a default replaces null in a captured row only on request") {
   };
   CHECK(payload("p.db.t.Value", {}) == R"({"a":null}})");
   CHECK(payload("p.db.t.Value", {{"replace.null.with.default", "true"}}) == R"({"a":3}})");
-  CHECK(payload("order", {}) == R"({"a":3}})");
+  CHECK(payload("order", {}) == R"({"a":null}})");
 }
 
 TEST_CASE("an envelope reads the same in any layout and with a full cache") {

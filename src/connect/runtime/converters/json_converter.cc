@@ -2,7 +2,6 @@
 #include <map>
 #include <unordered_map>
 
-#include "connect/api/change_headers.h"
 #include "connect/runtime/converters/converter.h"
 #include "serde/plain/envelope_schema.h"
 
@@ -18,8 +17,7 @@ class JsonConverter final : public Converter {
   explicit JsonConverter(Config& config)
       : has_envelope_(config.flag("schemas.enable")),
         cache_size_(static_cast<std::size_t>(config.integer("schemas.cache.size"))),
-        has_null_setting_(config.has("replace.null.with.default")),
-        options_{.null_as_default = config.text("replace.null.with.default") != "false",
+        options_{.null_as_default = config.flag("replace.null.with.default"),
                  .decimals_as_base64 = config.text("decimal.format") == "BASE64",
                  .fractions_as_double = true} {
     if (!has_envelope_) fixed_ = make_reader({});
@@ -70,14 +68,8 @@ class JsonConverter final : public Converter {
     }
   };
 
-  serde::CodecOptions options_for(const Schema& schema) const {
-    serde::CodecOptions options = options_;
-    if (!has_null_setting_ && is_captured_schema(schema.name())) options.null_as_default = false;
-    return options;
-  }
-
   Reader make_reader(const Schema& schema) const {
-    serde::CodecOptions options = options_for(schema);
+    serde::CodecOptions options = options_;
     options.decimals_as_base64 = true;  // both forms are always read
     return {schema, serde::json_decoder(schema, options)};
   }
@@ -122,7 +114,7 @@ class JsonConverter final : public Converter {
   const Writer& find_writer(const Schema& schema) {
     if (const auto found = writers_.find(schema); found != writers_.end()) return found->second;
     if (writers_.size() >= cache_size_) writers_.clear();
-    Writer writer{{}, serde::json_encoder(schema, options_for(schema))};
+    Writer writer{{}, serde::json_encoder(schema, options_)};
     if (has_envelope_)
       writer.prefix.append(schema_start)
           .append(serde::to_envelope_schema(schema, options_).dump())
@@ -132,7 +124,6 @@ class JsonConverter final : public Converter {
 
   bool has_envelope_;
   std::size_t cache_size_;
-  bool has_null_setting_;
   serde::CodecOptions options_;
   std::optional<Reader> fixed_;  // for input without an envelope
   std::map<std::string, Reader, std::less<>> readers_;
@@ -153,8 +144,7 @@ void add_json_converter(std::vector<ConverterClass>& classes) {
         {"schema.content", KeyType::string, unset, "The schema of input that has no envelope."},
         {"schemas.cache.size", KeyType::int32, "1000", "How many schemas are cached."},
         {"decimal.format", KeyType::string, "BASE64", "How decimals are written.", "BASE64,NUMERIC"},
-        {"replace.null.with.default", KeyType::boolean, unset,
-         "Replace null with the field's default value; default: true, except for rows from a CDC source."}},
+        {"replace.null.with.default", KeyType::boolean, "false", "Replace null with the field's default value."}},
        [](Config& config, ConverterRole) -> ConverterPtr { return std::make_unique<JsonConverter>(config); }});
 }
 

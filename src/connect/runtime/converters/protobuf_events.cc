@@ -60,8 +60,9 @@ std::string namespace_of(std::string_view topic) {
 
 }  // namespace
 
-Schema with_stated_names(const Schema& captured) {
-  if (captured.type() != Type::structure || !cdc::is_envelope_name(captured.name())) return captured;
+Schema with_stated_names(const Schema& captured, NamedRows rows) {
+  if (captured.type() != Type::structure) return captured;
+  if (!cdc::is_envelope_name(captured.name())) return rows == NamedRows::all ? map_columns(captured, stated) : captured;
   return map_rows(captured, [](const Schema& row) { return map_columns(row, stated); });
 }
 
@@ -71,7 +72,7 @@ Schema with_restored_names(const Schema& read, std::string_view topic) {
     return map_columns(row, restored).with_name(namespace_of(topic) + "Value");
   };
   if (read.name() != "Envelope" || !read.field_index("op") || !read.field_index("source") || !read.field_index("after"))
-    return read;
+    return map_columns(read, restored);
   return map_rows(read, restore).with_name(namespace_of(topic) + "Envelope");
 }
 

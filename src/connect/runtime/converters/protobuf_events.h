@@ -2,16 +2,18 @@
 // io.debezium.time.MicroTimestamp. Sinks recognize an event, and the unit of a time, by those names. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "connect/api/record.h"
 
 namespace highwater::connect {
 
-// An envelope whose Protobuf fields will state their semantic types. Any other schema stays as it is, also a row that
-// the source has flattened: sinks have made their columns for its plain types.
-Schema with_stated_names(const Schema& captured);
-// For a schema that was read from Protobuf. Any other than an envelope stays as it is.
+enum class NamedRows : std::uint8_t { of_envelopes, all };
+
+// The schema whose Protobuf fields will state the semantic types of its rows.
+Schema with_stated_names(const Schema& captured, NamedRows rows);
+// For a schema that was read from Protobuf.
 Schema with_restored_names(const Schema& read, std::string_view topic);
 
 }  // namespace highwater::connect

@@ -4,9 +4,10 @@
 
 #include <unordered_map>
 
-#include "connect/api/change_headers.h"
+#include "common/http/message.h"
 #include "connect/runtime/converters/converter.h"
 #include "connect/runtime/converters/protobuf_events.h"
+#include "connect/runtime/converters/protobuf_types.h"
 #include "serde/registry/table_schemas.h"
 
 namespace highwater::connect {
@@ -14,8 +15,11 @@ namespace {
 
 using serde::Format;
 using serde::RecordPart;
+using Nullable = serde::TranslationOptions::Nullable;
 
 constexpr std::size_t max_renamed = 10'000;
+constexpr std::size_t max_precise = 1000;
+constexpr const char* optional_key = "optional.for.nullables";
 
 // The first two are frequent misspellings of schemas.enable, which has no meaning here either.
 constexpr const char* unused_keys[] = {"schema.enable", "schemas.enabled", "schema.cache.size",
@@ -42,21 +46,22 @@ std::unexpected<TaskError> encoding_error(const serde::Error& error, std::string
 
 class RegistryConverter final : public Converter {
  public:
-  RegistryConverter(const std::shared_ptr<serde::Registry>& registry, const serde::SerializerOptions& options,
-                    const serde::SerializerOptions& captured)
+  RegistryConverter(const std::shared_ptr<serde::Registry>& registry, const serde::SerializerOptions& options)
       : registry_(registry),
         options_(options),
         header_key_(options.part == RecordPart::key ? serde::key_schema_header : serde::value_schema_header),
-        ordinary_(registry, options),
-        captured_(registry, captured) {}
+        serializer_(registry, options),
+        deserializer_(deserializer_for({})),
+        marks_null_lists_(extends_schemas() && options.translation.nullable != Nullable::as_default) {}
 
   TaskResult<NullableBytes> encode(std::string_view topic, const TypedValue& value) override {
     bytes_.clear();
     header_.clear();
     if (value.value.is_null()) return NullableBytes();
-    const Schema& schema = states_names_ ? renamed(stated_, value.schema, with_stated_names) : value.schema;
-    serde::Serializer& serializer = codec_for(schema).serializer;
-    auto serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
+    const auto state_names = [this](const Schema& given) { return with_stated_names(given, *named_rows_); };
+    const Schema& named = named_rows_ ? renamed(stated_, value.schema, state_names) : value.schema;
+    const Schema& schema = marks_null_lists_ ? renamed(marked_, named, with_nullable_lists) : named;
+    auto serialized = serializer_.serialize(topic, schema, value.value, bytes_, &header_);
     if (!serialized && serialized.error().kind == serde::Error::Kind::incompatible && table_schemas_ != nullptr) {
       const auto added = add_changed_table(topic, schema);
       if (!added && added.error().is_retriable())
@@ -67,7 +72,7 @@ class RegistryConverter final : public Converter {
       // This refusal says where the level was set.
       if (!added && added.error().kind == serde::Error::Kind::incompatible)
         return encoding_error(added.error(), topic, options_.part);
-      if (added) serialized = serializer.serialize(topic, schema, value.value, bytes_, &header_);
+      if (added) serialized = serializer_.serialize(topic, schema, value.value, bytes_, &header_);
     }
     if (!serialized) return encoding_error(serialized.error(), topic, options_.part);
     return bytes_;
@@ -78,11 +83,10 @@ class RegistryConverter final : public Converter {
     std::string_view guid;
     for (const kafka::Header& header : source.headers)
       if (header.key == header_key_) guid = header.value.value_or("");
-    auto value = last_->deserializer.deserialize(*bytes, guid, {source.topic, options_.part});
-    if (value && last_ != &codec_for(value->schema)) {
-      last_ = &codec_for(value->schema);
-      value = last_->deserializer.deserialize(*bytes, guid, {source.topic, options_.part});
-    }
+    auto value = deserializer_.deserialize(*bytes, guid, {source.topic, options_.part});
+    // Only the first result tells the record's message type.
+    if (serde::Deserializer* precise = value && keeps_microseconds_ ? precise_deserializer(value->schema) : nullptr)
+      value = precise->deserialize(*bytes, guid, {source.topic, options_.part});
     if (!value) return task_error(value.error());
     if (options_.format == Format::protobuf && options_.part == RecordPart::value) restore_names(*value, source.topic);
     return std::move(*value);
@@ -94,23 +98,34 @@ class RegistryConverter final : public Converter {
 
   void follow_tables() override {
     table_schemas_ = dynamic_cast<serde::TableSchemas*>(registry_.get());
-    // A key with another schema id would move to another partition, and a schema that must exist would not be found.
-    states_names_ = options_.format == Format::protobuf && options_.part == RecordPart::value && options_.auto_register;
+    if (!named_rows_) name_types(NamedRows::of_envelopes);
   }
+  void name_types(NamedRows rows) {
+    if (extends_schemas()) named_rows_ = rows;
+  }
+  void keep_microseconds() override { keeps_microseconds_ = options_.format == Format::protobuf; }
   void cancel() override { registry_->cancel(); }
 
  private:
-  struct Codec {
-    Codec(const std::shared_ptr<serde::Registry>& registry, const serde::SerializerOptions& options)
-        : serializer(registry, options),
-          deserializer(registry,
-                       {.format = options.format, .translation = options.translation, .codec = options.codec}) {}
+  // A key with another schema id would move to another partition, and a schema that must exist would not be found.
+  bool extends_schemas() const {
+    return options_.format == Format::protobuf && options_.part == RecordPart::value && options_.auto_register;
+  }
 
-    serde::Serializer serializer;
-    serde::Deserializer deserializer;
-  };
+  serde::Deserializer deserializer_for(const Schema& target) const {
+    return serde::Deserializer(
+        registry_,
+        {.target = target, .format = options_.format, .translation = options_.translation, .codec = options_.codec});
+  }
 
-  Codec& codec_for(const Schema& schema) { return is_captured_schema(schema.name()) ? captured_ : ordinary_; }
+  // Null if the schema has no times.
+  serde::Deserializer* precise_deserializer(const Schema& read) {
+    if (precise_.size() >= max_precise) precise_.clear();
+    const auto [entry, is_new] = precise_.try_emplace(read);
+    if (is_new)
+      if (const Schema target = with_microseconds(read); target != read) entry->second = deserializer_for(target);
+    return entry->second ? &*entry->second : nullptr;
+  }
 
   using Renamed = std::unordered_map<Schema, Schema, serde::SchemaHash>;
 
@@ -122,9 +137,9 @@ class RegistryConverter final : public Converter {
   }
 
   void restore_names(TypedValue& value, std::string_view topic) {
-    if (value.schema.name() != "Envelope") return;
     if (restored_.size() >= max_renamed) restored_.clear();
-    value.schema = renamed(restored_[std::string(topic)], value.schema,
+    // Only an envelope is named after its topic.
+    value.schema = renamed(restored_[std::string(value.schema.name() == "Envelope" ? topic : "")], value.schema,
                            [&](const Schema& read) { return with_restored_names(read, topic); });
   }
 
@@ -140,11 +155,14 @@ class RegistryConverter final : public Converter {
   serde::TableSchemas* table_schemas_ = nullptr;  // the registry, for a copy
   serde::SerializerOptions options_;
   std::string_view header_key_;
-  Codec ordinary_, captured_;
-  Codec* last_ = &ordinary_;  // for the last value that was read
+  serde::Serializer serializer_;
+  serde::Deserializer deserializer_;
   std::string bytes_, header_;
-  bool states_names_ = false;
-  Renamed stated_;
+  bool marks_null_lists_;
+  std::optional<NamedRows> named_rows_;
+  bool keeps_microseconds_ = false;
+  Renamed stated_, marked_;
+  std::unordered_map<Schema, std::optional<serde::Deserializer>, serde::SchemaHash> precise_;
   std::unordered_map<std::string, Renamed> restored_;  // by topic
 };
 
@@ -157,17 +175,22 @@ ConverterPtr create(Config& config, ConverterRole role) {
     if (const auto valid = serde::SerializerOptions::from_config(format, part, {setting}); !valid)
       config.reject(setting.first, valid.error().text);
   if (format == Format::json_schema) settings.emplace("decimal.format", "BASE64");
-  const auto options_with = [&](const char* replaces_null) {
-    serde::Config own = settings;
-    own.emplace("replace.null.with.default", replaces_null);
-    if (own.contains("ignore.default.for.nullables")) own.erase("replace.null.with.default");
-    return serde::SerializerOptions::from_config(format, part, own);
-  };
-  const auto options = options_with(format == Format::protobuf ? "false" : "true"), captured = options_with("false");
+  // A stored connector has one of these keys, and its sinks have columns for the types without their names.
+  const bool has_default_mapping = format == Format::protobuf && settings.emplace(optional_key, "true").second &&
+                                   !settings.contains("wrapper.for.nullables");
+  const auto options = serde::SerializerOptions::from_config(format, part, settings);
   const auto registry = serde::Registry::open(settings);
   if (!registry) config.reject("schema.registry.url", registry.error().text);
-  return registry && options && captured ? std::make_unique<RegistryConverter>(*registry, *options, *captured)
-                                         : nullptr;
+  if (!registry || !options) return nullptr;
+  auto converter = std::make_unique<RegistryConverter>(*registry, *options);
+  if (has_default_mapping) converter->name_types(NamedRows::all);
+  return converter;
+}
+
+Properties former_protobuf_defaults(const Properties& given) {
+  if (given.contains(optional_key) || http::equals_ignoring_case(trimmed_value(given, "wrapper.for.nullables"), "true"))
+    return {};
+  return {{optional_key, "false"}};
 }
 
 // The serializer checks the keys that only match a prefix here.
@@ -214,8 +237,12 @@ void add_registry_converters(std::vector<ConverterClass>& classes) {
        {std::pair{"io.confluent.connect.avro.AvroConverter", &create<Format::avro>},
         std::pair{"io.confluent.connect.protobuf.ProtobufConverter", &create<Format::protobuf>},
         std::pair{"io.confluent.connect.json.JsonSchemaConverter", &create<Format::json_schema>}})
-    classes.push_back(
-        {.name = name, .keys = registry_keys(), .create = factory, .converts_headers = false, .uses_registry = true});
+    classes.push_back({.name = name,
+                       .keys = registry_keys(),
+                       .create = factory,
+                       .converts_headers = false,
+                       .uses_registry = true,
+                       .former_defaults = factory == &create<Format::protobuf> ? former_protobuf_defaults : nullptr});
 }
 
 }  // namespace highwater::connect

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "common/http/message.h"
 #include "connect/api/change_headers.h"
 #include "serde/cdc/column_types.h"
@@ -18,6 +20,8 @@ auto instantiate(const PluginConfig<Class>& plugin, std::string& error, auto... 
   if (!config.errors().empty()) error = config.errors().begin()->second;
   return instance;
 }
+
+bool needs_logical_times(const TransformConfig& step) { return step.transform.type->name.contains(".Cast$"); }
 
 }  // namespace
 
@@ -40,6 +44,10 @@ TaskResult<Pipeline> Pipeline::create(const ConnectorConfig& config) {
   if (config.own.flag("highwater.copy") && !config.type->is_sink()) {
     pipeline.key_->follow_tables();
     pipeline.value_->follow_tables();
+  }
+  if (config.type->keeps_microseconds && std::ranges::none_of(config.transforms, needs_logical_times)) {
+    pipeline.key_->keep_microseconds();
+    pipeline.value_->keep_microseconds();
   }
   return pipeline;
 }

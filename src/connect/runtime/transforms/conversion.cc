@@ -13,6 +13,7 @@
 #include "connect/runtime/transforms/fields.h"
 #include "serde/datetime/calendar.h"
 #include "serde/datetime/date_pattern.h"
+#include "serde/plain/avro_logical_type.h"
 
 namespace highwater::connect {
 namespace {
@@ -232,8 +233,11 @@ class TimestampConverter final : public ValueConversion {
     return time < 0 ? INT64_MIN : INT64_MAX;
   }
 
-  Result<std::int64_t> milliseconds_of(const Value& value) const {
+  Result<std::int64_t> milliseconds_of(const Value& value, const Schema& schema) const {
     if (is_temporal(value.type())) return epoch_milliseconds(value);
+    const std::string_view logical = schema.parameter(serde::avro_logical_type_parameter).value_or("");
+    if (value.type() == Type::int64 && !logical.empty())
+      return datetime::floor_div(value.as_int(), logical.ends_with("-nanos") ? ms_in_ns : 1000);
     if (value.type() == Type::int64) return change_unit(value.as_int(), unit_ns_, ms_in_ns);
     if (value.type() != Type::string) return cannot_convert(value, Type::timestamp);
     if (!pattern_) return failure("the setting 'format' is required to parse a string");
@@ -251,9 +255,10 @@ class TimestampConverter final : public ValueConversion {
 
   Result<void> convert(NamedValue& field) const override {
     if (is_container(field.schema.type())) return failure("a struct, map or array is not a timestamp");
+    const Schema given = field.schema;
     if (field.schema) field.schema = Schema(type_).with_optional(field.schema.is_optional());
     if (field.value.is_null()) return {};
-    HW_ASSIGN(const auto ms, milliseconds_of(field.value));
+    HW_ASSIGN(const auto ms, milliseconds_of(field.value, given));
     field.value = value_at(ms);
     return {};
   }

@@ -7,6 +7,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/json/json.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/untyped_field.h"
 
 namespace highwater::connect {
 namespace {
@@ -51,22 +52,24 @@ Result<void> merge(Shape& shape, const Json& json) {
   return {};
 }
 
-// No schema for a place that has had no value with a type.
-Result<Schema> schema_of(const Shape& shape, const std::string& path, bool keeps_nulls) {
-  if (shape.type == Type::null) return shape.has_null && keeps_nulls ? Schema(Type::bytes).optional() : Schema();
+Schema untyped(const Schema& schema) { return schema.with_parameter(std::string(serde::untyped_parameter), "true"); }
+
+Result<Schema> schema_of(const Shape& shape, const std::string& path, JsonNulls nulls) {
+  if (shape.type == Type::null)
+    return shape.has_null && nulls == JsonNulls::as_bytes ? Schema(Type::bytes).optional()
+                                                          : untyped(Schema(Type::string).optional());
   if (shape.type == Type::array) {
-    const Shape& items = shape.children.front();
-    HW_ASSIGN(const Schema element, schema_of(items, path, keeps_nulls));
-    if (!element && (items.has_null || items.type != Type::null))
-      return failure("the type of an array's elements cannot be inferred");
-    return element ? Schema::array(element).optional() : Schema();
+    HW_ASSIGN(const Schema element, schema_of(shape.children.front(), path, nulls));
+    if (!element.parameter(serde::untyped_parameter)) return Schema::array(element).optional();
+    return untyped(Schema::array(element.with_parameters({})).optional());
   }
   if (shape.type != Type::structure) return Schema(shape.type).optional();
   if (path.size() > max_name_bytes) return failure("the path of an object is too long");
   std::vector<serde::Field> fields;
   for (const Shape& child : shape.children) {
-    HW_ASSIGN(Schema schema, schema_of(child, path + "." + child.name, keeps_nulls));
-    if (schema) fields.push_back({child.name, std::move(schema)});
+    if (child.type == Type::null && nulls == JsonNulls::omit) continue;
+    HW_ASSIGN(Schema schema, schema_of(child, path + "." + child.name, nulls));
+    fields.push_back({child.name, std::move(schema)});
   }
   return Schema::structure(std::move(fields)).with_name(path).optional();
 }
@@ -100,8 +103,8 @@ Result<TypedValue> expand_json(std::string_view text, const std::string& name, J
   HW_ASSIGN(const Json json, Json::parse(text, {.max_depth = max_depth, .max_values = max_values}));
   Shape shape;
   HW_TRY(merge(shape, json));
-  HW_ASSIGN(const Schema schema, schema_of(shape, name, nulls == JsonNulls::as_bytes));
-  if (!serde::is_container(schema.type())) return failure("it is neither an object nor an array with values");
+  HW_ASSIGN(const Schema schema, schema_of(shape, name, nulls));
+  if (!serde::is_container(schema.type())) return failure("it is neither an object nor an array");
   std::size_t values = 0;
   HW_ASSIGN(Value value, value_of(json, schema, values));
   return TypedValue{schema, std::move(value)};

@@ -15,6 +15,7 @@ namespace highwater::connect {
 namespace {
 
 constexpr std::string_view placement_key = "table.fields.additional.placement";
+constexpr const char* nulls_key = "table.json.payload.null.behavior";
 
 // COLUMN:PLACE, optionally followed by :NAME.
 struct Placement {
@@ -136,9 +137,11 @@ class EventRouter final : public FieldTransform {
   // As in Debezium, a payload that cannot be expanded stays text.
   TypedValue expanded(TypedValue payload) const {
     if (!config_.flag("table.expand.json.payload") || payload.value.type() != Type::string) return payload;
-    auto value = expand_json(
-        payload.value.as_string(), config_.text("table.field.event.payload"),
-        config_.text("table.json.payload.null.behavior") == "ignore" ? JsonNulls::omit : JsonNulls::as_bytes);
+    const std::string& nulls = config_.text(nulls_key);
+    auto value = expand_json(payload.value.as_string(), config_.text("table.field.event.payload"),
+                             nulls == "keep"     ? JsonNulls::keep
+                             : nulls == "ignore" ? JsonNulls::omit
+                                                 : JsonNulls::as_bytes);
     if (value) return std::move(*value);
     if (log_ != nullptr)
       log_->warn("An outbox payload cannot be expanded as JSON and stays text: {}", value.error().text);
@@ -172,6 +175,12 @@ class EventRouter final : public FieldTransform {
   const Logger* log_ = nullptr;
 };
 
+Properties former_outbox_defaults(const Properties& given) {
+  for (const char* key : {"table.expand.json.payload", "debezium.expand.json.payload"})
+    if (http::equals_ignoring_case(trimmed_value(given, key), "true")) return {{nulls_key, "ignore"}};
+  return {};
+}
+
 }  // namespace
 
 void add_outbox_router(std::vector<TransformClass>& classes) {
@@ -186,9 +195,9 @@ void add_outbox_router(std::vector<TransformClass>& classes) {
        "Additional columns, as COLUMN:PLACE[:NAME], where PLACE is header, envelope or partition."},
       {"table.fields.additional.error.on.missing", boolean, "true", "Fail if an additional column is missing."},
       {"table.expand.json.payload", boolean, "false", "Turn a payload of JSON text into a struct."},
-      {"table.json.payload.null.behavior", string, "ignore",
-       "Whether null fields of an expanded JSON payload are omitted or become optional bytes.",
-       "ignore,optional_bytes"},
+      {nulls_key, string, "keep",
+       "Whether null fields of an expanded JSON payload stay without a type, are omitted or become optional bytes.",
+       "keep,ignore,optional_bytes"},
       {"table.op.invalid.behavior", string, "warn",
        "What to do when an outbox row is updated: 'fatal' fails the task; 'warn' and 'error' log and skip the update.",
        "warn,error,fatal"},
@@ -202,7 +211,8 @@ void add_outbox_router(std::vector<TransformClass>& classes) {
       refused_key("field.name.adjustment.mode", "Use the converter's scrub.invalid.names=true.", "none"),
       {"table.field.event.type", unused, unset, "Use table.fields.additional.placement to add the event type column."},
       {"tracing.", unused, unset, "Tracing is not supported."}};
-  classes.push_back({"io.debezium.transforms.outbox.EventRouter", std::move(keys), create_transform<EventRouter>});
+  classes.push_back({"io.debezium.transforms.outbox.EventRouter", std::move(keys), create_transform<EventRouter>,
+                     former_outbox_defaults});
 }
 
 }  // namespace highwater::connect

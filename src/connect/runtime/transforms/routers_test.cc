@@ -81,15 +81,17 @@ TEST_CASE("the outbox router drops other changes, passes heartbeats, and names a
 }
 
 TEST_CASE("expanded JSON keeps every number, or fails") {
-  const auto expanded = [](std::string_view text, JsonNulls nulls = JsonNulls::omit) {
+  const auto expanded = [](std::string_view text, JsonNulls nulls = JsonNulls::keep) {
     const auto value = expand_json(text, "p", nulls);
     return value ? serde::to_json(value->value, value->schema) : "failed";
   };
   CHECK(expanded(R"({"a":[1,3000000000],"b":[{"x":[]},{"y":true,"x":[0.5]}],"c":null,"d":[]})") ==
-        R"({"a":[1,3000000000],"b":[{"x":[],"y":null},{"x":[0.5],"y":true}]})");
+        R"({"a":[1,3000000000],"b":[{"x":[],"y":null},{"x":[0.5],"y":true}],"c":null,"d":[]})");
+  for (const char* text : {"[]", "{}", R"({"cart":1,"items":[],"note":null,"more":{},"rows":[[]],"gaps":[null]})"})
+    CHECK(expanded(text) == text);
+  CHECK(expanded(R"({"c":null,"d":[]})", JsonNulls::omit) == R"({"d":[]})");
   CHECK(expanded(R"({"c":null})", JsonNulls::as_bytes) == R"({"c":null})");
-  for (const char* text : {"1", "[]", R"({"a":[1,"b"]})", R"({"a":[null]})", R"({"a":[9007199254740993,0.5]})",
-                           R"({"a":99999999999999999999})"})
+  for (const char* text : {"1", R"({"a":[1,"b"]})", R"({"a":[9007199254740993,0.5]})", R"({"a":99999999999999999999})"})
     CHECK(expanded(text) == "failed");
   std::string sparse = "[{}";
   for (int i = 0; i < 1100; ++i) sparse += R"(,{"k)" + std::to_string(i) + R"(":1})";

@@ -37,6 +37,8 @@ struct StepClass {
   // Called if each key is valid, also for validation. Reports bad values through Config::reject(), and may then return
   // null. The instance must not keep a reference to the Config.
   std::unique_ptr<Instance> (*create)(Config& config) = nullptr;
+  // Optional: as ConnectorClass::former_defaults, with the keys of this step.
+  Properties (*former_defaults)(const Properties& given) = nullptr;
 };
 using TransformClass = StepClass<Transform>;
 using PredicateClass = StepClass<Predicate>;
