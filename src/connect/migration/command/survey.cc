@@ -52,6 +52,16 @@ Identity identify(const Cluster& cluster, const Instances& instances) {
   return identity;
 }
 
+Result<Properties> read_kept_settings(const Endpoint& new_worker, const Cluster& new_cluster,
+                                      const Cluster& old_cluster, const std::string& name, const Instance& on_old) {
+  if (old_cluster.keeps_settings) return properties_of(on_old.status["kept_settings"]);
+  if (!new_cluster.keeps_settings) return Properties();
+  const Json body = Json::object({{"config", json_object(translate(on_old, old_cluster).config)}});
+  HW_ASSIGN(const Json former,
+            call_worker(new_worker, "POST", "/migrations/" + http::escape(name) + "/defaults", body));
+  return properties_of(former);
+}
+
 Result<Assessment> assess(const Endpoint& worker, const Evidence& evidence, const Cluster& old_cluster) {
   const Translation translation = translate(*evidence.on_old, old_cluster);
   const Properties& config = translation.config;
@@ -109,9 +119,14 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
   if (!old_cluster) return failure(replace_all(old_cluster.error().text, "--url", "--from"));
   Survey survey{.old_cluster = std::move(*old_cluster)};
   survey.old_cluster.settings = std::move(old_settings);
-  if (survey.old_cluster.is_highwater())
-    survey.old_cluster.converters =
-        properties_of(call_worker(workers.old_worker, "GET", "/migrations").value_or(Json())["converters"]);
+  if (survey.old_cluster.is_highwater()) {
+    // Without this answer, a connector with the present defaults would get the former ones.
+    const auto shown = call_worker(workers.old_worker, "GET", "/migrations");
+    if (!shown && shown.error().cause != Failure::Cause::not_found) return std::unexpected(shown.error());
+    const Json about = shown.value_or(Json());
+    survey.old_cluster.converters = properties_of(about["converters"]);
+    survey.old_cluster.keeps_settings = about["keeps_settings"] == true;
+  }
   HW_ASSIGN(survey.new_cluster, read_cluster(workers.new_worker));
   const auto stored = call_worker(workers.new_worker, "GET", "/migrations");
   if (!stored && stored.error().code != 0) return std::unexpected(stored.error());
@@ -122,6 +137,7 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
                                    : "Pass the URL of the Highwater worker in --url, and that of the Apache Kafka "
                                      "Connect worker in --from. Do not swap them with --back."));
   survey.new_cluster.settings = properties_of((*stored)["settings"]);
+  survey.new_cluster.keeps_settings = (*stored)["keeps_settings"] == true;
   HW_ASSIGN(const Instances on_old, read_instances(workers.old_worker));
   HW_ASSIGN(const Instances on_new, read_instances(workers.new_worker));
   survey.old_cluster.identity = identify(survey.old_cluster, on_old);
@@ -132,7 +148,12 @@ Result<Survey> survey_clusters(const Workers& workers, std::optional<Properties>
   for (const std::string& name : names.empty() ? known : std::set(names.begin(), names.end())) {
     if (!known.contains(name)) return failure(fmt::format("{} has no connector {}.", workers.old_worker.url, name));
     Evidence evidence{.name = name, .progress = Progress::from_json((*stored)["connectors"][name])};
-    if (on_old.contains(name)) evidence.on_old = on_old.at(name);
+    if (on_old.contains(name)) {
+      Instance instance = on_old.at(name);
+      HW_ASSIGN(instance.kept_settings,
+                read_kept_settings(workers.new_worker, survey.new_cluster, survey.old_cluster, name, instance));
+      evidence.on_old = std::move(instance);
+    }
     if (on_new.contains(name)) evidence.on_new = on_new.at(name);
     examine(workers, survey.old_cluster, direction, evidence);
     survey.connectors.push_back(std::move(evidence));

@@ -36,6 +36,7 @@ Progress Progress::from_json(const Json& json) {
   for (std::size_t index = 0; index < phase_names.size(); ++index)
     if (phase_names[index] == json["phase"].text()) progress.phase = static_cast<Phase>(index);
   for (const Json& key : json["edited_keys"].items()) progress.edited_keys.insert(key.text());
+  for (const Json& key : json["kept_keys"].items()) progress.kept_keys.insert(key.text());
   progress.origin.group = json["old_group"].text();
   for (const Json& worker : json["old_workers"].items()) progress.origin.workers.insert(worker.text());
   return progress;
@@ -46,6 +47,7 @@ Json Progress::to_json() const {
   return Json::object({{"phase", phase_names[static_cast<std::size_t>(phase)]},
                        {"state", state},
                        {"edited_keys", json_array(edited_keys)},
+                       {"kept_keys", json_array(kept_keys)},
                        {"mark", mark},
                        {"old_group", origin.group},
                        {"old_workers", json_array(origin.workers)}});

@@ -28,8 +28,9 @@ struct Cluster {
   Properties versions;  // of the plug-ins, by class
   // Of the old cluster, if the user gave its file. Of the new one, those that GET /migrations shows.
   std::optional<Properties> settings;
-  Identity identity = {};      // only of the old cluster
-  Properties converters = {};  // the same, as far as GET /migrations shows them
+  Identity identity = {};       // only of the old cluster
+  Properties converters = {};   // the same, as far as GET /migrations shows them
+  bool keeps_settings = false;  // its statuses have the former defaults that its connectors keep
 
   bool is_highwater() const { return root["commit"].text().starts_with("highwater-"); }
 };
@@ -38,6 +39,7 @@ struct Cluster {
 struct Instance {
   Properties config;
   Json status;
+  Properties kept_settings = {};  // only on the old cluster: the former defaults that it needs on the new one
 
   const std::string& state() const { return status["connector"]["state"].text(); }
   bool is_sink() const { return status["type"] == "sink"; }
@@ -51,10 +53,11 @@ enum class Phase : std::uint8_t { none, preparing, stopping, starting, moved, re
 // The new cluster stores it before the steps of each phase; see docs/formats/connect-migration.md.
 struct Progress {
   Phase phase = Phase::none;
-  std::string state;                  // that the connector gets where it arrives
-  std::set<std::string> edited_keys;  // in which the two configurations differ on purpose
-  Json mark;                          // what the worker has noted in the step `prepare`
-  Identity origin;                    // the old cluster, when the move began
+  std::string state;                     // that the connector gets where it arrives
+  std::set<std::string> edited_keys;     // in which the two configurations differ on purpose
+  Json mark;                             // what the worker has noted in the step `prepare`
+  Identity origin;                       // the old cluster, when the move began
+  std::set<std::string> kept_keys = {};  // the former defaults, which stay in force if a later configuration omits them
 
   static Progress from_json(const Json& json);
   Json to_json() const;

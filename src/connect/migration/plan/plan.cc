@@ -50,9 +50,11 @@ void check_can_leave(const Instance& instance, const Result<Json>& offsets, Conn
 std::string differing_keys(const Evidence& evidence) {
   Properties both = evidence.on_old->config;
   both.insert(evidence.on_new->config.begin(), evidence.on_new->config.end());
+  // The new worker shows a kept setting until a configuration omits it.
+  const auto is_kept = [&](const std::string& key) { return evidence.on_new->status["kept_settings"].contains(key); };
   std::string keys;
   for (const auto& [key, value] : both)
-    if (!key.starts_with("highwater.") && !evidence.progress.edited_keys.contains(key) &&
+    if (!key.starts_with("highwater.") && !evidence.progress.edited_keys.contains(key) && !is_kept(key) &&
         trimmed_value(evidence.on_old->config, key) != trimmed_value(evidence.on_new->config, key))
       keys.append(keys.empty() ? "" : ", ").append(key);
   return keys;
@@ -93,7 +95,9 @@ std::string find_conflict(const Evidence& evidence) {
 void plan_whole_move(const Evidence& evidence, const Cluster& old_cluster, Properties& needed, ConnectorPlan& plan) {
   const Assessment& assessment = evidence.assessment;
   plan.translation = translate(*evidence.on_old, old_cluster);
-  plan.progress = {.edited_keys = plan.translation.edited_keys, .origin = old_cluster.identity};
+  plan.progress = {.edited_keys = plan.translation.edited_keys,
+                   .origin = old_cluster.identity,
+                   .kept_keys = plan.translation.kept_keys};
   for (const auto& [key, text] : assessment.errors) {
     plan.reasons.push_back(text);
     add_settings_to_allow(key, trimmed_value(plan.translation.config, key), old_cluster, needed);

@@ -23,6 +23,7 @@ class Translator {
     out_.version = connector_.status["connector"]["version"].text();
     if (out_.version.empty()) out_.version = version_of(value("connector.class"));
     for (const char* key : {"key.converter", "value.converter", "header.converter"}) inherit_converter(key);
+    for (const auto& [key, text] : connector_.kept_settings) keep(key, text);
     if (cluster_.is_highwater()) return std::move(out_);
     if (is_class("PostgresConnector")) adapt_postgres();
     if (is_class("PostgresConnector") || is_class("MySqlConnector") || is_class("MariaDbConnector")) adapt_capture();
@@ -62,6 +63,11 @@ class Translator {
     out_.config[key] = text;
     out_.edited_keys.insert(key);
     out_.added.push_back({key, text, why});
+  }
+
+  void keep(const std::string& key, const std::string& text) {
+    out_.kept_keys.insert(key);
+    if (out_.config.emplace(key, text).second) out_.added.push_back({key, text, "its default on the old cluster"});
   }
 
   std::string unknown_converter(const std::string& key) const {

@@ -19,6 +19,7 @@ struct Translation {
   std::string version;  // of the connector's plug-in; empty if it is unknown
   std::vector<AddedSetting> added;
   std::set<std::string> edited_keys;     // added or removed
+  std::set<std::string> kept_keys;       // the former defaults; they are not among the edited keys
   std::vector<std::string> differences;  // that consumers see all the same
   std::vector<std::string> obstacles;
   std::vector<std::string> return_notes;  // for a move back

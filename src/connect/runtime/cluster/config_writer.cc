@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/try.h"
+#include "connect/runtime/cluster/kept_settings.h"
 #include "connect/runtime/cluster/server_check.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/tasks/source_offsets.h"
@@ -59,14 +61,31 @@ ApiResult<> ConfigWriter::check_limits(const Change& change, const ConnectorConf
   return {};
 }
 
+ApiResult<KeptKeys> ConfigWriter::keep_settings_of(const ConnectorState* before, Change& change) const {
+  Properties kept = change.kept_settings;
+  if (before != nullptr) {
+    kept.merge(kept_settings(before->config, before->kept));
+  } else if (environment_.worker.is_standalone && kept.empty()) {
+    HW_ASSIGN(kept, or_status(500, read_standalone_settings(environment_.offsets, change.name, change.config,
+                                                            environment_.worker)));
+  }
+  for (const std::string& key : change.removed_keys) kept.erase(key);
+  return keep_settings(change.config, kept, environment_.worker);
+}
+
 ApiResult<ConfigWriter::Approved> ConfigWriter::approve(Change change) {
   HW_TRY(begin());
   const ConnectorPtr before = environment_.configs.find(change.name);
   if (change.mode == Mode::patch) {
     if (!before) return connector_not_found(change.name);
-    change.config.insert(before->config.begin(), before->config.end());
+    change.config.merge(before->shown_config());
     for (const std::string& key : change.removed_keys) change.config.erase(key);
   }
+  for (const auto& [key, value] : change.config)
+    if (value.contains(hidden_text) && (!before || value_or_default(before->config, key) != value))
+      return api_error(
+          400, fmt::format("The value of {} has {} in place of a secret. Give the secret itself.", key, hidden_text));
+  HW_ASSIGN(KeptKeys kept, keep_settings_of(before.get(), change));
   ConnectorConfig parsed = parse_connector_config(change.config, environment_.worker);
   if (!parsed.errors.empty()) return invalid(parsed);
   if (before && change.mode == Mode::create) return api_error(409, "Connector " + change.name + " already exists");
@@ -75,7 +94,7 @@ ApiResult<ConfigWriter::Approved> ConfigWriter::approve(Change change) {
   if (change.approve) {
     HW_ASSIGN(owner, change.approve(before.get(), parsed, task_count(parsed)));
   }
-  return Approved{std::move(change), before, std::move(parsed), std::move(owner)};
+  return Approved{std::move(change), before, std::move(parsed), std::move(owner), std::move(kept)};
 }
 
 // A server is asked only for a change that is allowed. It may be slow, so other changes pass meanwhile.
@@ -93,11 +112,15 @@ ApiResult<ConfigWriter::Outcome> ConfigWriter::put(const Change& change) {
 }
 
 ApiResult<ConfigWriter::Outcome> ConfigWriter::store(const Approved& approved) {
-  const auto& [change, before, parsed, owner] = approved;
+  const auto& [change, before, parsed, owner, kept] = approved;
+  // Before the connector can store an offset.
+  if (environment_.worker.is_standalone)
+    HW_TRY(or_status(500,
+                     write_standalone_settings(environment_.offsets, change.name, kept_settings(change.config, kept))));
   std::vector<LogRecord> records;
   const TargetState target = before ? before->target : change.initial_state.value_or(TargetState::started);
   if (!before) records.push_back(target_record(change.name, target));
-  records.push_back(connector_record(change.name, change.config, owner));
+  records.push_back(connector_record(change.name, change.config, owner, kept));
   // A reference may resolve to a new value, so its tasks restart even if the text is the same.
   const bool has_reference = std::ranges::any_of(change.config, [](const auto& entry) {
     return entry.second.find(':', entry.second.find("${")) != std::string::npos;
@@ -153,7 +176,7 @@ ApiResult<> ConfigWriter::set_owner(const std::string& name,
                                     const std::function<ApiResult<Owner>(const ConnectorState&)>& choose) {
   return with_connector(name, [&](const ConnectorState& state) -> ApiResult<> {
     HW_ASSIGN(const Owner owner, choose(state));
-    return write({connector_record(name, state.config, owner)});
+    return write({connector_record(name, state.config, owner, state.kept)});
   });
 }
 
@@ -175,6 +198,7 @@ bool ConfigWriter::needs_fencing(const ConnectorState& state) const {
 ApiResult<> ConfigWriter::complete_tasks(const std::string& name, const ConnectorState& state,
                                          const ConnectorConfig& parsed) {
   std::vector<LogRecord> records;
+  if (state.has_former_record) records.push_back(connector_record(name, state.config, state.owner, state.kept));
   if (state.target == TargetState::stopped) {
     if (!state.tasks.empty()) append_task_records(records, name, {}, 0, state.tasks.size());
   } else if (!state.has_current_tasks) {
@@ -194,7 +218,7 @@ Result<void> ConfigWriter::complete(const Connectors& connectors) {
   for (const auto& [name, state] : connectors) {
     const bool is_complete = state->target == TargetState::stopped ? state->tasks.empty()
                                                                    : state->has_current_tasks && !needs_fencing(*state);
-    if (is_complete) continue;
+    if (is_complete && !state->has_former_record) continue;
     const ConnectorConfig parsed = parse_connector_config(state->config, environment_.worker);
     if (!parsed.errors.empty()) continue;  // its status shows why
     const auto completed = with_connector(name, [&](const ConnectorState& current) {

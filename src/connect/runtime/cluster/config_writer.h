@@ -43,6 +43,7 @@ class ConfigWriter {
     Properties config;
     std::vector<std::string> removed_keys;  // of a patch
     std::optional<TargetState> initial_state;
+    Properties kept_settings;  // of a connector that arrives from another cluster
     // Optional. Runs after the validation, while no connector can change. Returns the owner to store.
     std::function<ApiResult<Owner>(const ConnectorState* before, const ConnectorConfig& parsed, int tasks)> approve;
   };
@@ -66,7 +67,8 @@ class ConfigWriter {
   ApiResult<> set_log_level(const std::string& logger, std::string_view level);
   // Runs `action` while the connector cannot change.
   ApiResult<> with_connector(const std::string& name, const std::function<ApiResult<>(const ConnectorState&)>& action);
-  // Writes the tasks that are missing or outdated, and fences the earlier tasks of exactly-once sources.
+  // Writes the kept settings and tasks that are missing or outdated, and fences the earlier tasks of exactly-once
+  // sources.
   Result<void> complete(const Connectors& connectors);
 
  private:
@@ -75,8 +77,10 @@ class ConfigWriter {
     ConnectorPtr before;
     ConnectorConfig parsed;
     Owner owner;
+    KeptKeys kept;
   };
 
+  ApiResult<KeptKeys> keep_settings_of(const ConnectorState* before, Change& change) const;
   ApiResult<Approved> approve(Change change);
   ApiResult<Outcome> store(const Approved& approved);
   ApiResult<> begin();

@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/runtime/cluster/capture_reporter.h"
+#include "connect/runtime/cluster/kept_settings.h"
 
 namespace highwater::connect {
 namespace {
@@ -27,7 +28,8 @@ class WorkerThread final : public Worker {
         log_(sink, "org.apache.kafka.connect.runtime.Worker"),
         on_log_level_(std::move(on_log_level)),
         configs_(make_log(config_.config_topic,
-                          config_.exactly_once == ExactlyOnce::disabled ? "" : "connect-cluster-" + config_.group)),
+                          config_.exactly_once == ExactlyOnce::disabled ? "" : "connect-cluster-" + config_.group),
+                 [this](const Properties& stored) { return former_defaults(stored, config_); }),
         offsets_(config_.is_standalone ? make_file_log(config_.offset_file) : make_log(config_.offset_topic, ""),
                  config_.offset_topic.topic),
         statuses_(make_log(config_.status_topic, "")),

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "client/internal/settings.h"
 #include "common/auth/bearer/bearer_login.h"
@@ -165,17 +166,25 @@ PluginConfig<ConverterClass> ConfigReader::read_converter(const std::string& key
   Properties given = take_prefix(rest_, prefix);
   std::string name(trim(out_.common.text(key)));
   const bool is_inherited = name.empty();
+  Properties ignored;
   if (is_inherited) {
-    for (const auto& entry : given) warn(prefix + entry.first, "has no effect unless the connector also sets " + key);
     Properties defaults = worker_.converters;
     name = defaults[key];
-    given = take_prefix(defaults, prefix);
+    ignored = std::exchange(given, take_prefix(defaults, prefix));
     if (out_.is_restricted) remove_credentials(given);
   }
   const ConverterClass* type = find_class(converter_classes(), name, "Converter");
   if (type == nullptr || !(role == ConverterRole::header ? type->converts_headers : type->converts_records)) {
     reject(key, type == nullptr ? unknown_class(converter_classes(), name) : name + " cannot be used here");
     return {};
+  }
+  const Properties former = type->former_defaults != nullptr ? type->former_defaults({}) : Properties();
+  for (const auto& [setting, value] : ignored) {
+    if (former.contains(setting)) {
+      given[setting] = value;
+    } else {
+      warn(prefix + setting, "has no effect unless the connector also sets " + key);
+    }
   }
   if (given.erase("plugin.version") > 0) warn(prefix + "plugin.version", "has no effect");
   const std::size_t described = out_.keys.size();

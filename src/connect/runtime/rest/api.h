@@ -89,7 +89,8 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
 // Empty unless `connector migrate` has brought the connector here.
 std::string migration_phase(const Api& api, const std::string& name);
 // Refuses a configuration from before that move, with which the connector's records would change their form.
-ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change);
+// During the move, it marks the connector's former defaults as kept.
+ApiResult<> check_migrated_settings(Api& api, ConfigWriter::Change& change);
 
 void add_config_routes(Api& api);
 void add_status_routes(Api& api);

@@ -49,7 +49,7 @@ Json connector_info(const Api& api, const Request& request, const std::string& n
   Json ids = Json::array();
   for (std::size_t index = 0; index < tasks; ++index) ids.push(task_id(name, index));
   return Json::object(
-      {{"name", name}, {"config", view(state.config)}, {"tasks", ids}, {"type", connector_type(state)}});
+      {{"name", name}, {"config", view(state.shown_config())}, {"tasks", ids}, {"type", connector_type(state)}});
 }
 
 Reply list_connectors(Api& api, const Request& request) {
@@ -150,7 +150,7 @@ Reply get_connector(Api& api, const Request& request) {
 
 Reply get_config(Api& api, const Request& request) {
   HW_ASSIGN(const ConnectorPtr state, api.connector(request));
-  return ok(ConfigView(api, request, request.parameter("connector"), *state)(state->config));
+  return ok(ConfigView(api, request, request.parameter("connector"), *state)(state->shown_config()));
 }
 
 Reply get_tasks(Api& api, const Request& request) {

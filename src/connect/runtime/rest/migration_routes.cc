@@ -12,6 +12,7 @@
 #include "connect/migration/plan/translation.h"
 #include "connect/migration/plan/worker_settings.h"
 #include "connect/runtime/cluster/check_context.h"
+#include "connect/runtime/cluster/kept_settings.h"
 #include "connect/runtime/rest/api.h"
 #include "connect/runtime/tasks/sink_positions.h"
 
@@ -58,8 +59,16 @@ Reply list_migrations(Api& api, const Request& /*request*/) {
   for (const auto& [prefix, client] : {std::pair{"producer.", &worker.producer}, {"consumer.", &worker.consumer}})
     for (const auto& [key, value] : *client)
       if (migration::is_portable_client_key(prefix + key)) settings.set(prefix + key, worker.secrets.redact(value));
-  return ok(Json::object(
-      {{"settings", settings}, {"converters", inheritable_converters(worker)}, {"connectors", connectors}}));
+  return ok(Json::object({{"settings", settings},
+                          {"converters", inheritable_converters(worker)},
+                          {"connectors", connectors},
+                          {"keeps_settings", true}}));
+}
+
+Reply get_former_defaults(Api& api, const Request& request) {
+  HW_ASSIGN(const Json body, parse_body(request));
+  HW_ASSIGN(const Properties given, parse_config(body["config"]));
+  return ok(json_object(former_defaults(given, api.environment().worker)));
 }
 
 Reply store_progress(Api& api, const Request& request) {
@@ -187,6 +196,7 @@ TaskResult<> hand_over(const TaskEnvironment& environment, ConnectorConfig& conf
 }
 
 Reply take_handover_step(Api& api, const Request& request) {
+  if (request.parameter("step") == "defaults") return get_former_defaults(api, request);
   const auto step = std::ranges::find(handover_steps, request.parameter("step"));
   if (step == handover_steps.end()) return api_error(404, "A migration has no such step");
   HW_ASSIGN(const Json body, parse_body(request));
@@ -221,11 +231,13 @@ std::string migration_phase(const Api& api, const std::string& name) {
   return progress["phase"].text();
 }
 
-ApiResult<> check_migrated_settings(Api& api, const ConfigWriter::Change& change) {
-  if (last_progress(api, change.name).is_null()) return {};
+ApiResult<> check_migrated_settings(Api& api, ConfigWriter::Change& change) {
+  if (last_progress(api, change.name).is_null() && change.initial_state != TargetState::stopped) return {};
   // Another worker may just have stored a phase.
   if (const auto read = api.environment().offsets.read(progress_owner); !read) return api_error(503, read.error().text);
   const auto progress = migration::Progress::from_json(last_progress(api, change.name));
+  if (progress.phase == migration::Phase::preparing)
+    for (const std::string& key : progress.kept_keys) change.kept_settings[key] = trimmed_value(change.config, key);
   if (progress.phase != migration::Phase::moved) return {};
   const Connectors connectors = api.environment().configs.snapshot().connectors;
   const auto present = connectors.find(change.name);

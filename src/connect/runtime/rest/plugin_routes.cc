@@ -5,6 +5,7 @@
 #include <set>
 
 #include "common/foundation/base/try.h"
+#include "connect/runtime/cluster/kept_settings.h"
 #include "connect/runtime/cluster/server_check.h"
 #include "connect/runtime/config/connector_classes.h"
 #include "connect/runtime/config/connector_keys.h"
@@ -119,6 +120,8 @@ Reply validate(Api& api, const Request& request) {
   // Resolving a reference tells something about the secret behind it.
   HW_TRY(restrict_unless_operator(*services::user_of(request), std::string(trimmed_value(given, "name")), given));
   const std::string& plugin = request.parameter("plugin");
+  if (const ConnectorPtr stored = api.environment().configs.find(trimmed_value(given, "name")))
+    keep_settings(given, kept_settings(stored->config, stored->kept), api.environment().worker);
   ConnectorConfig parsed = parse_connector_config(given, api.environment().worker);
   if (parsed.type == nullptr) return api_error(400, parsed.errors["connector.class"]);
   if (parsed.type != find_connector_class(plugin))

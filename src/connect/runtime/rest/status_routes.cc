@@ -212,6 +212,7 @@ Json connector_status(const Api& api, const std::string& name, const ConnectorSt
   if (!state.owner.principal.empty()) status.add("owner", state.owner.principal);
   if (const auto mode = capture_mode(state.config)) status.add("capture", mode->to_json());
   if (owner_has_left(state)) status.add("orphaned", true);
+  if (!state.kept.all.empty()) status.add("kept_settings", json_object(kept_settings(state.config, state.kept)));
   if (const std::string phase = migration_phase(api, name); !phase.empty()) status.add("migration", phase);
   if (const std::string note = deletion_note(api.environment(), name, state.config); !note.empty())
     status.add("deletion_note", note);

@@ -9,6 +9,16 @@
 namespace highwater::connect {
 namespace {
 
+// In a connector's record. A record without it was written before the defaults changed.
+constexpr int defaults_version = 1;
+
+std::set<std::string> keys_of(const Json& list, const Properties& config) {
+  std::set<std::string> keys;
+  for (const Json& key : list.items())
+    if (config.contains(key.text())) keys.insert(key.text());
+  return keys;
+}
+
 Result<Properties> read_properties(const Json& value) {
   if (!value["properties"].is_object()) return failure("it has no object \"properties\"");
   return properties_of(value["properties"]);
@@ -30,6 +40,18 @@ std::string task_key(const std::string& name, std::size_t index) {
 }
 
 }  // namespace
+
+Properties kept_settings(const Properties& config, const KeptKeys& kept) {
+  Properties settings;
+  for (const std::string& key : kept.all) settings[key] = config.at(key);
+  return settings;
+}
+
+Properties ConnectorState::shown_config() const {
+  Properties shown = config;
+  for (const std::string& key : kept.omitted) shown.erase(key);
+  return shown;
+}
 
 Result<void> ConfigState::apply(std::string_view key, std::optional<std::string_view> value, std::int64_t offset) {
   using Handler = Result<void> (ConfigState::*)(std::string_view, const Json&);
@@ -66,6 +88,12 @@ Result<void> ConfigState::apply_connector(std::string_view name, const Json& val
   HW_ASSIGN(auto config, read_properties(value));
   ConnectorState& state = edit(name);
   state.config = std::move(config);
+  state.kept = {keys_of(value["kept"], state.config), keys_of(value["omitted"], state.config)};
+  state.has_former_record = !value.contains("defaults");
+  // Every worker adds them as it reads, so that nothing runs with the new defaults before the leader has written them.
+  if (state.has_former_record && former_defaults_)
+    for (const auto& setting : former_defaults_(state.config))
+      if (state.config.insert(setting).second) state.kept.all.insert(setting.first);
   state.owner = {value["owner"].text(), value[value.contains("grants") ? "grants" : "ownerAccount"]};
   state.config_offset = offset_;
   update_has_current_tasks(state);
@@ -147,8 +175,11 @@ Jobs jobs_of(const Connectors& connectors) {
   return jobs;
 }
 
-LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner) {
-  Json value = Json::object({{"properties", json_object(config)}});
+LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner,
+                           const KeptKeys& kept) {
+  Json value = Json::object({{"properties", json_object(config)}, {"defaults", defaults_version}});
+  if (!kept.all.empty()) value.add("kept", json_array(kept.all));
+  if (!kept.omitted.empty()) value.add("omitted", json_array(kept.omitted));
   if (!owner.principal.empty()) value.add("owner", owner.principal);
   // Earlier releases know "grants" only with a list that is not empty.
   if (!owner.grants.is_null()) value.add(owner.grants["grants"].size() > 0 ? "grants" : "ownerAccount", owner.grants);

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "connect/api/lists.h"
@@ -29,8 +32,21 @@ struct Owner {
   Json grants;            // its services::OwnerGrants; null if no loss can be detected
 };
 
+// The keys of a configuration that are former defaults, and not the user's choice.
+struct KeptKeys {
+  std::set<std::string> all;
+  std::set<std::string> omitted;  // those that the user's latest configuration lacks
+};
+
+Properties kept_settings(const Properties& config, const KeptKeys& kept);
+
+// The former defaults that a configuration of an earlier release or of Apache's worker needs.
+using FormerDefaults = std::function<Properties(const Properties& config)>;
+
 struct ConnectorState {
-  Properties config;
+  Properties config;  // with all kept settings
+  KeptKeys kept;
+  bool has_former_record = false;  // the topic lacks the kept settings until the leader writes the record again
   Owner owner;
   std::vector<Properties> tasks;
   TargetState target = TargetState::started;
@@ -43,6 +59,9 @@ struct ConnectorState {
   std::int64_t config_offset = -1;
   std::int64_t tasks_offset = -1;
   std::map<RestartRequest, std::int64_t> restarts;
+
+  // Without the omitted keys, so that a tool that compares it with its own file finds no difference.
+  Properties shown_config() const;
 };
 
 using ConnectorPtr = std::shared_ptr<const ConnectorState>;
@@ -50,6 +69,7 @@ using Connectors = std::map<std::string, ConnectorPtr, std::less<>>;
 
 class ConfigState {
  public:
+  explicit ConfigState(FormerDefaults former_defaults = {}) : former_defaults_(std::move(former_defaults)) {}
   // A failure means that the record is malformed and was ignored.
   Result<void> apply(std::string_view key, std::optional<std::string_view> value, std::int64_t offset);
   // Of the last record.
@@ -67,6 +87,7 @@ class ConfigState {
   Result<void> apply_task_count(std::string_view name, const Json& value);
   Result<void> apply_restart(std::string_view name, const Json& value);
 
+  FormerDefaults former_defaults_;
   Connectors entries_;  // also those without a configuration: compaction may leave records in any order
   std::map<std::string, std::map<int, Properties>, std::less<>> uncommitted_;
   std::int64_t offset_ = -1;
@@ -76,7 +97,8 @@ Jobs jobs_of(const Connectors& connectors);
 
 inline constexpr std::string_view logger_key_prefix = "logger-cluster-";
 
-LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner = {});
+LogRecord connector_record(const std::string& name, const Properties& config, const Owner& owner = {},
+                           const KeptKeys& kept = {});
 LogRecord target_record(const std::string& name, TargetState target, std::string_view cause = {});
 LogRecord task_count_record(const std::string& name, std::size_t count);
 LogRecord restart_record(const std::string& name, RestartRequest request);

@@ -22,7 +22,8 @@ class ConfigStore {
     std::int64_t offset = -1;
   };
 
-  explicit ConfigStore(StateLogPtr log) : log_(std::move(log)) {}
+  ConfigStore(StateLogPtr log, FormerDefaults former_defaults)
+      : state_(std::move(former_defaults)), log_(std::move(log)) {}
   Result<void> start(Listener listener);
   StateLog& log() const { return *log_; }
 

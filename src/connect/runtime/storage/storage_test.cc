@@ -19,6 +19,23 @@ std::vector<LogRecord> task_records(const Properties& config, int count) {
   return records;
 }
 
+TEST_CASE("a connector of an earlier release keeps its former defaults from the moment that it is read") {
+  ConfigState state([](const Properties&) { return Properties{{"mode", "old"}, {"k", "unused"}}; });
+  std::vector<LogRecord> records{{"connector-a", R"({"properties":{"k":"v"}})"}, connector_record("b", {{"k", "v"}})};
+  append_task_records(records, "a", {{"k", "v"}}, 1, 0);
+  apply_all(state, records);
+  const ConnectorPtr old = state.find("a");
+  CHECK(old->config == Properties{{"k", "v"}, {"mode", "old"}});
+  CHECK((old->has_former_record && !old->has_current_tasks));
+  CHECK(state.find("b")->config == Properties{{"k", "v"}});
+
+  apply_all(state, {connector_record("a", old->config, {}, {old->kept.all, {"mode"}})});
+  const ConnectorPtr written = state.find("a");
+  CHECK(!written->has_former_record);
+  CHECK(kept_settings(written->config, written->kept) == Properties{{"mode", "old"}});
+  CHECK(written->shown_config() == Properties{{"k", "v"}});
+}
+
 TEST_CASE("tasks count after their commit, in any order with the connector") {
   ConfigState state;
   std::vector<LogRecord> records = task_records({{"k", "v"}, {"task.class", "T"}}, 2);

@@ -68,7 +68,7 @@ SinkPositions::SinkPositions(OffsetStore& store, const ConnectorConfig& config, 
       config_(config),
       warn_(std::move(warn)),
       on_gap_(std::move(on_gap)),
-      name_("highwater.group:" + config.group()) {}
+      name_(positions_owner(config.group())) {}
 
 void SinkPositions::on_assigned(const kafka::Partitions& added) {
   for (const kafka::Partition& partition : added) entries_.erase(partition);

@@ -19,6 +19,9 @@
 
 namespace highwater::connect {
 
+// In the offset store, in place of a connector's name.
+inline std::string positions_owner(const std::string& group) { return "highwater.group:" + group; }
+
 class SinkPositions {
  public:
   enum class Reading : std::uint8_t { idle, records };
