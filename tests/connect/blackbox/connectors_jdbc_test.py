@@ -195,6 +195,8 @@ class Jdbc(unittest.TestCase):
             self.poll("behind", "incrementing", **{"connection.url": standby.sink()["connection.url"], "connection.user": USER})
             self.lab.wait_for_trouble("behind", "a transaction on the primary")
         self.assertEqual(self.ids("behind", 3), [1, 2, 3])
+        self.poll("lagging", "timestamp", **{"connection.url": standby.sink()["connection.url"], "connection.user": USER, "timestamp.column.name": "at"})
+        self.assertIn("timestamp.delay.interval.ms", self.lab.wait_for_failure("lagging"))
         self.stop("behind")
         backup.start()
         self.enterContext(backup).run("INSERT INTO behind (v) VALUES ('x'), ('y'), ('z')")
@@ -278,9 +280,26 @@ class Jdbc(unittest.TestCase):
         self.database.run("CREATE TABLE hidden (at timestamp NOT NULL); ALTER USER reader SET TimeZone = 'America/Lima'")
         self.addCleanup(self.database.run, "ALTER USER reader RESET TimeZone")
         self.poll("hidden", "timestamp", **{"timestamp.column.name": "at", "timestamp.initial": 10**13})
-        self.database.run("ALTER TABLE hidden ENABLE ROW LEVEL SECURITY")
-        for words in ("db.timezone=America/Lima", "Row-level security on hidden", "is ahead of the server's clock"):
+        for words in ("db.timezone=America/Lima", "is ahead of the server's clock"):
             self.lab.wait(words, lambda words=words: words in self.lab.worker.output)
+
+    def test_a_source_that_would_miss_rows_is_refused_and_reads_all_after_the_remedy(self):
+        self.database.run("""CREATE TABLE secured (id serial); ALTER TABLE secured ENABLE ROW LEVEL SECURITY; CREATE VIEW shown AS TABLE secured;
+                             CREATE POLICY tenant ON secured USING (id::text = current_setting('app.tenant', true)); INSERT INTO secured DEFAULT VALUES;
+                             CREATE TABLE cached (id int GENERATED ALWAYS AS IDENTITY (CACHE 20)); INSERT INTO cached DEFAULT VALUES;
+                             CREATE SEQUENCE shared CACHE 9; CREATE TABLE sharing (id int NOT NULL DEFAULT nextval('shared')); INSERT INTO sharing DEFAULT VALUES""")
+        self.poll("shown", "bulk", **{"table.types": "VIEW"})
+        self.assertEqual(self.ids("shown", 1)[0], 1)
+        for name, words, remedy in (("secured", "row-level security on secured", "CREATE POLICY polls ON secured FOR SELECT TO reader USING (id > 0)"),
+                                    ("cached", "cached_id_seq has CACHE 20", "ALTER SEQUENCE cached_id_seq CACHE 1"),
+                                    ("sharing", "shared has CACHE 9", "ALTER SEQUENCE shared CACHE 1")):
+            self.poll(name, "incrementing", **{"incrementing.column.name": "id"})
+            self.assertIn(words, self.lab.wait_for_failure(name))
+            self.database.run(remedy)
+            self.lab.worker.post(f"/connectors/{name}/restart?includeTasks=true")
+            self.assertEqual(self.ids(name, 1), [1])
+        limited = self.lab.worker.get("/connectors/cached/config").json() | {"table.whitelist": "", "query": "SELECT * FROM cached ORDER BY id LIMIT 2"}
+        self.assertIn("query.suffix", self.lab.worker.put("/connectors/cached/config", limited).text)
 
     def test_tasks_share_the_tables_and_find_new_ones(self):
         self.database.run("CREATE SCHEMA many")

@@ -134,6 +134,13 @@ class Source(JdbcTest):
             self.ids("locked", 3)
         self.assertEqual([self.ids(name, 4) for name in ("locked", "seen-locked")], [[1, 2, 3, 1], [1, 2, 1, 3]])
 
+    def test_a_row_that_is_written_after_the_wait_for_its_transaction_is_read(self):
+        names = self.poll_in_each_mode("slow", **{"highwater.open.transaction.wait.ms": 0})
+        for count, row in enumerate(("1, '2020-01-01'", "3, '2020-01-03'", "5, '2020-01-05'", "2, '2020-01-02'"), 1):
+            self.database.sql(f"INSERT INTO slow (id, at) VALUES ({row})")
+            found = [self.ids(name, count) for name in names]
+        self.assertEqual(found, [[1, 3, 5, 2]] * 3)
+
     def stop(self, name):
         self.lab.worker.put(f"/connectors/{name}/stop")
         wait_for_states(self.lab.worker, name, "STOPPED")

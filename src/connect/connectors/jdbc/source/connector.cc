@@ -30,8 +30,7 @@ std::vector<ConfigKey> query_source_keys() {
       {"timestamp.delay.interval.ms", int64, "0", "Read only rows that are at least this old.", "", 0, max_ms / 2},
       {"highwater.open.transaction.wait.ms", int32, "60000",
        "How long the connector delays new rows for an open transaction that has not written to the table yet, but "
-       "could still commit rows that sort before them. Rows that it writes after this time arrive out of order "
-       "(PostgreSQL) or can be missed (MySQL)."},
+       "could still commit rows that sort before them. Rows that it writes after this time arrive out of order."},
       {"poll.interval.ms", int32, "5000", "Time between the queries of a table."},
       {"table.poll.interval.ms", int64, "60000", "Interval between checks for new tables.", "", 0, max_ms},
       {"batch.max.rows", int32, unset, "Maximum rows per batch; a byte limit also applies.", "", 1},

@@ -16,8 +16,8 @@ class Database {
   // Does nothing while it is connected. The calls below need that.
   virtual TaskResult<> connect() = 0;
   virtual void disconnect() = 0;
-  // Logs why this server may hide rows.
-  virtual TaskResult<> check_server() = 0;
+  // Fails if this server would hide rows.
+  virtual TaskResult<> check_server() { return {}; }
   // Those that the options admit, for all tasks.
   virtual TaskResult<std::vector<TableName>> list_tables() = 0;
   virtual std::unique_ptr<TableReader> make_reader(TableName table) = 0;

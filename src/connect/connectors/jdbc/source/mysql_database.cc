@@ -359,27 +359,6 @@ class MysqlDatabase final : public Database {
 
   void disconnect() override { connections_ = {}; }
 
-  TaskResult<> check_server() override {
-    if (options_.is_bulk() || options_.delay_ms > 0) return {};
-    HW_ASSIGN(const mysql::Rows replica, connections_.committed->query("SELECT @@read_only + 0"));
-    if (replica.text(0, 0) != "0") {
-      context_.log().warn(
-          "The server is read-only. A replica does not show the primary's open transactions, so rows that commit over "
-          "{} ms late are not read; use timestamp.delay.interval.ms, or the primary",
-          options_.open_transaction_wait_ms);
-    }
-    if (!options_.uses_time) return {};
-    const auto probe = connections_.committed->query("SELECT 1 FROM information_schema.innodb_metrics LIMIT 1");
-    if (!probe && probe.error().is_retriable()) return std::unexpected(probe.error());
-    if (!probe) {
-      context_.log().warn(
-          "The user lacks the PROCESS privilege, so the source cannot wait for running statements. Rows are missed if "
-          "a statement runs for over {} ms before it writes them; grant PROCESS, or use timestamp.delay.interval.ms",
-          options_.open_transaction_wait_ms);
-    }
-    return {};
-  }
-
   TaskResult<std::vector<TableName>> list_tables() override {
     return jdbc_source::list_tables(*connections_.committed, options_);
   }

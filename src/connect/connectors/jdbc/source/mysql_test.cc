@@ -54,6 +54,20 @@ TEST_CASE("the recent keys are limited in time and in number") {
   CHECK(recent.start() == RowKey{1, RecentRows::max_keys / 2});
 }
 
+TEST_CASE("a row that is written long after it got its id is found once, in the next window") {
+  RecentRows recent(RowKey{0, 0}, 1000);
+  for (const std::int64_t id : {1, 3, 5}) recent.on_delivered({0, id});
+  for (const std::int64_t now_ms : {0, 1000, 9000})
+    CHECK(compare_ids(recent, {1, 3, 5}, {1, 3, 5}, 5, now_ms).missed.empty());
+  CHECK(recent.summary({0, 5}).empty());
+  const Ids all{1, 3, 4, 5};
+  CHECK(compare_ids(recent, all, all, 5, 9999).missed.empty());
+  CHECK(compare_ids(recent, all, all, 5, 10'000).missed == std::vector<RowKey>{{0, 4}});
+  recent.on_delivered({0, 4});
+  for (const std::int64_t now_ms : {10'001, 20'000}) CHECK(compare_ids(recent, all, all, 5, now_ms).missed.empty());
+  CHECK(recent.start() == RowKey{0, 5});
+}
+
 TEST_CASE("after a restart, late rows are found, and few others come again") {
   const auto missed_after_restart = [](const Ids& delivered, const Ids& now, std::int64_t offset) {
     RecentRows before(std::nullopt, 1000);

@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/connectors/jdbc/source/query_limit.h"
 #include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::jdbc_source {
@@ -94,6 +95,11 @@ void read_mode(Config& config, Options& options) {
   if (config.has("timestamp.initial")) options.initial_time_ms = config.integer("timestamp.initial");
   options.delay_ms = config.integer("timestamp.delay.interval.ms");
   options.open_transaction_wait_ms = config.integer("highwater.open.transaction.wait.ms");
+  if (!options.is_bulk() &&
+      limits_rows(options.query, options.address.mysql ? SqlDialect::mysql : SqlDialect::postgres))
+    config.reject(config.has("query.masked") ? "query.masked" : "query",
+                  "its limit applies before the condition for new rows, so the rows beyond it would never be read; "
+                  "move the limit to query.suffix");
   if (!options.is_bulk()) extend_limit_to_ties(options);
   if (!options.uses_time && options.initial_time_ms) config.warn("timestamp.initial", "needs a mode with timestamps");
   if (!options.uses_time && options.delay_ms > 0)

@@ -106,8 +106,8 @@ class PostgresReader final : public TableReader {
   TaskResult<> describe() {
     auto columns = begin_reading(*connection_, relation_, *options_);
     if (!columns) return cannot_read(std::move(columns.error()));
-    HW_ASSIGN(const std::string secured, check_row_security(*connection_));
-    warn_once(secured);
+    if (auto visible = check_row_security(*connection_, relation_); !visible)
+      return cannot_read(std::move(visible.error()));
     HW_TRY(adopt_columns(std::move(*columns)));
     return {};
   }
@@ -194,6 +194,8 @@ class PostgresReader final : public TableReader {
 
   TaskResult<std::optional<std::int64_t>> highest_new_id() {
     const ResultColumn& column = order_->id_column();
+    if (auto ordered = check_sequence_cache(*connection_, column); !ordered)
+      return cannot_read(std::move(ordered.error()));
     HW_ASSIGN(const postgres::Rows rows, connection_->query(fmt::format(ids_query, postgres::quote_name(column.name),
                                                                         column.sequence, relation_)));
     if (rows.is_null(0, 0)) return std::nullopt;
@@ -242,11 +244,10 @@ class PostgresDatabase final : public Database {
 
   TaskResult<> check_server() override {
     HW_ASSIGN(const postgres::Rows standby, connection_->query("SELECT pg_is_in_recovery()"));
-    if (standby.flag(0, 0) && !options_.is_bulk() && options_.delay_ms == 0) {
-      context_.log().warn(
-          "The server is a standby, which sees a transaction only after the transaction's first write. Rows whose id "
-          "or timestamp was assigned long before that write are not read; use timestamp.delay.interval.ms, or the "
-          "primary");
+    if (standby.flag(0, 0) && options_.uses_time && options_.delay_ms == 0) {
+      return fatal(
+          "The server is a standby, which gets a row some time after its timestamp, so rows would be missed. Read from "
+          "the primary, or set timestamp.delay.interval.ms above the longest transaction plus the replication lag");
     }
     return cursor_.check_server(*connection_, context_.log());
   }

@@ -21,6 +21,11 @@ std::uint64_t key_hash(const RowKey& key) {
   return Random(of_time + static_cast<std::uint64_t>(key.id) - 0x9e3779b97f4a7c15).next();
 }
 
+// No row can appear between consecutive ids.
+bool is_next_id(const std::optional<RowKey>& last, const RowKey& key) {
+  return key.time == 0 && key.id > INT64_MIN && last.value_or(RowKey()) == RowKey{0, key.id - 1};
+}
+
 struct KeyRange {
   RowKey last;
   std::uint64_t sum = 0;
@@ -86,6 +91,7 @@ TaskResult<> RecentRows::restore(std::string_view summary, const KeyStream& comm
   const std::vector<KeyRange> ranges = parse_ranges(summary);
   if (ranges.size() < 2 || ranges.back().last != start_) return {};
   start_ = ranges.front().last == no_start ? std::nullopt : std::optional(ranges.front().last);
+  older_start_ = start_;
   HW_ASSIGN(std::optional<RowKey> next, committed({}));
   for (const KeyRange& range : std::span(ranges).subspan(1)) {
     std::vector<RowKey> keys;
@@ -100,19 +106,34 @@ TaskResult<> RecentRows::restore(std::string_view summary, const KeyStream& comm
 }
 
 void RecentRows::forget_keys() {
+  older_start_ = start_;
+  older_keys_.clear();
   keys_.clear();
   sums_.clear();
+}
+
+// They are recent again until a comparison finds nothing among them.
+void RecentRows::include_older(std::int64_t now_ms) {
+  if (now_ms < older_due_ms_ || older_start_ == start_) return;
+  older_due_ms_ = now_ms + window_ms_;
+  checkpoints_.push_front({now_ms - window_ms_, *start_});
+  keys_.insert(keys_.begin(), older_keys_.begin(), older_keys_.end());
+  older_keys_.clear();
+  start_ = older_start_;
 }
 
 TaskResult<RecentRows::Findings> RecentRows::compare(const KeyStream& written, const KeyStream& committed,
                                                      std::optional<RowKey> delivered, std::int64_t now_ms) {
   // A pass that was abandoned may have gone beyond the offset.
   std::erase_if(keys_, [&](const RowKey& key) { return key > delivered; });
+  std::erase_if(older_keys_, [&](const RowKey& key) { return key > delivered; });
   start_ = std::min(start_, delivered);
+  older_start_ = std::min(older_start_, start_);
   std::ranges::sort(keys_);
   sums_.clear();
   if (delivered > (checkpoints_.empty() ? start_ : checkpoints_.back().delivered))
     checkpoints_.push_back({now_ms, *delivered});
+  include_older(now_ms);
   Findings found;
   for (auto known = keys_.begin();;) {
     HW_ASSIGN(const std::optional<RowKey> key, written({}));
@@ -144,14 +165,16 @@ void RecentRows::expire(std::int64_t now_ms) {
   std::optional<RowKey> last = start_;
   for (const Checkpoint& checkpoint : checkpoints_)
     if (now_ms - checkpoint.time_ms >= window_ms_) last = checkpoint.delivered;
-  // No row can appear between consecutive ids.
   for (const RowKey& key : keys_)
-    if (key.time == 0 && key.id > INT64_MIN && last.value_or(RowKey()) == RowKey{0, key.id - 1}) last = key;
+    if (is_next_id(last, key)) last = key;
   if (last > start_) forget_through(*last);
 }
 
 void RecentRows::on_delivered(const RowKey& key) {
-  if (key <= start_) return;
+  if (key <= start_) {
+    if (key > older_start_) older_keys_.insert(std::ranges::upper_bound(older_keys_, key), key);
+    return;
+  }
   keys_.push_back(key);
   if (keys_.size() < max_keys) return;
   const auto middle = keys_.begin() + max_keys / 2;
@@ -162,7 +185,15 @@ void RecentRows::on_delivered(const RowKey& key) {
 void RecentRows::forget_through(RowKey key) {
   start_ = key;
   sums_.clear();
-  std::erase_if(keys_, [&](const RowKey& known) { return known <= key; });
+  std::ranges::sort(keys_);
+  const auto kept = std::ranges::upper_bound(keys_, key);
+  older_keys_.insert(older_keys_.end(), keys_.begin(), kept);
+  keys_.erase(keys_.begin(), kept);
+  while (!older_keys_.empty() && (older_keys_.size() > max_older_keys || older_keys_.front() <= older_start_ ||
+                                  is_next_id(older_start_, older_keys_.front()))) {
+    older_start_ = older_keys_.front();
+    older_keys_.pop_front();
+  }
   while (!checkpoints_.empty() && checkpoints_.front().delivered <= key) checkpoints_.pop_front();
 }
 

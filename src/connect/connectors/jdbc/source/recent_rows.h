@@ -1,7 +1,8 @@
 // MySQL shows other sessions' transactions only to a privileged user, so late rows are found by their keys instead. A
 // row that an uncommitted read has and the snapshot lacks is yet to commit, and reading stops before it. A statement
 // can also take its id or time long before it writes, as when it waits for a lock. So the keys of the rows that were
-// delivered recently are kept, and a row that appears among them is delivered too. No clock, no I/O.
+// delivered recently are kept, and a row that appears among them is delivered too. Those of the last window are
+// compared in each pass, and are in the offset. The older ones are compared once in each window. No clock, no I/O.
 #pragma once
 
 #include <compare>
@@ -31,12 +32,14 @@ using KeyStream = std::function<TaskResult<std::optional<RowKey>>(const RowKey& 
 
 class RecentRows {
  public:
-  static constexpr std::size_t max_keys = 1 << 17;  // beyond it, the older half is forgotten
-  static constexpr std::size_t max_missed = 1000;   // in one pass
+  static constexpr std::size_t max_keys = 1 << 17;  // beyond it, the older half leaves the window
+  static constexpr std::size_t max_older_keys = 1 << 16;
+  static constexpr std::size_t max_missed = 1000;  // in one pass
   static constexpr std::size_t max_ranges = 32;
 
   // Rows up to `delivered` are not looked at.
-  RecentRows(std::optional<RowKey> delivered, std::int64_t window_ms) : start_(delivered), window_ms_(window_ms) {}
+  RecentRows(std::optional<RowKey> delivered, std::int64_t window_ms)
+      : older_start_(delivered), start_(delivered), window_ms_(window_ms) {}
 
   // For the offset: the start, and checksums of the keys up to `delivered` in at most max_ranges ranges. Empty if
   // there is nothing to compare.
@@ -67,8 +70,12 @@ class RecentRows {
   };
 
   void forget_through(RowKey key);
+  void include_older(std::int64_t now_ms);
   void expire(std::int64_t now_ms);
 
+  std::optional<RowKey> older_start_;  // not after start_
+  std::deque<RowKey> older_keys_;      // ascending: of all delivered rows after older_start_, up to start_
+  std::int64_t older_due_ms_ = 0;
   std::optional<RowKey> start_;
   std::int64_t window_ms_;
   std::vector<RowKey> keys_;            // of all delivered rows after start_

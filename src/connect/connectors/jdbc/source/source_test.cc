@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "connect/connectors/jdbc/source/late_commits.h"
+#include "connect/connectors/jdbc/source/query_limit.h"
 #include "connect/connectors/jdbc/source/row_order.h"
 
 namespace highwater::connect::jdbc_source {
@@ -34,6 +35,18 @@ TEST_CASE("a transaction that does not write is abandoned once, until it writes"
   const auto next = commits.advance(3, reading, 1001);
   CHECK((next.bound == 3 && next.abandoned.empty()));
   CHECK(!commits.advance(4, Open{{"a", "1", true}}, 1002).bound);
+}
+
+TEST_CASE("a limit on a query's rows is told from one on a value, and from text") {
+  for (const char* query : {"SELECT * FROM t ORDER BY id LIMIT 2", "select * from (select * from t limit 5) x",
+                            "(TABLE t LIMIT/**/1)", "SELECT (SELECT 1), ')' FROM t FETCH FIRST 3 ROWS ONLY"})
+    CHECK_MESSAGE(limits_rows(query, SqlDialect::postgres), query);
+  for (const char* query : {"SELECT 'LIMIT 1', $a$ LIMIT 2 $a$, \"limit 3\", no_limit FROM t -- LIMIT 4",
+                            "TABLE t LIMIT ALL", "SELECT * FROM t, LATERAL (SELECT * FROM (TABLE u LIMIT 1) v) w",
+                            "SELECT (SELECT a FROM u LIMIT 1) FROM t", "'", "$"})
+    CHECK_MESSAGE(!limits_rows(query, SqlDialect::postgres), query);
+  CHECK(!limits_rows(R"(SELECT 'a\' LIMIT 1' FROM t # LIMIT 2)", SqlDialect::mysql));
+  CHECK(limits_rows("SELECT * FROM `t` LIMIT 5, 10", SqlDialect::mysql));
 }
 
 TEST_CASE("an offset has Confluent's members, also before 1970") {
