@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 #include <vector>
 
 #include "common/foundation/base/saved_text.h"
@@ -16,6 +17,7 @@
 #include "connect/api/config.h"
 #include "connect/api/connector_file.h"
 #include "connect/api/results.h"
+#include "connect/cli/await_state.h"
 #include "connect/cli/verify_command.h"
 #include "serde/datetime/calendar.h"
 #include "toolkit/command/remedy.h"
@@ -178,12 +180,25 @@ void show_gaps(const Json& status, const Arguments& arguments) {
   if (unlisted > 0) fmt::print("and {} more\n", unlisted);
 }
 
+void show_mode(const Json& status) {
+  if (const Json& capture = status["capture"]; !capture.is_null())
+    fmt::print("\nCapture: {}{}{}\n", printable(capture["mode"].text()), capture.contains("reason") ? ". " : "",
+               printable(capture["reason"].text()));
+  const auto setting = [](const Json::Member& member) { return member.key + "=" + member.value.text(); };
+  if (const Json& kept = status["kept_settings"]; kept.size() > 0)
+    fmt::print("\nFormer defaults, kept until you set other values: {}\n",
+               printable(connect::join_items(kept.members(), ", ", setting)));
+}
+
 // `cluster` is empty if there is only one.
 Result<void> show(const Endpoint& endpoint, const Arguments& arguments, const std::string& cluster) {
   const std::string name = arguments.text("name").value_or("");
-  // Only the worker knows the types of the keys. Scripts read the JSON to copy or change a connector.
-  const auto config =
-      endpoint.call("GET", path_of(name) + (wants_json(arguments) ? "/config" : "/config?hide_secrets=true"));
+  // Only the worker knows the types of the keys, but Apache's hides nothing.
+  const bool shows_secrets = arguments.has("--show-secrets");
+  auto config = endpoint.call("GET", path_of(name) + (shows_secrets ? "/config" : "/config?hide_secrets=true"));
+  if (config && !shows_secrets)
+    for (auto& [key, value] : config->members())
+      if (value.is_string()) value = hide_secrets(key, value.text());
   const auto status =
       connect::and_then(config, [&](const Json&) { return endpoint.call("GET", path_of(name) + "/status"); });
   if (!status) return std::unexpected(status.error());
@@ -204,14 +219,14 @@ Result<void> show(const Endpoint& endpoint, const Arguments& arguments, const st
   print_table(rows);
   show_gaps(*status, arguments);
   if (!cluster.empty()) fmt::print("\nCluster: {}\n", printable(cluster));
+  show_mode(*status);
   if (status->contains("owner"))
     fmt::print("\nOwner: {}{}\n", printable((*status)["owner"].text()),
                status->contains("orphaned") ? " (has left)" : "");
   if (const Json problem = connector_problem(*status); problem.contains("remedy"))
     fmt::print("\n{}\n", printable(tools::with_cluster_named(problem["remedy"].text(), arguments)));
   fmt::print("\n");
-  for (const auto& [key, value] : config->members())
-    fmt::print("{}={}\n", printable(key), printable(hide_secrets(key, value.text())));
+  for (const auto& [key, value] : config->members()) fmt::print("{}={}\n", printable(key), printable(value.text()));
   return {};
 }
 
@@ -278,6 +293,21 @@ Result<void> validate(const Arguments& arguments) {
   return {};
 }
 
+// `done` says what the worker has accepted, as in "Created connector a".
+Result<void> await(const Endpoint& endpoint, const Arguments& arguments, const std::string& name,
+                   std::string_view state, const Json& before, const std::string& done) {
+  const auto obstacle = await_state(endpoint, name, state, before);
+  if (!obstacle) return failure(fmt::format("{}, but {}", done, obstacle.error().text));
+  if (!obstacle->empty()) print_warning(arguments, fmt::format("Connector {} waits: {}", name, *obstacle));
+  return {};
+}
+
+// A new configuration and a restart leave a connector paused or stopped.
+std::string lasting_state(const Json& status) {
+  const std::string& state = status["connector"]["state"].text();
+  return state == "PAUSED" || state == "STOPPED" ? state : "RUNNING";
+}
+
 Result<void> create(const Arguments& arguments) {
   HW_ASSIGN(Json body, read_file(arguments));
   HW_ASSIGN(const Installation site, open_installation(arguments, body["cluster"].text()));
@@ -294,6 +324,12 @@ Result<void> create(const Arguments& arguments) {
       !is_at_first_url)
     return failure(fmt::format("Connector {} may exist on the worker that did not answer. If not, add --cluster {}.",
                                name, cluster->name));
+  const Json before = endpoint.call("GET", path_of(name) + "/status").value_or(Json());
+  const std::string initial = http::to_lower(std::as_const(body)["initial_state"].text());
+  const std::string state = replaces               ? lasting_state(before)
+                            : initial == "paused"  ? "PAUSED"
+                            : initial == "stopped" ? "STOPPED"
+                                                   : "RUNNING";
   const Json& owner = body["owner"];
   const std::string query = owner.is_null() ? "" : "?owner=" + http::escape(owner.text());
   const auto done = replaces ? endpoint.call("PUT", path_of(name) + "/config" + query, body["config"])
@@ -302,8 +338,9 @@ Result<void> create(const Arguments& arguments) {
   if (!owner.is_null() && (*done)["owner"] != owner)
     return failure("The connector was updated, but this worker cannot set its owner. Upgrade it.");
   static_cast<void>(check_config(endpoint, body["config"], arguments));  // for the warnings
-  print_result(arguments, name, "action", replaces ? "update" : "create",
-               fmt::format("{} connector {}{}.", replaces ? "Updated" : "Created", name, location));
+  const std::string sentence = fmt::format("{} connector {}{}", replaces ? "Updated" : "Created", name, location);
+  HW_TRY(await(endpoint, arguments, std::string(connect::trim(name)), state, before, sentence));
+  print_result(arguments, name, "action", replaces ? "update" : "create", sentence + ".");
   return {};
 }
 
@@ -325,19 +362,22 @@ Result<void> plugins(const Arguments& arguments) {
 
 Result<void> control(const Endpoint& endpoint, const Arguments& arguments) {
   struct Action {
-    std::string_view command, method, suffix, done;
+    std::string_view command, method, suffix, done, state;
   };
-  static constexpr Action actions[] = {{"pause", "PUT", "/pause", "Pausing"},
-                                       {"resume", "PUT", "/resume", "Resuming"},
-                                       {"stop", "PUT", "/stop", "Stopping"},
-                                       {"restart", "POST", "/restart?includeTasks=true", "Restarting"},
+  static constexpr Action actions[] = {{"pause", "PUT", "/pause", "Paused", "PAUSED"},
+                                       {"resume", "PUT", "/resume", "Resumed", "RUNNING"},
+                                       {"stop", "PUT", "/stop", "Stopped", "STOPPED"},
+                                       {"restart", "POST", "/restart?includeTasks=true", "Restarted"},
                                        {"delete", "DELETE", "", "Deleted"}};
   const Action& action = *std::ranges::find(actions, arguments.command(), &Action::command);
   const std::string name = arguments.text("name").value_or("");
-  const Json status =
-      action.command == "delete" ? endpoint.call("GET", path_of(name) + "/status").value_or(Json()) : Json();
+  const Json status = endpoint.call("GET", path_of(name) + "/status").value_or(Json());
   HW_TRY(endpoint.call(action.method, path_of(name).append(action.suffix)));
-  const std::string& note = status["deletion_note"].text();
+  const bool deletes = action.command == "delete";
+  if (!deletes)
+    HW_TRY(await(endpoint, arguments, name, action.state.empty() ? lasting_state(status) : std::string(action.state),
+                 status, fmt::format("Connector {} was told to {}", name, action.command)));
+  const std::string note = deletes ? status["deletion_note"].text() : "";
   if (wants_json(arguments) && !note.empty()) {
     fmt::print("{}\n", Json::object({{"connector", name}, {"action", action.command}, {"note", note}}).dump());
     return {};
@@ -439,8 +479,7 @@ Result<int> run(const Arguments& arguments) {
 
 int connector_command(std::span<const std::string> words) {
   constexpr tools::ArgumentRule name{"name", "", Takes::text, Need::required, "The name of the connector."};
-  constexpr tools::ArgumentRule json{"--json", "", Takes::nothing, Need::none,
-                                     "Print the worker's JSON, with any secrets in it."};
+  constexpr tools::ArgumentRule json{"--json", "", Takes::nothing, Need::none, "Print the worker's JSON."};
   const auto rules_with = [](std::initializer_list<tools::ArgumentRule> own) {
     auto rules = with_endpoint_rules(
         own, "Worker URLs, comma-separated, one per cluster (default: HIGHWATER_CONNECT_URL, or localhost:8083).");
@@ -464,7 +503,11 @@ int connector_command(std::span<const std::string> words) {
       rules_with({name,
                   {"--to", "", Takes::text, Need::none, "The new owner, as Group:NAME or User:NAME (default: you)."},
                   output_format_rule});
-  const auto show_rules = rules_with({name, json, output_format_rule});
+  const auto show_rules =
+      rules_with({name,
+                  {"--show-secrets", "", Takes::nothing, Need::none, "Do not hide passwords and other secrets."},
+                  json,
+                  output_format_rule});
   constexpr tools::ArgumentRule file{"file", "", Takes::text, Need::required,
                                      "The configuration, as JSON or properties; - is the standard input."};
   constexpr tools::ArgumentRule other_name{"--name", "", Takes::text, Need::none,
@@ -488,7 +531,7 @@ int connector_command(std::span<const std::string> words) {
        "highwater connector list",
        list_rules},
       {"create",
-       "Create a connector from a file.\n"
+       "Create a connector from a file, and wait until it runs.\n"
        "highwater connector create sink.json",
        create_rules},
       {"validate",

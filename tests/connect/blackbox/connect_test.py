@@ -268,6 +268,26 @@ class WorkerTest(unittest.TestCase):
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, cause)
 
+    def test_a_command_succeeds_only_in_the_state_that_it_asks_for_and_prints_no_secret(self):
+        def run(*words, config=None):
+            done = self.platform.command("connector", *words, "--url", self.worker.url, input=json.dumps(config))
+            found = status(self.worker, "done")
+            return done.returncode, done.stdout + done.stderr, [job["state"] for job in (found["connector"], *found["tasks"])]
+
+        os.mkdir(self.output)
+        self.produce("a")
+        config = self.sink | {"name": "done", "consumer.override.sasl.jaas.config": 'org.apache.kafka.common.security.plain.PlainLoginModule required password="hunter2";'}
+        code, printed, _ = run("create", "-", config=config)
+        self.assertEqual(code, 1)
+        self.assertIn("Created connector done, but it has failed", printed)
+        os.rmdir(self.output)
+        for command, states in (("restart", ["RUNNING"] * 2), ("pause", ["PAUSED"] * 2), ("stop", ["STOPPED"]), ("resume", ["RUNNING"] * 2)):
+            self.assertEqual(run(command, "done")[::2], (0, states))
+        shown = run("show", "done", "--json")[1]
+        self.assertNotIn("hunter2", shown)
+        self.assertIn("in place of a secret", run("create", "-", "--replace", config=json.loads(shown)["config"])[1])
+        self.assertIn("hunter2", run("show", "done", "--json", "--show-secrets")[1])
+
     def test_client_overrides_need_the_operator(self):
         for key in ("bootstrap.servers", "ssl.truststore.location", "security.protocol"):
             self.assert_refused(self.sink | {f"consumer.override.{key}": "x"}, key, "override.policy")

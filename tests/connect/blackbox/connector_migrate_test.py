@@ -103,7 +103,7 @@ class Migrate(unittest.TestCase):
         for verb in ("resume", "pause"):
             self.assertIn("must not run twice", run("connector", verb, "known", "--url", urls, "--cluster", "old"))
         self.stop(self.new, "known")
-        self.assertIn("Resuming", run("connector", "resume", "known", "--url", urls))
+        self.assertIn("Resumed", run("connector", "resume", "known", "--url", urls))
         self.check_copy()
 
     def test_the_old_configuration_cannot_change_the_format_and_a_deleted_connector_returns(self):

@@ -66,7 +66,7 @@ class BesideApache(InstallationTest):
         wait_for_states(self.apache, "java", "RUNNING", "FAILED")
         printed = self.shell("highwater status", 2)
         self.assertEqual(len(re.findall("connector java has failed: .*the value is bad", printed)), 1, printed)
-        self.assertIn("Restarting", self.shell(re.search("highwater connector restart .*", printed)[0]))
+        self.assertIn("was told to restart", self.shell(re.search("highwater connector restart .*", printed)[0], 1))
         until(PATIENCE, "the cause", lambda: "the value is bad" in self.shell("highwater connector show java"))
 
     def lose_apache(self):

@@ -30,7 +30,7 @@ class ConnectClusters(InstallationTest):
         for text in (self.shell("highwater status", 2), self.shell("highwater connector show b"), self.shell("highwater apply all.json")):
             self.assertIn("errors.deadletterqueue.topic.name", text)
             remedy = re.search(r"highwater connector restart --profile all .*", text)[0]
-        self.assertIn("Restarting", self.shell(remedy))
+        self.assertIn("was told to restart, but it has failed", self.shell(remedy, 1))
         self.save("b.json", {"name": "b", "cluster": "one", "config": self.sink("orders")})
         self.assertIn("must not run twice", self.shell("highwater connector create b.json", 1))
         self.assertIn("one, two", self.shell("highwater connector list --cluster apache", 1))
@@ -49,10 +49,10 @@ class ConnectClusters(InstallationTest):
         self.assertIn("Connectors may be missing", self.shell("highwater export"))
         self.assertEqual(len(console.get("/api/proxy/connect/highwater/clusters").json()["missing"]), 1)
         self.assertEqual(one.get("/connectors").json(), ["a"])
-        self.assertIn("did not answer", self.shell("highwater apply all.json"))
+        self.assertIn("did not answer", self.shell("highwater apply all.json", 1))
         self.save("c.json", {"name": "c", "config": self.sink("orders")})
         self.assertIn("Connectors may be missing", self.shell("highwater connector create c.json --replace"))
-        self.assertCountEqual(one.get("/connectors").json(), "abc")
+        self.assertCountEqual(one.get("/connectors").json(), "ac")
 
     def test_a_worker_that_is_down_or_serves_another_kafka_cluster_is_passed_over(self):
         here, there = self.worker("one"), self.worker("one", self.enterContext(Platform(BINARY)))
