@@ -34,10 +34,6 @@ SELECT virtualtransaction, pid, writes FROM others LEFT JOIN pg_stat_activity ac
 WHERE writes OR is_running AND (activity.pid IS NULL OR datname = current_database() AND usesysid IS NOT NULL
                                                         AND application_name <> 'pg_dump'))";
 
-constexpr char secured_query[] = R"(
-SELECT string_agg(DISTINCT relation::regclass::text, ', ') FROM pg_locks
-WHERE pid = pg_backend_pid() AND relation >= 16384 AND row_security_active(relation))";
-
 }  // namespace
 
 TaskResult<std::set<std::string>> list_writers(postgres::Connection& connection, std::span<const Oid> tables) {
@@ -51,11 +47,6 @@ TaskResult<std::vector<Transaction>> list_transactions(postgres::Connection& con
   HW_ASSIGN(const postgres::Rows rows,
             connection.query(fmt::format(transactions_query, reader_mark, sequences == Sequences::count_as_writes)));
   return map_rows(rows, [&](int row) { return Transaction{rows.text(row, 0), rows.text(row, 1), rows.flag(row, 2)}; });
-}
-
-TaskResult<std::string> list_secured_relations(postgres::Connection& connection) {
-  HW_ASSIGN(const postgres::Rows rows, connection.query(secured_query));
-  return rows.text(0, 0);
 }
 
 }  // namespace highwater::connect::postgres_catalog

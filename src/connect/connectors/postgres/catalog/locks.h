@@ -28,7 +28,4 @@ enum class Sequences : bool { ignored, count_as_writes };
 // counts as its writer.
 TaskResult<std::vector<Transaction>> list_transactions(postgres::Connection& connection, Sequences sequences);
 
-// The names of the relations that the connection's transaction has locked, and whose rows a policy may hide.
-TaskResult<std::string> list_secured_relations(postgres::Connection& connection);
-
 }  // namespace highwater::connect::postgres_catalog
