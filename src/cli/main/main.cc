@@ -216,6 +216,10 @@ void add_accept_loss(CLI::App& app, AcceptLossArguments& arguments, Verb& verb) 
       ->option_text("DIR")
       ->allow_extra_args(false);
   accept
+      ->add_flag("--accept-expiry", arguments.accepts_expiry,
+                 "Recover records from a backup even if retention deletes them at the node's start")
+      ->needs("--backup");
+  accept
       ->add_option(
           "--from", arguments.other_copy,
           "Directory with another copy of the metadata log, which is used if it has more records than this node's")

@@ -18,6 +18,7 @@
 #include "broker/engine/log/storage/segments/segment_scanner.h"
 #include "broker/engine/log/storage/segments/segment_writer.h"
 #include "broker/recovery/backup/commands.h"
+#include "broker/recovery/backup/expired_records.h"
 #include "broker/recovery/backup/folder_copy.h"
 #include "broker/recovery/backup/node_directories.h"
 #include "broker/recovery/integrity/accepted_loss.h"
@@ -35,6 +36,12 @@ class BackupRefill final : public LogRefill {
  public:
   explicit BackupRefill(std::vector<StoredBackup> backups) : backups_(std::move(backups)) {}
 
+  io::Task<void> refuse_expired(const configs::BrokerSettings& settings) override {
+    std::string path = engine::join_path(settings.metadata_log_dir, metadata_folder_name);
+    auto read = co_await TopicRetention::read(host_.reactor(), std::move(path), settings);
+    if (read.has_value()) retention_ = std::move(*read);
+  }
+
   Result<std::vector<restore::Extent>> plan(const Log& log) override {
     folder_ = engine::join_path(log.root, log.name);
     HW_TRY(find_sources(log));
@@ -43,6 +50,7 @@ class BackupRefill final : public LogRefill {
       HW_TRY(plan_once(log));
       is_sound = whole_.has_value() || std::ranges::all_of(patches_, [&](Patch& patch) { return check(log, patch); });
     }
+    HW_TRY(check_retention(log));
     HW_TRY(remark_wrong_offsets());
     for (const std::string& line : remarks_) print_to(stdout, "{}: {}\n", log.name, line);
     std::vector<restore::Extent> refilled;
@@ -102,6 +110,21 @@ class BackupRefill final : public LogRefill {
 
     bool ends_segment() const { return range.end == range.segment_bytes; }
   };
+
+  Result<void> check_retention(const Log& log) const {
+    const auto name = engine::parse_partition_directory(log.name);
+    if (!retention_.has_value() || patches_.empty() || !name.has_value()) return {};
+    const restore::Piece& first = patches_.front().pieces.front();
+    const Source& source = sources_[whole_.has_value() ? *whole_ : first.copy - 1];
+    const StoredBackup& stored = backups_[source.backup];
+    if (!retention_->has_expired(name->topic, stored, stored.folder(source.directory, log.name), first.begin))
+      return {};
+    return failure(fmt::format(
+        "{}: the backup's records from offset {} on are older than the topic's retention, which would delete "
+        "them again; the log was not changed. To keep them, first raise that retention. To let them expire, "
+        "add --accept-expiry",
+        log.name, first.begin));
+  }
 
   Result<void> plan_once(const Log& log) {
     patches_.clear();
@@ -392,6 +415,7 @@ class BackupRefill final : public LogRefill {
   std::vector<StoredBackup> backups_;
   io::Host& host_ = backups_.front().host();
   Progress progress_{host_, "Read"};
+  std::optional<TopicRetention> retention_;
   // Of the last plan().
   std::string folder_;
   std::vector<Source> sources_;

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <iterator>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -42,22 +41,36 @@ bool is_first_segment_older(const StoredBackup& stored, const StoredFolder& fold
   return newest_ms >= 0 && newest_ms < limit_ms;
 }
 
-Result<configs::TopicSettings> defaults_of(const metadata::MetadataImage& image,
-                                           const configs::BrokerSettings& settings) {
+}  // namespace
+
+TopicRetention::TopicRetention(metadata::ImageHandle image, const configs::BrokerSettings& settings)
+    : image_(std::move(image)) {
   configs::ConfigMap values = settings.text;
   for (const std::string& name : {std::string(), std::to_string(settings.node_id)})
-    for (const auto& [key, value] : image.configs(metadata::ResourceType::broker, name)) values[key] = value;
-  return configs::topic_defaults(values);
+    for (const auto& [key, value] : image_->configs(metadata::ResourceType::broker, name)) values[key] = value;
+  defaults_ = configs::topic_defaults(values).value_or(settings.topic_defaults);
 }
 
-}  // namespace
+io::Task<Result<TopicRetention>> TopicRetention::read(io::Reactor& reactor, std::string metadata_path,
+                                                      const configs::BrokerSettings& settings) {
+  auto found = co_await engine::read_sound_prefix(reactor, std::move(metadata_path));
+  if (!found.has_value()) co_return std::unexpected(found.error());
+  co_return TopicRetention(std::move(found->image), settings);
+}
+
+bool TopicRetention::has_expired(const std::string& topic, const StoredBackup& stored, const StoredFolder& folder,
+                                 Offset offset) const {
+  const auto own = configs::resolve_topic_settings(defaults_, image_->configs(metadata::ResourceType::topic, topic));
+  if (image_->find_topic(topic) == nullptr || !own.has_value() || !own->cleanup_delete || own->retention_ms < 0)
+    return false;
+  return is_first_segment_older(stored, folder, offset, stored.host().wall_now().ms - own->retention_ms);
+}
 
 Result<void> check_expiry(const StoredBackup& stored, const configs::BrokerSettings& settings, RestoredLogs logs) {
   io::Host& host = stored.host();
-  const auto found = host.wait(engine::read_sound_prefix(host.reactor(), stored.metadata_path()));
-  if (!found.has_value()) return {};
-  const metadata::MetadataImage& image = *found->image;
-  const configs::TopicSettings defaults = defaults_of(image, settings).value_or(settings.topic_defaults);
+  const auto retention = host.wait(TopicRetention::read(host.reactor(), stored.metadata_path(), settings));
+  if (!retention.has_value()) return {};
+  const metadata::MetadataImage& image = retention->image();
   std::map<std::size_t, engine::OffsetsByName> starts;  // by directory
   std::set<std::string> expired;
   for (const auto& [place, folder] : stored.folders()) {
@@ -66,15 +79,11 @@ Result<void> check_expiry(const StoredBackup& stored, const configs::BrokerSetti
     if (topic == nullptr || expired.contains(name->topic)) continue;
     const metadata::PartitionImage* partition = image.find_partition({topic->id, name->index});
     if (partition == nullptr || (logs == RestoredLogs::unreplicated && partition->replicas.size() > 1)) continue;
-    const auto own =
-        configs::resolve_topic_settings(defaults, image.configs(metadata::ResourceType::topic, name->topic));
-    if (!own.has_value() || !own->cleanup_delete || own->retention_ms < 0) continue;
     if (!starts.contains(folder.directory)) {
       HW_ASSIGN(starts[folder.directory], stored.checkpoints(folder.directory, {engine::log_start_checkpoint_name}));
     }
     const Offset start = starts[folder.directory][{name->topic, name->index}];
-    if (is_first_segment_older(stored, folder, start, host.wall_now().ms - own->retention_ms))
-      expired.insert(name->topic);
+    if (retention->has_expired(name->topic, stored, folder, start)) expired.insert(name->topic);
   }
   if (expired.empty()) return {};
   const std::size_t others = expired.size() - std::min(expired.size(), named_topics_max);

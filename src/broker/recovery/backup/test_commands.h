@@ -200,7 +200,7 @@ struct SimulatedNode : engine::Box {
         [&](io::Host& host) { return exit_status_of(restore_backup(host, arguments, settings, nullptr, check_user)); });
   }
   Printed accept(const std::vector<std::string>& backups, Run mode = Run::real) {
-    const AcceptLossArguments arguments{"", {"orders-0"}, false, mode == Run::dry, backups, {}};
+    const AcceptLossArguments arguments{"", {"orders-0"}, false, mode == Run::dry, backups, {}, true};
     return run([&](io::Host& host) {
       const auto refill = open_refill(host, backups).value();
       return exit_status_of(host.wait(accept_losses(host, arguments, settings, nullptr, refill.get())));

@@ -441,6 +441,7 @@ io::Task<Result<void>> accept_losses(io::Host& host, const AcceptLossArguments& 
                                      const configs::BrokerSettings& settings, StoreOpener open_store,
                                      LogRefill* refill) {
   LogPlanner planner(host.reactor(), settings.text, open_store);
+  if (refill != nullptr && !arguments.accepts_expiry) co_await refill->refuse_expired(settings);
   AcceptLoss command(host, arguments, settings.log_dirs, planner, refill);
   co_return co_await command.run();
 }

@@ -23,6 +23,7 @@ struct AcceptLossArguments {
   bool is_dry_run = false;
   std::vector<std::string> backups;
   std::optional<std::string> other_copy;  // only for the metadata log
+  bool accepts_expiry = false;
 };
 
 // Puts records that a log has lost back from the backups of the arguments, and prints their offsets.
@@ -35,6 +36,8 @@ class LogRefill {
     restore::Copy copy;
     bool is_compacted = false;
   };
+  // Makes plan() fail for records that the node's retention would delete at once.
+  virtual io::Task<void> refuse_expired(const configs::BrokerSettings& settings) = 0;
   // Returns the offsets that put_back() would add; they rise. Fails for a backup of another topic id.
   virtual Result<std::vector<restore::Extent>> plan(const Log& log) = 0;
   // For the log of the last plan(): how far the backups show it to have reached, or 0.
