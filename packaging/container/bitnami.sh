@@ -91,19 +91,28 @@ put_bitnami_tls() {
   fi
 }
 
-# client_accounts USERS_VARIABLE PASSWORDS_VARIABLE: sets $users and $passwords.
+# Bitnami's image has a public default for every password.
+require_password() {
+  [ -n "${variables[$1]:-}" ] || fail "SASL needs a password in $1: unlike Bitnami's image, this one has no default"
+}
+
+# client_accounts USERS_VARIABLE PASSWORDS_VARIABLE: sets $users and $passwords, which are empty without both variables.
 client_accounts() {
+  users=() passwords=()
+  [ -n "${variables[$1]:-}${variables[$2]:-}" ] || return 0
+  require_password "$2"
   IFS=',; ' read -ra users <<< "${variables[$1]:-user}"
-  IFS=',; ' read -ra passwords <<< "${variables[$2]:-bitnami}"
+  IFS=',; ' read -ra passwords <<< "${variables[$2]}"
   [ ${#users[@]} -eq ${#passwords[@]} ] || fail "$2 must have one password for each user in $1"
 }
 
 # node_account INTER_BROKER|CONTROLLER: sets $user and $password.
 node_account() {
+  require_password "KAFKA_$1_PASSWORD"
   user=user
   if [ "$1" = CONTROLLER ]; then user=controller_user; fi
   user=${variables[KAFKA_$1_USER]:-$user}
-  password=${variables[KAFKA_$1_PASSWORD]:-bitnami}
+  password=${variables[KAFKA_$1_PASSWORD]}
 }
 
 jaas_option() {
@@ -125,10 +134,6 @@ has_jaas_file() {
     [[ -z ${variables[KAFKA_CLIENT_USERS]:-} && ${variables[KAFKA_OPTS]:-} =~ login\.config=+([^ ]+) && -f ${BASH_REMATCH[1]} ]]
 }
 
-warn_of_default_password() {
-  [ -n "${variables[$1]:-}" ] || warn "$1 is not set, so $2 accepts Bitnami's public default password"
-}
-
 put_bitnami_sasl() {
   local prefix=listener.name.${1,,} mechanisms mechanism jaas i account='' user password
   put_default sasl.enabled.mechanisms PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
@@ -140,16 +145,15 @@ put_bitnami_sasl() {
     account=INTER_BROKER
   fi
   ! has_jaas_file || return 0
-  client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
   mechanisms=${setting[$prefix.sasl.enabled.mechanisms]:-${setting[sasl.enabled.mechanisms]}}
-  local is_generated=''
   for mechanism in ${mechanisms//,/ }; do
     [[ $mechanism == @(PLAIN|SCRAM*) && -z ${setting[$prefix.${mechanism,,}.sasl.jaas.config]:-} ]] || continue
-    is_generated=yes
+    [ "$account" = CONTROLLER ] || client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
     if [ -n "$account" ]; then
       node_account $account
       jaas=$(jaas_login "$mechanism" "$user" "$password")
     else
+      require_password KAFKA_CLIENT_PASSWORDS
       jaas=$(jaas_login "$mechanism")
     fi
     if [ "$mechanism" = PLAIN ]; then
@@ -158,9 +162,6 @@ put_bitnami_sasl() {
     fi
     put_text "$prefix.${mechanism,,}.sasl.jaas.config" "$jaas;"
   done
-  [ -n "$is_generated" ] || return 0
-  [ -z "$account" ] || warn_of_default_password "KAFKA_${account}_PASSWORD" "listener $1"
-  [ "$account" = CONTROLLER ] || warn_of_default_password KAFKA_CLIENT_PASSWORDS "listener $1"
 }
 
 # producer.properties and consumer.properties, for the tools in the container.
@@ -177,9 +178,11 @@ write_bitnami_clients() {
       [[ ${setting[sasl.enabled.mechanisms]} != *$mechanism* ]] || break
     done
     mechanism=${variables[KAFKA_CLIENT_SASL_MECHANISM]:-$mechanism}
-    client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
     put sasl.mechanism "$mechanism"
-    put_text sasl.jaas.config "$(jaas_login "$mechanism" "${users[0]}" "${passwords[0]}");"
+    if [ -n "${variables[KAFKA_CLIENT_PASSWORDS]:-}" ]; then
+      client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
+      put_text sasl.jaas.config "$(jaas_login "$mechanism" "${users[0]}" "${passwords[0]}");"
+    fi
   fi
   umask 077
   for file in "$bitnami_config"/{producer,consumer}.properties; do
@@ -200,7 +203,7 @@ put_bitnami_settings() {
     return
   fi
   put_bitnami_variables
-  put_single_replica_defaults
+  put_small_cluster_defaults
   read_protocols
   for entry in "${protocols[@]}"; do
     name=${entry%:*}
@@ -217,17 +220,15 @@ put_bitnami_settings() {
 add_scram_users() {
   local mechanism i account user password
   local -A accounts
-  client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
   for mechanism in SCRAM-SHA-256 SCRAM-SHA-512; do
     accounts=()
     if [[ ${setting[sasl.enabled.mechanisms]:-} == *$mechanism* ]] && { [ -n "${variables[KAFKA_CLIENT_PASSWORDS]:-}" ] || ! has_jaas_file; }; then
-      warn_of_default_password KAFKA_CLIENT_PASSWORDS $mechanism
+      client_accounts KAFKA_CLIENT_USERS KAFKA_CLIENT_PASSWORDS
       for i in "${!users[@]}"; do accounts[${users[i]}]=${passwords[i]}; done
     fi
     for account in INTER_BROKER CONTROLLER; do
       key_of "SASL_MECHANISM_${account}_PROTOCOL"
       [ "${setting[$key]:-}" = $mechanism ] || continue
-      warn_of_default_password "KAFKA_${account}_PASSWORD" $mechanism
       node_account $account
       [[ $user$password != *,* ]] || fail "with $mechanism, KAFKA_${account}_USER and KAFKA_${account}_PASSWORD cannot have a comma"
       accounts[$user]=$password
@@ -278,8 +279,11 @@ put_bitnami_registry() {
   if [[ $brokers == *://* ]]; then put_default kafkastore.security.protocol "${brokers%%://*}"; fi
   if [[ $brokers == SASL_* ]]; then
     put_default kafkastore.sasl.mechanism PLAIN
-    client_accounts SCHEMA_REGISTRY_KAFKA_SASL_{USERS,PASSWORDS}
-    put_text_default kafkastore.sasl.jaas.config "$(jaas_login "${setting[kafkastore.sasl.mechanism]}" "${users[0]}" "${passwords[0]}");"
+    if [[ -z ${setting[kafkastore.sasl.jaas.config]:-} && ${setting[kafkastore.sasl.mechanism]} == @(PLAIN|SCRAM*) ]]; then
+      require_password SCHEMA_REGISTRY_KAFKA_SASL_PASSWORDS
+      client_accounts SCHEMA_REGISTRY_KAFKA_SASL_{USERS,PASSWORDS}
+      put_text kafkastore.sasl.jaas.config "$(jaas_login "${setting[kafkastore.sasl.mechanism]}" "${users[0]}" "${passwords[0]}");"
+    fi
   fi
   for store in keystore truststore; do
     [ ! -f "$certs/schema-registry.$store.jks" ] || put_default "kafkastore.ssl.$store.location" "$certs/schema-registry.$store.jks"

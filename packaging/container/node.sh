@@ -66,12 +66,16 @@ listen_as_advertised() {
   done
 }
 
-put_single_replica_defaults() {
-  local key
-  for key in {offsets.topic,transaction.state.log,share.coordinator.state.topic}.replication.factor \
-    {transaction.state.log,share.coordinator.state.topic}.min.isr; do
-    put_default "$key" 1
+# Internal topics need three brokers by default. A cluster with fewer controllers may have fewer.
+put_small_cluster_defaults() {
+  local key controllers
+  local list=${setting[controller.quorum.voters]:-${setting[controller.quorum.bootstrap.servers]:-localhost}}
+  read -ra controllers <<< "${list//,/ }"
+  [ ${#controllers[@]} -lt 3 ] || return 0
+  for key in offsets.topic transaction.state.log share.coordinator.state.topic; do
+    put_default "$key.replication.factor" 1
   done
+  for key in transaction.state.log share.coordinator.state.topic; do put_default "$key.min.isr" 1; done
 }
 
 # Completes the settings to a cluster of one node.
@@ -95,7 +99,7 @@ put_default_node() {
   local map=${setting[listener.security.protocol.map]:-PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL}
   [[ ,${map// /} == *,$name:* ]] || map+=,$name:PLAINTEXT
   put listener.security.protocol.map "$map"
-  put_single_replica_defaults
+  put_small_cluster_defaults
 }
 
 # That of the listener between brokers, or else of the first.

@@ -141,7 +141,8 @@ class ContainerVariablesTest(NodeTest):
         self.assertEqual(self.enter(NODE, script=self.folder + "/etc/confluent/docker/run").returncode, 143)
 
     def test_a_password_arrives_as_it_is_or_is_refused_by_name(self) -> None:
-        sasl = BITNAMI | {"KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "SCRAM-SHA-256"}
+        sasl = BITNAMI | {"KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "SCRAM-SHA-256",
+                          "KAFKA_INTER_BROKER_USER": "broker", "KAFKA_INTER_BROKER_PASSWORD": "b"}
         self.mount("/bitnami")
         settings = self.settings(sasl | {"KAFKA_CLIENT_PASSWORDS": '"\u00e4\U0001f511"'})
         self.assertIn(r'user_user="\\"\u00e4\ud83d\udd11\\""', settings["listener.name.sasl_plaintext.plain.sasl.jaas.config"])
@@ -165,6 +166,8 @@ class ContainerVariablesTest(NodeTest):
                          ["PLAINTEXT://0.0.0.0:9093,CONTROLLER://localhost:9094", "4@localhost:9094"])
         local = {name: value for name, value in NODE.items() if "NAMES" not in name}
         self.assertEqual(self.settings(local)["offsets.topic.replication.factor"], "1")
+        self.assertEqual(self.settings(BITNAMI)["offsets.topic.replication.factor"], "1")
+        self.assertNotIn("replication.factor", str(self.settings(BITNAMI | {"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093,3@c:9093"})))
         for name in "KAFKA_ZOOKEEPER_CONNECT", "KAFKA_CFG_ZOOKEEPER_CONNECT":
             self.refused(self.enter({name: "zookeeper:2181"}), 78, name)
 
@@ -182,10 +185,16 @@ class ContainerVariablesTest(NodeTest):
             self.assertNotIn("num.partitions", self.settings(variables | {name: "3"}))
             self.assertIn(f"{name} has no effect", self.done.stderr)
 
-    def test_the_default_password_of_bitnami_is_named_and_not_added_to_a_jaas_file(self) -> None:
+    def test_no_account_gets_the_default_password_of_bitnami(self) -> None:
         sasl = BITNAMI | {"KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092", "KAFKA_OPTS": "-Djava.security.auth.login.config=/missing"}
-        self.assertIn('user_user="bitnami"', self.settings(sasl)["listener.name.sasl_plaintext.plain.sasl.jaas.config"])
-        self.assertIn("KAFKA_CLIENT_PASSWORDS is not set", self.done.stderr)
+        self.mount("/bitnami")
+        self.refused(self.enter(sasl), 78, "KAFKA_CLIENT_PASSWORDS")
+        internal = sasl | {"KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_PLAINTEXT"}
+        self.refused(self.enter(internal | {"KAFKA_CLIENT_PASSWORDS": "c"}), 78, "KAFKA_INTER_BROKER_PASSWORD")
+        self.assertNotIn('"bitnami"', str(self.settings(internal | {"KAFKA_INTER_BROKER_PASSWORD": "b"})) + self.done.stdout)
+        self.refused(self.enter(BITNAMI | {"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:SASL_PLAINTEXT",
+                                           "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL": "PLAIN"}), 78, "KAFKA_CONTROLLER_PASSWORD")
+        self.refused(self.enter({"SCHEMA_REGISTRY_KAFKA_BROKERS": "SASL_PLAINTEXT://kafka:9092"}), 78, "SCHEMA_REGISTRY_KAFKA_SASL_PASSWORDS")
         self.write("/bitnami/kafka/config/kafka_jaas.conf", "")
         self.assertNotIn("bitnami\"", str(self.settings(sasl)))
         self.assertNotIn("--add-scram", self.done.stdout)

@@ -136,7 +136,6 @@ class ImageTest(EngineTest):
             "KAFKA_CONTROLLER_PASSWORD_FILE": "/bitnami/kafka/config/certs/password", "KAFKA_CLIENT_USERS": "ann,bob",
             "KAFKA_CLIENT_PASSWORDS": "first,second", "KAFKA_TLS_TYPE": "PEM"}, f"--volume={certs}:/bitnami/kafka/config/certs:ro")
         node.wait_for_line(STARTED)
-        self.assertNotIn("default password", node.output)
         topics = ["kafka-topics.sh", "--bootstrap-server", "kafka:9092", "--list", "--command-config"]
         node.check(*topics, "/opt/bitnami/kafka/config/consumer.properties")
         node.check("sh", "-c", "sed s/first/bitnami/ /opt/bitnami/kafka/config/consumer.properties > /tmp/wrong")
