@@ -617,6 +617,7 @@ class ChartTest(unittest.TestCase):
 
         self.check_services()
         self.check_monitors()
+        self.check_service_outlasts_its_endpoint()
 
         api.call("PATCH", f"{self.base}/secrets/kafka-tls", {"data": self.issue_certificate()})
         for pod in agent.live().values():
@@ -643,6 +644,15 @@ class ChartTest(unittest.TestCase):
         self.assertIn("users", self.http("sql", "/ksql", {"ksql": "SHOW CONNECTORS;"}))
         for path, words in (("registry/subjects", "orders-value"), ("connect/connectors", "users"), ("sql/info", "KsqlServerInfo")):
             self.assertIn(words, self.http("console", f"/api/proxy/{path}"))
+
+    def check_service_outlasts_its_endpoint(self):
+        pod = agent.live()["kafka-rest-0"]
+        self.shell(f"kubectl delete pod {pod.name} --wait=false")
+        self.wait("the deletion", lambda: not pod.is_ready)
+        began = time.monotonic()
+        self.wait("the end of the service", lambda: not pod.passes(pod.spec["containers"][0]["livenessProbe"]))
+        self.assertGreater(time.monotonic() - began, 5)
+        self.settle()
 
     def check_monitors(self):
         base = f"/apis/monitoring.coreos.com/v1/namespaces/{self.namespace}"

@@ -168,6 +168,8 @@ class Pod(threading.Thread):
         if process.poll() is None:
             self.agent.on_stop(self)
             self.is_ready = False
+            if hook := container.get("lifecycle", {}).get("preStop"):
+                run(*hook["exec"]["command"])
             terminate_container(process)
         return process.wait(self.spec["terminationGracePeriodSeconds"])
 

@@ -132,6 +132,11 @@ env:
 {{- end }}
 {{- end }}
 
+{{/* The kubelet stops a pod while its endpoint is still being withdrawn. The action `sleep` would need Kubernetes 1.30. */}}
+{{- define "highwater.serveUntilWithdrawn" -}}
+lifecycle: {preStop: {exec: {command: [sleep, "10"]}}}
+{{- end }}
+
 {{/* root, component */}}
 {{- define "highwater.disruptionBudget" -}}
 {{- if (first .).Values.disruptionBudget.enabled }}

@@ -52,7 +52,7 @@ spec:
     metadata: {{- include "highwater.podMetadata" (list . "apache" $options (print $properties $scripts)) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "highwater.accountName" (list . $options "apache") | quote }}
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 70
       {{- include "highwater.podSpec" (list . "apache" $options "-apache") | nindent 6 }}
         - name: data
           emptyDir: {}
@@ -66,6 +66,7 @@ spec:
           command: [bash, /etc/highwater/chart/apache-connect.sh]
           ports:
             - {name: rest, containerPort: 8083}
+          {{- include "highwater.serveUntilWithdrawn" . | nindent 10 }}
           # With a login, Apache's /health needs it too.
           readinessProbe: {tcpSocket: {port: rest}, periodSeconds: 3}
           {{- omit $container "image" | toYaml | nindent 10 }}

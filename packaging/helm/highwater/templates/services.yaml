@@ -18,7 +18,7 @@ spec:
     metadata: {{- include "highwater.podMetadata" (list $ $name $options $contents) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "highwater.accountName" (list $ $options $name) | quote }}
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 70
       {{- include "highwater.podSpec" (list $ $name $options "") | nindent 6 }}
         - name: data
           emptyDir: {}
@@ -27,6 +27,7 @@ spec:
           command: [bash, /etc/highwater/chart/service.sh, {{ ternary "sql-server" $name (eq $name "sql") }}, {{ $name }}]
           ports:
             - {name: http, containerPort: {{ $port }}}
+          {{- include "highwater.serveUntilWithdrawn" $ | nindent 10 }}
           {{- include "highwater.probes" (list $options "/readyz" (include "highwater.scheme" $)) | trim | nindent 10 }}
           {{- include "highwater.container" (list $ $options "data" "/var/lib/highwater") | nindent 10 }}
             {{- if eq $name "console" }}{{ include "highwater.metricsToken" $ | nindent 12 }}{{ end }}
