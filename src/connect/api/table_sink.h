@@ -25,6 +25,17 @@ inline constexpr std::string_view order_of_upserts = "the order of each key's up
 inline constexpr std::string_view origins_gap = "origins";
 // It does so only if several source tables write the copy. This gap does not arise again once it is closed.
 inline constexpr std::string_view adopted_gap = "adopted";
+// Causes of gaps that a setting may have asked for.
+inline constexpr std::string_view skipped_gap = "skipped";
+inline constexpr std::string_view unread_gap = "unread";
+// In a search index, these concern the versions and the indexed values, which a repair does not compare.
+inline constexpr std::string_view key_gap = "key";
+inline constexpr std::string_view type_gap = "type";
+constexpr bool is_hidden_in_index(std::string_view cause) { return cause == key_gap || cause == type_gap; }
+
+inline constexpr std::string_view sink_copy_key = "highwater.copy";
+inline constexpr std::string_view accepted_gaps_key = "highwater.incomplete.tables";
+inline bool is_copy_mode(const Config& sink) { return sink.text(sink_copy_key) != "false"; }
 
 // Reads any part of a sink's topics, apart from its task and its group. The calls may block.
 class TopicReader {
@@ -58,6 +69,8 @@ class TableSinkContext : public SinkContext {
   // While the task starts: it then gets what transforms would hide of change events. Each has source_block_header. A
   // truncate event that they drop or empty arrives whole, with its routed topic and operation_header.
   virtual void keep_change_events() {}
+  // While the task starts: its tables are meant to have a row for each record, so no gap stops it.
+  virtual void declare_history() {}
 
   // The others are for put(). They may ask the cluster.
   virtual TaskResult<std::int32_t> partition_count(const std::string& topic) = 0;

@@ -15,6 +15,7 @@ class SinkConsumer {
   kafka::Consumer* operator->() { return &*consumer_; }
   const kafka::Consumer* operator->() const { return &*consumer_; }
   const kafka::Partitions& assigned() const { return assigned_; }
+  bool is_reading() const { return is_reading_; }
   bool has_joined() const { return has_joined_; }
 
   TaskResult<> open(const kafka::OnRebalance& listener, kafka::OnTopicEvent on_topic_event) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connect/runtime/tasks/dead_letters.h"
+#include "connect/runtime/tasks/gap_stop.h"
 #include "connect/runtime/tasks/key_schemas.h"
 #include "connect/runtime/tasks/sink_commits.h"
 #include "connect/runtime/tasks/sink_consumer.h"
@@ -28,6 +29,7 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   bool is_restricted() const override { return config().is_restricted; }
   void report_warning(std::string_view text) override { warn(text); }
   void keep_change_events() override { pipeline_.keep_change_events(); }
+  void declare_history() override { stops_at_gaps_ = false; }
   TaskResult<std::int32_t> partition_count(const std::string& topic) override {
     return task_result("Looking up topic " + topic, consumer_->partition_count(topic));
   }
@@ -53,15 +55,18 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
 
   TaskResult<> set_gap(const std::string& table, std::string_view cause, const std::string& reason) override {
     const TableGap gap{table, config().secrets.redact(reason)};
+    if (!is_under_repair_) stored_gaps_.reset();
     return task_result("Storing a gap", gaps_.set({gap, std::string(cause), task_index(), wall_clock_ms()}));
   }
 
   TaskResult<bool> show_gaps() override {
-    HW_ASSIGN(const auto stored, task_result("Reading the gaps", gaps_.read()));
+    HW_ASSIGN(SinkGaps::Stored stored, task_result("Reading the gaps", gaps_.read_all()));
     std::vector<TableGap> own;
-    for (const SinkGaps::Gap& gap : stored)
+    for (const SinkGaps::Gap& gap : stored.gaps)
       if (gap.task % task_count() == task_index()) own.push_back(gap.shown);
     report_gaps(own);
+    if (!stored_gaps_ || stored_gaps_->gaps != stored.gaps) gap_check_ms_ = 0;
+    stored_gaps_ = std::move(stored);
     return !own.empty();
   }
 
@@ -94,6 +99,28 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
                     skipping);
   }
 
+  // Halts the task at a gap, or ends that. Returns when to call it again.
+  TaskResult<std::int64_t> check_gaps() {
+    if (!stops_at_gaps_) return never;
+    if (stored_gaps_ && monotonic_ms() < gap_check_ms_) return gap_check_ms_;
+    const kafka::BlockingScope scope;
+    std::set<std::string> topics;
+    for (const kafka::Partition& partition : consumer_.assigned()) topics.insert(partition.topic);
+    std::string reason;
+    if (stored_gaps_) {
+      HW_ASSIGN(reason, as_repeatable(reason_to_stop(environment_, config(), stored_gaps_->gaps, topics)));
+    }
+    // Only the store tells whether a repair has begun, or has closed the gap.
+    if (!stored_gaps_ || !reason.empty()) {
+      HW_TRY(as_repeatable(show_gaps()));
+      HW_ASSIGN(reason, as_repeatable(reason_to_stop(environment_, config(), stored_gaps_->gaps, topics)));
+    }
+    is_under_repair_ = !reason.empty() && stored_gaps_->is_under_repair();
+    report_halt(is_under_repair_ ? "" : reason);
+    return gap_check_ms_ = monotonic_ms() + (reason.empty() ? gap_check_interval_ms : halt_check_interval_ms);
+  }
+  void check_gaps_soon() { gap_check_ms_ = 0; }
+
   DeadLetters dead_letters_{spec_, environment_.runtime};
   SinkPositions positions_{environment_.offsets, config(), [this](std::string_view text) { warn(text); },
                            std::bind_front(&WorkerSinkContext::on_topic_gap, this)};
@@ -101,6 +128,9 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   SinkConsumer consumer_{environment_, spec_};
 
  private:
+  static constexpr std::int64_t gap_check_interval_ms = 5000;
+  static constexpr std::int64_t halt_check_interval_ms = 500;
+
   TaskResult<> skip_in_put(const Record& record, std::string_view reason, Skipping skipping = Skipping::by_tolerance) {
     HW_TRY(skip(*record.origin, {{.text = std::string(reason)}, "TASK_PUT", config().type->task_class}, skipping));
     return dead_letters_.flush();
@@ -115,6 +145,10 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   }
 
   SinkGaps gaps_{environment_.offsets, config()};
+  std::optional<SinkGaps::Stored> stored_gaps_;  // as last read; nothing once this task has changed them
+  bool stops_at_gaps_ = stops_at_gaps(config());
+  bool is_under_repair_ = false;  // so it writes despite a gap
+  std::int64_t gap_check_ms_ = 0;
   std::set<std::string> gap_topics_;  // that were logged
 };
 

@@ -10,9 +10,11 @@ namespace {
 
 Json key_of_gap(const SinkGaps::Gap& gap) { return Json::object({{"cause", gap.cause}, {"table", gap.shown.table}}); }
 
+Json key_of_repair() { return Json::object({{"repair", true}}); }
+
 }  // namespace
 
-Result<std::vector<SinkGaps::Gap>> SinkGaps::read() {
+Result<SinkGaps::Stored> SinkGaps::read_all() {
   HW_ASSIGN(const SourceOffsets stored, store_.read(name_));
   std::vector<Gap> gaps;
   for (const auto& [id, entry] : stored)
@@ -22,7 +24,18 @@ Result<std::vector<SinkGaps::Gap>> SinkGaps::read() {
                       static_cast<int>(std::clamp<std::int64_t>(entry.offset["task"].as_int().value_or(0), 0,
                                                                 max_tasks_per_connector)),
                       entry.offset["time_ms"].as_int().value_or(0)});
-  return gaps;
+  const auto repair = stored.find(partition_id(key_of_repair()));
+  return Stored{std::move(gaps), repair == stored.end() ? 0 : repair->second.offset["until_ms"].as_int().value_or(0)};
+}
+
+Result<std::vector<SinkGaps::Gap>> SinkGaps::read() {
+  HW_ASSIGN(Stored stored, read_all());
+  return std::move(stored.gaps);
+}
+
+Result<void> SinkGaps::set_repair(std::int64_t until_ms) {
+  const SourceOffset entry{key_of_repair(), until_ms == 0 ? Json() : Json::object({{"until_ms", until_ms}})};
+  return store_.write(name_, {&entry, 1});
 }
 
 Result<void> SinkGaps::set(const Gap& gap) {

@@ -24,10 +24,20 @@ class SinkGaps {
     bool operator==(const Gap&) const = default;
   };
 
+  struct Stored {
+    std::vector<Gap> gaps;
+    std::int64_t repair_until_ms = 0;  // on the wall clock; until then, a repair needs the sink to write
+
+    bool is_under_repair() const { return wall_clock_ms() < repair_until_ms; }
+  };
+
   SinkGaps(OffsetStore& store, const ConnectorConfig& config)
       : store_(store), name_("highwater.gaps:" + config.group()) {}
 
+  Result<Stored> read_all();
   Result<std::vector<Gap>> read();
+  // 0 ends the repair. It expires so that the sink stops again if the repair's worker dies.
+  Result<void> set_repair(std::int64_t until_ms);
   // An empty reason removes it.
   Result<void> set(const Gap& gap);
   // An adopted_gap leaves an entry without a reason, and set() ignores it from then on.

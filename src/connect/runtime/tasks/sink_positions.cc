@@ -9,18 +9,17 @@
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "common/protocol/api/read_tag.h"
-#include "connect/runtime/tasks/task_runner.h"
+#include "connect/runtime/tasks/gap_stop.h"
 
 namespace highwater::connect {
 namespace {
 
 constexpr std::string_view tolerance_key = "highwater.missing.records.tolerance";
 constexpr char replaced_cause[] = "replaced";
-constexpr char unread_cause[] = "unread";
 constexpr char unread_reason[] =
     "Rows may be outdated: the sink has not read all changes. Run `highwater connector verify --repair`";
 
-bool keeps_copy(const OffsetUse& use) { return use.purpose == order_of_upserts || use.purpose == order_of_changes; }
+bool keeps_copy(const OffsetUse& use) { return use.orders_keys; }
 
 Json to_json(const kafka::Partition& partition) {
   return Json::object({{"kafka_partition", partition.index}, {"kafka_topic", partition.topic}});
@@ -461,7 +460,7 @@ TaskResult<std::int64_t> SinkPositions::start_of_new_partition(kafka::Consumer& 
 }
 
 TaskResult<> SinkPositions::report_unread(const kafka::Partition& partition) {
-  return keeps_copy(offset_use()) ? on_gap_(partition.topic, unread_cause, unread_reason) : TaskResult<>();
+  return keeps_copy(offset_use()) ? on_gap_(partition.topic, unread_gap, unread_reason) : TaskResult<>();
 }
 
 TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std::string_view cause,
@@ -470,6 +469,11 @@ TaskResult<> SinkPositions::tolerate_gap(const kafka::Partition& partition, std:
   HW_TRY(report_unread(partition));
   if (config_.common.text(tolerance_key) == "all") {
     warn_(fmt::format("{}; continuing because of {}=all", cause, tolerance_key));
+    return {};
+  }
+  // The gap stops the task, and a repair can continue from here.
+  if (keeps_copy(offset_use()) && stops_at_gaps(config_)) {
+    warn_(cause);
     return {};
   }
   if (config_.type->stores_positions)

@@ -61,7 +61,8 @@ class SinkRunner final : public WorkerSinkContext {
 
   TaskResult<> release() override {
     TaskResult<> result;
-    if (task_ && !is_broken()) result = commit_before_close();
+    if (task_ && !is_broken()) result = drain_deleted(assigned_);
+    if (task_ && !is_broken() && result) result = commit_before_close();
     if (task_ && !is_broken() && result) blocking([this] { task_->close(assigned_); });
     drop_task();
     return result;
@@ -114,20 +115,36 @@ class SinkRunner final : public WorkerSinkContext {
       HW_TRY(poll());
     }
     if (!task_) HW_TRY(start_task());
-    if (!batch_.is_pending()) {
+    if (!batch_.is_pending() && !is_halted()) {
       set_reading(true);
       HW_ASSIGN(kafka::Records records, poll());
       HW_ASSIGN(const bool is_usable, accept(std::move(records)));
       if (!is_usable) return kafka::Task::at_once;
     }
+    HW_TRY(check_gaps_when_known());
+    if (is_halted()) return hold_at_gap();
     const bool has_records = batch_.is_pending();
     const TaskResult<> delivered = deliver();
     if (std::exchange(has_yielded_, false)) return kafka::Task::at_once;
     HW_TRY(delivered);
     if (monotonic_ms() >= commit_at_ms_) HW_TRY(commit());
     const std::int64_t lag_at_ms = update_lag();
-    if (std::exchange(has_new_pauses_, false) || has_records) return kafka::Task::at_once;
-    return std::min(time_until(std::min(commit_at_ms_, lag_at_ms)), task_->idle_limit());
+    HW_ASSIGN(const std::int64_t check_at_ms, check_gaps_when_known());
+    if (std::exchange(has_new_pauses_, false) || has_records || is_halted() || !consumer_.is_reading())
+      return kafka::Task::at_once;
+    return std::min(time_until(std::min({commit_at_ms_, lag_at_ms, check_at_ms})), task_->idle_limit());
+  }
+
+  // With nothing to write, it first compares all positions, so that one repair closes all gaps that they show.
+  TaskResult<std::int64_t> check_gaps_when_known() {
+    return is_halted() || batch_.is_pending() || unverified_.empty() ? check_gaps() : never;
+  }
+
+  // As in a pause, so that the task can go on by itself.
+  Delay hold_at_gap() {
+    HW_ASSIGN(const Milliseconds delay, hold());
+    HW_ASSIGN(const std::int64_t check_at_ms, check_gaps());
+    return is_halted() ? std::min(delay, time_until(check_at_ms)) : kafka::Task::at_once;
   }
 
   Delay hold() override {
@@ -161,17 +178,24 @@ class SinkRunner final : public WorkerSinkContext {
     consumer_.on_assigned(added);
     unverified_.insert(added.begin(), added.end());
     positions_.on_assigned(added);
+    check_gaps_soon();
     if (has_usable_task() && !added.empty()) callback_result_ = blocking([&] { return task_->open(added); });
     lag_at_ms_ = 0;
   }
 
   void on_revoked(const kafka::Partitions& removed) {
-    if (has_usable_task()) callback_result_ = removed.empty() ? commit() : commit_before_close();
     if (has_usable_task()) callback_result_ = drain_deleted(removed);
-    on_lost(removed);
+    if (has_usable_task()) callback_result_ = removed.empty() ? commit() : commit_before_close();
+    give_up(removed);
   }
 
+  // No other task can get the records of a deleted topic.
   void on_lost(const kafka::Partitions& removed) {
+    if (has_usable_task()) callback_result_ = drain_deleted(removed);
+    give_up(removed);
+  }
+
+  void give_up(const kafka::Partitions& removed) {
     if (has_usable_task()) blocking([&] { task_->close(removed); });
     lag_at_ms_ = 0;
     bool is_in_batch = false;
@@ -185,7 +209,8 @@ class SinkRunner final : public WorkerSinkContext {
     if (is_in_batch) drop_task();
   }
 
-  // The cause of a revocation may be a deleted topic, whose event would come too late to save what is buffered.
+  // A topic may have been deleted just before a revocation or a stop. Its event would come too late to save what is
+  // buffered.
   TaskResult<> drain_deleted(const kafka::Partitions& removed) {
     std::map<std::string, bool> is_deleted;
     for (const auto& [partition, progress] : commits_.partitions()) {

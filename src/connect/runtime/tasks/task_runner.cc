@@ -262,6 +262,12 @@ void TaskRunner::set_obstacle(std::string& current, std::string_view reason) {
   supervisor_.set_obstacle(read_clocks(), redacted(kafka_trouble_.empty() ? waiting_for_ : kafka_trouble_));
 }
 
+void TaskRunner::report_halt(std::string_view reason) {
+  if (std::exchange(halt_, redacted(reason)) == halt_) return;
+  if (is_halted()) log_.error("{}", reason);
+  if (!is_halted()) log_.info("The task continues");
+}
+
 std::string TaskRunner::redacted(std::string_view text) const {
   return config().secrets.redact(text).substr(0, max_error_bytes);
 }
@@ -300,6 +306,11 @@ void TaskRunner::publish_status() {
                               (job.last_error != missing_topic_ && job.last_error_time->ms >= status.last_error_ms))) {
     status.last_error = std::move(job.last_error);
     status.last_error_ms = job.last_error_time->ms;
+  }
+  if (is_halted() && status.state == JobState::running) {
+    status.state = JobState::failed;
+    status.trace = halt_;
+    status.is_retrying = true;
   }
   if (has_failed) status.lag = status.lag_bytes = std::nullopt;
   {

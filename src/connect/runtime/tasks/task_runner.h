@@ -130,6 +130,9 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   void report_kafka_trouble(std::string_view reason) { set_obstacle(kafka_trouble_, reason); }
   // A sink may start before its source, so the status shows this trouble only while it lasts.
   void note_missing_topic(std::string_view reason) { missing_topic_ = redacted(reason); }
+  // Shows the task as FAILED and retrying, while it waits for a person and delivers nothing. An empty reason ends that.
+  void report_halt(std::string_view reason);
+  bool is_halted() const { return !halt_.empty(); }
   // Logs something that does not stop the task, and shows it as the last error.
   void warn(std::string_view text);
 
@@ -168,7 +171,7 @@ class TaskRunner : public virtual TaskContext, private LogSink {
   Duration waited_in_step_;      // by back_off()
   std::int64_t hold_at_ms_ = 0;  // no hold() before it, so that its errors cannot cause a busy loop
   std::int64_t next_skip_log_ms_ = 0;
-  std::string waiting_for_, kafka_trouble_, missing_topic_;
+  std::string waiting_for_, kafka_trouble_, missing_topic_, halt_;
   JobStatus details_;  // lag, gaps, and the last warning or skipped record
 
   mutable std::mutex mutex_;  // guards the next four
