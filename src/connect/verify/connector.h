@@ -18,6 +18,9 @@ class Connector final : public TaskContext {
  public:
   // The environment outlives the object.
   Connector(const TaskEnvironment& environment, std::string name, ConnectorPtr state, std::stop_token cancellation);
+  Connector(const Connector&) = delete;
+  Connector& operator=(const Connector&) = delete;
+  ~Connector();
 
   const TaskEnvironment& environment() const { return environment_; }
   // Complete only if it has no errors.
@@ -27,7 +30,10 @@ class Connector final : public TaskContext {
   // Fails if its configuration has changed.
   TaskResult<> check_unchanged() const;
   // Fails if it does not move on by itself, as when it is paused or has failed.
-  TaskResult<> check_running() const;
+  enum class Halt : std::uint8_t { is_obstacle, is_no_obstacle };  // of a sink at a gap
+  TaskResult<> check_running(Halt halt = Halt::is_obstacle) const;
+  // Lets a sink write despite its gaps, until the object ends. It must be repeated within a few minutes.
+  TaskResult<> keep_writing();
   // Those of its status, which may be some seconds old, and those that were last reported here from its offset.
   std::vector<TableGap> gaps() const;
 
@@ -45,6 +51,7 @@ class Connector final : public TaskContext {
   ConnectorConfig config_;
   std::stop_token cancellation_;
   std::vector<TableGap> offset_gaps_;
+  std::int64_t writes_until_ms_ = 0;         // on the wall clock
   Logger log_{silent_log_sink(), "verify"};  // the connector's own task logs the same
 };
 

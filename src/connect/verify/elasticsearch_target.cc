@@ -71,11 +71,14 @@ class SearchTarget final : public Target {
   SearchTarget(const Config& config, elasticsearch::Servers servers)
       : options_(elasticsearch::document_options(config)), servers_(std::move(servers)) {
     if (options_.ignores_keys || !options_.topics_ignoring_keys.empty()) appends = "the sink ignores keys";
-    if (config.text("behavior.on.null.values") != "delete") deletes_missing = "behavior.on.null.values is not delete";
-    creates_tables = adds_columns = keeps_gaps = true;
+    if (options_.on_tombstone != elasticsearch::OnTombstone::remove)
+      deletes_missing = "behavior.on.null.values is not delete";
+    creates_tables = adds_columns = is_index = true;
   }
 
-  Result<std::vector<Landing>> landings(const Record& record) override {
+  Result<std::vector<Landing>> landings(const Record& given) override {
+    Record record = given;
+    elasticsearch::unwrap_event(record, options_);
     const auto& [schema, row] = record.value;
     if (row.is_null() && !deletes_missing.empty()) return {};
     HW_ASSIGN(std::string index, elasticsearch::index_of(record, options_));

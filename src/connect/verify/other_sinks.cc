@@ -18,8 +18,8 @@ bool is_same_source_table(const Feed& a, const Feed& b) {
 }  // namespace
 
 OtherSinks::OtherSinks(const TaskEnvironment& environment, std::span<const SinkAndSources> candidates,
-                       comparison::Pace& pace, const std::stop_token& cancellation)
-    : pace_(pace) {
+                       comparison::Pace& pace, const std::stop_token& cancellation, OnWriter on_writer)
+    : pace_(pace), on_writer_(std::move(on_writer)) {
   for (const SinkAndSources& candidate : candidates) surveys_.emplace_back(environment, candidate, cancellation);
 }
 
@@ -45,7 +45,8 @@ TableRoute::Writers OtherSinks::writers_beside(std::span<const Feed> feeds) {
     for (const Feed& feed : *entry->second.feeds) {
       const auto is_same = [&](const Feed& known) { return is_same_source_table(known, feed); };
       if (std::ranges::any_of(feeds, is_same) || std::ranges::any_of(writers.feeds, is_same)) continue;
-      TaskResult<> runs = feed.sink->check_running();
+      TaskResult<> runs = on_writer_(*feed.sink);
+      if (runs) runs = feed.sink->check_running();
       if (runs) runs = feed.connector->check_running();
       if (runs) {
         writers.feeds.push_back(feed);

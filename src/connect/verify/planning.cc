@@ -123,6 +123,7 @@ class Planner {
       for (const Landing::Column& column : removal.columns)
         if (const Landing::Column* written = find_landed(trace, column.name);
             written != nullptr && written->value == Value::string("false") && column.value == Value::string("true")) {
+          plan_.copy.table->add_unlisted_column(column.name, {.kind = comparison::Kind::text});
           plan_.copy.deleted_column = find_column(*plan_.copy.table, column.name);
           return;
         }

@@ -5,7 +5,6 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
-#include "connect/api/table_sink.h"
 #include "connect/runtime/config/topic_sets.h"
 
 namespace highwater::connect::verify {
@@ -67,8 +66,8 @@ bool may_feed(const ConnectorConfig& source, const ConnectorConfig& sink) {
 }
 
 bool keeps_copy_of(const ConnectorConfig& sink, const std::string& topic) {
-  const std::string_view purpose = sink.type->offset_use != nullptr ? sink.type->offset_use(sink.own).purpose : "";
-  return (purpose == order_of_changes || purpose == order_of_upserts) && subscription_of(sink)(topic);
+  return sink.type->offset_use != nullptr && sink.type->offset_use(sink.own).orders_keys &&
+         subscription_of(sink)(topic);
 }
 
 bool share_destination(const ConnectorConfig& sink, const ConnectorConfig& other) {
@@ -151,12 +150,13 @@ TaskResult<bool> Survey::is_emptied(const std::string& topic, comparison::Pace& 
   for (const auto& [partition, end] : ends)
     starts[partition] = partition.index == 0 ? std::max(starts[partition], end - last_offsets) : end;
   std::vector<Landing> landings;
-  HW_TRY(reader.read_since(starts, [&](const Record* record, const TypedValue& event) -> TaskResult<> {
-    landings.clear();
-    if (record != nullptr && is_final_truncate(*record, event))
-      landings = target_->landings(*record).value_or(std::vector<Landing>());
-    return {};
-  }));
+  HW_TRY(reader.read_since(starts, Topics::Reading::committed,
+                           [&](const Record* record, const TypedValue& event) -> TaskResult<> {
+                             landings.clear();
+                             if (record != nullptr && is_final_truncate(*record, event))
+                               landings = target_->landings(*record).value_or(std::vector<Landing>());
+                             return {};
+                           }));
   if (landings.empty()) return false;
   HW_TRY(wait_while(pace, timeout, [&](Milliseconds) { return reader.obstacle(ends); }));
   for (const Landing& landing : landings) {

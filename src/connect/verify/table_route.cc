@@ -123,14 +123,15 @@ TaskResult<> TableRoute::watch() {
 TaskResult<bool> TableRoute::changed_keys(const std::function<void(const std::string&)>& on_key) {
   bool knows_all = true;
   for (Reader& reader : readers_) {
-    HW_TRY(reader.topics.read_since(reader.watched, [&](const Record* record, const TypedValue&) -> TaskResult<> {
-      for (const std::size_t feed : reader.feeds) {
-        const auto key = record != nullptr ? key_of_record(*record, layouts_[feed]) : std::nullopt;
-        if (key) on_key(*key);
-        knows_all = knows_all && (key || (record != nullptr && is_for_another_table(feeds()[feed], *record)));
-      }
-      return {};
-    }));
+    HW_TRY(reader.topics.read_since(
+        reader.watched, Topics::Reading::all, [&](const Record* record, const TypedValue&) -> TaskResult<> {
+          for (const std::size_t feed : reader.feeds) {
+            const auto key = record != nullptr ? key_of_record(*record, layouts_[feed]) : std::nullopt;
+            if (key) on_key(*key);
+            knows_all = knows_all && (key || (record != nullptr && is_for_another_table(feeds()[feed], *record)));
+          }
+          return {};
+        }));
   }
   return knows_all;
 }
@@ -190,7 +191,7 @@ std::vector<repair::Obstacles> TableRoute::obstacles(const comparison::Plan& pla
     const Feed& feed = feeds()[i];
     repair::Obstacles& found = result.emplace_back(repair_obstacles(plan, i, layouts_[i], *feed.target));
     TaskResult<> can_run = feed.source->check_requests();
-    if (can_run) can_run = feed.sink->check_running();
+    if (can_run) can_run = feed.sink->check_running(Connector::Halt::is_no_obstacle);
     if (!can_run) found.to_rows = can_run.error().text;
   }
   return result;
@@ -200,17 +201,19 @@ TaskResult<> TableRoute::read_sent_rows(comparison::Pace& pace, const std::funct
                                         const std::function<void(const repair::SentRow&)>& visit) {
   for (Reader& reader : readers_) {
     HW_ASSIGN(const kafka::Offsets starts, reader.topics.starts());
-    HW_TRY(reader.topics.read_since(starts, [&](const Record* record, const TypedValue& event) -> TaskResult<> {
-      if (record == nullptr) return {};
-      for (const std::size_t i : reader.feeds) {
-        const Feed& feed = feeds()[i];
-        const auto key = feed.topic == record->origin->topic ? key_of_record(*record, layouts_[i]) : std::nullopt;
-        if (key && wants(*key) && writes_row(feed, *record) &&
-            may_be_from(event, feed.connector->config().own.text("topic.prefix"), feed.table.schema, feed.table.name))
-          visit({i, *key, values_of_record(*record, layouts_[i])});
-      }
-      return pace.on_read(record->origin->value.value_or("").size());
-    }));
+    HW_TRY(reader.topics.read_since(
+        starts, Topics::Reading::committed, [&](const Record* record, const TypedValue& event) -> TaskResult<> {
+          if (record == nullptr) return {};
+          for (const std::size_t i : reader.feeds) {
+            const Feed& feed = feeds()[i];
+            const auto key = feed.topic == record->origin->topic ? key_of_record(*record, layouts_[i]) : std::nullopt;
+            if (key && wants(*key) && writes_row(feed, *record) &&
+                may_be_from(event, feed.connector->config().own.text("topic.prefix"), feed.table.schema,
+                            feed.table.name))
+              visit({i, *key, values_of_record(*record, layouts_[i])});
+          }
+          return pace.on_read(record->origin->value.value_or("").size());
+        }));
   }
   return {};
 }

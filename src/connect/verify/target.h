@@ -49,7 +49,7 @@ class Target {
   std::string deletes_missing;  // the setting that keeps it from deleting rows, if that is the case
   bool creates_tables = false;
   bool adds_columns = false;
-  bool keeps_gaps = false;            // after a repair, because equal rows do not settle them
+  bool is_index = false;              // so equal rows do not settle the gaps that are is_hidden_in_index()
   bool follows_source_names = false;  // of columns, where schemas have them
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "client/internal/read_to_end.h"
 #include "common/foundation/base/try.h"
@@ -36,6 +37,8 @@ TaskResult<kafka::Offsets> Topics::offsets_at(std::int64_t timestamp) {
     const auto topic = admin_->describe_topic(name);
     if (!topic && is_unknown_topic(topic.error())) continue;
     if (!topic) return kafka_error("Describing the topic " + name, topic.error());
+    if (const std::string known = std::exchange(ids_[name], topic->id); !known.empty() && known != topic->id)
+      return retriable("The topic " + name + " was recreated");
     for (const kafka::PartitionFacts& partition : topic->partitions) partitions.insert({name, partition.index});
   }
   kafka::Offsets offsets;
@@ -66,7 +69,7 @@ TaskResult<std::string> Topics::obstacle(const kafka::Offsets& ends) {
   return fmt::format("the sink {} has {} offsets to commit", sink_.connector_name(), count);
 }
 
-TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit) {
+TaskResult<> Topics::read_since(const kafka::Offsets& starts, Reading reading, const Visit& visit) {
   HW_ASSIGN(kafka::Offsets remaining, ends());
   for (const auto& [partition, start] : starts)
     if (value_or_default(remaining, partition) < start)
@@ -74,12 +77,13 @@ TaskResult<> Topics::read_since(const kafka::Offsets& starts, const Visit& visit
   std::erase_if(remaining, [&](const auto& entry) { return entry.second == value_or_default(starts, entry.first); });
   if (remaining.empty()) return {};
 
-  kafka::Config settings = with_defaults({{"isolation.level", "read_uncommitted"},
-                                          {"enable.auto.commit", "false"},
-                                          {"auto.offset.reset", "none"},
-                                          {"allow.auto.create.topics", "false"},
-                                          {"fetch.max.bytes", "4194304"}},
-                                         sink_.config().consumer);
+  kafka::Config settings =
+      with_defaults({{"isolation.level", reading == Reading::all ? "read_uncommitted" : "read_committed"},
+                     {"enable.auto.commit", "false"},
+                     {"auto.offset.reset", "none"},
+                     {"allow.auto.create.topics", "false"},
+                     {"fetch.max.bytes", "4194304"}},
+                    sink_.config().consumer);
   for (const char* key : {"group.id", "group.instance.id"}) settings.erase(key);
   auto consumer = kafka::Consumer::open(settings, sink_.environment().runtime);
   if (!consumer) return kafka_error("Creating a consumer", consumer.error());

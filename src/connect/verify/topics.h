@@ -1,7 +1,9 @@
 // The topics between some tables and their copy: how far the sink has come, and what was written since some moment.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,16 +17,20 @@ class Topics {
   // The sink outlives the object. Its clients' settings are used.
   Topics(Connector& sink, std::set<std::string> names) : sink_(sink), names_(std::move(names)) {}
 
-  // The high watermarks. A topic that does not exist has none.
+  // The high watermarks. A topic that does not exist has none. A call fails once, and retriably, after a topic was
+  // recreated, since the offsets that the caller has then mean nothing.
   TaskResult<kafka::Offsets> ends();
   TaskResult<kafka::Offsets> starts();
   // As comparison::Route::obstacle(), until the sink has committed `ends`.
   TaskResult<std::string> obstacle(const kafka::Offsets& ends);
   // Gives the records from `starts` up to the present ends, after the sink's converters and transforms; nothing for one
-  // that those fail on. `value` is the record's before the transforms. Records of open and aborted transactions count
-  // too.
+  // that those fail on. `value` is the record's before the transforms.
+  enum class Reading : std::uint8_t {
+    committed,
+    all,  // only to tell which rows may be changing, for which an open transaction counts too
+  };
   using Visit = std::function<TaskResult<>(const Record* record, const TypedValue& value)>;
-  TaskResult<> read_since(const kafka::Offsets& starts, const Visit& visit);
+  TaskResult<> read_since(const kafka::Offsets& starts, Reading reading, const Visit& visit);
   // read_since() then also gives the truncate events that a flattening transform drops, as a sink that keeps a copy
   // sees them.
   void keep_change_events() { keeps_change_events_ = true; }
@@ -34,6 +40,7 @@ class Topics {
 
   Connector& sink_;
   std::set<std::string> names_;
+  std::map<std::string, std::string> ids_;  // of those that were seen
   std::optional<kafka::Admin> admin_;
   bool keeps_change_events_ = false;
 };

@@ -10,6 +10,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/wait.h"
+#include "connect/api/table_sink.h"
 #include "connect/connectors/capture/gaps.h"
 #include "connect/verify/other_sinks.h"
 
@@ -27,6 +28,10 @@ std::set<std::string> gaps_of(const Feed& feed) {
     if (gap.table == feed.table.full_name() || gap.table == capture::Gaps::all_tables)
       reasons.insert(printable(gap.reason));
   return reasons;
+}
+
+bool can_close(const Feed& feed, const SinkGaps::Gap& gap) {
+  return !feed.target->is_index || !is_hidden_in_index(gap.cause);
 }
 
 }  // namespace
@@ -113,6 +118,12 @@ void Verification::add_connectors(const SinkAndSources& connectors) {
   connectors_.insert(connectors.sources.begin(), connectors.sources.end());
 }
 
+TaskResult<> Verification::resume_for_repair(Connector& sink) {
+  if (!request_.repair || request_.repair->is_dry_run) return {};
+  resumed_.insert(&sink);
+  return sink.keep_writing();
+}
+
 bool Verification::is_chosen(const Feed& feed) const {
   return (request_.tables.empty() || request_.tables.contains(feed.table.full_name())) &&
          (request_.topics.empty() || request_.topics.contains(feed.topic));
@@ -158,10 +169,12 @@ void Verification::report_omissions(Survey& survey) {
 
 TaskResult<> Verification::verify_all() {
   Survey survey(environment_, request_.own, cancellation_.get_token());
-  OtherSinks other_sinks(environment_, request_.other_sinks, *this, cancellation_.get_token());
+  OtherSinks other_sinks(environment_, request_.other_sinks, *this, cancellation_.get_token(),
+                         [this](Connector& sink) { return resume_for_repair(sink); });
   add_secrets(survey);
   for (const Survey& other : other_sinks.surveys()) add_secrets(other);
   HW_TRY(survey.run(*this, request_.settings.timeout));
+  HW_TRY(resume_for_repair(survey.sink()));
   for (const Survey::Problem& problem : survey.problems)
     if (!problem.is_table || request_.tables.empty() || request_.tables.contains(problem.name))
       add_unknown(problem.name, problem.reason);
@@ -190,6 +203,7 @@ TaskResult<> Verification::verify_all() {
   if (results_.empty()) report_omissions(survey);
   routes_ = &routes;
   if (request_.repair) repair_copies(candidates, *this, *this, request_.settings, *request_.repair);
+  close_renewed_gaps();
   for (std::size_t table = 0; table < routes.size() && !request_.repair && !cancellation_.stop_requested(); ++table) {
     if (!candidates[table].is_chosen) continue;
     on_table(table);
@@ -215,12 +229,15 @@ void Verification::on_result(std::size_t table, const Outcome& outcome) {
                            outcome.verdict == comparison::Verdict::equal && !outcome.awaits_rows &&
                            request_.settings.skipped_columns.empty();
   if (closes_gaps) repaired_.insert(table);
+  equal_.erase(table);
+  if (closes_gaps && !std::ranges::all_of(earlier_sink_gaps_, [](const auto& gaps) { return gaps.empty(); }))
+    equal_.emplace(table, outcome);
   std::vector<std::string> notes;
   for (std::size_t i = 0; i < route.feeds().size(); ++i) {
     const Feed& feed = route.feeds()[i];
-    if (closes_gaps && !feed.target->keeps_gaps && i < earlier_sink_gaps_.size() && !earlier_sink_gaps_[i].empty()) {
+    if (closes_gaps && i < earlier_sink_gaps_.size() && !earlier_sink_gaps_[i].empty()) {
       const auto is_earlier = [&](const SinkGaps::Gap& gap) {
-        return std::ranges::count(earlier_sink_gaps_[i], gap) > 0 &&
+        return std::ranges::count(earlier_sink_gaps_[i], gap) > 0 && can_close(feed, gap) &&
                (gap.shown.table == feed.copy || is_repaired(feed.topic));
       };
       static_cast<void>(sink_gaps_of(feed).remove_if(is_earlier));  // otherwise the next note has it
@@ -248,6 +265,22 @@ void Verification::on_plan(std::size_t table, std::size_t stage, const std::stri
   const std::scoped_lock lock(mutex_);
   if (plan_.size() < max_plan_lines)
     plan_.push(Json::object({{"table", name}, {"stage", stage == 0 ? Json() : Json(stage)}, {"text", shown}}));
+}
+
+void Verification::close_renewed_gaps() {
+  const auto has_gap = [](const Feed& feed) {
+    return std::ranges::any_of(read_sink_gaps(feed), [&](const SinkGaps::Gap& gap) { return can_close(feed, gap); });
+  };
+  for (const auto& [table, earlier] : std::exchange(equal_, {})) {
+    TableRoute& route = (*routes_)[table];
+    // After a failure, the sink stops again if it finds one.
+    if (!route.mark() || !wait_while(*this, request_.settings.timeout, [&](Milliseconds) { return route.obstacle(); }))
+      continue;
+    if (std::ranges::none_of(route.feeds(), has_gap) || route.doubt() != repair::Doubt::none) continue;
+    on_table(table);
+    const Outcome outcome = comparison::compare(route, *this, request_.settings);
+    on_result(table, outcome.verdict == comparison::Verdict::equal ? earlier : outcome);
+  }
 }
 
 bool Verification::is_repaired(const std::string& topic) const {
@@ -320,6 +353,7 @@ TaskResult<> Verification::on_read(std::size_t bytes) {
 }
 
 TaskResult<> Verification::pause(Milliseconds time) {
+  for (Connector* sink : resumed_) static_cast<void>(sink->keep_writing());  // the next pause tries again
   if (!io::wait_until(io::deadline_after(time), cancellation_.get_token()))
     return fatal("the verification was cancelled");
   return {};

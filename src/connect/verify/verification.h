@@ -59,8 +59,12 @@ class Verification final : private comparison::Pace, private repair::Listener {
   TaskResult<> verify_all();
   void add_secrets(const Survey& survey);
   void add_connectors(const SinkAndSources& connectors);
+  // In a repair, a sink that has stopped at a gap must write.
+  TaskResult<> resume_for_repair(Connector& sink);
   bool is_chosen(const Feed& feed) const;
   void report_omissions(Survey& survey);
+  // A sink that catches up may find a gap again, which then is newer than the comparison that found the table equal.
+  void close_renewed_gaps();
   // Whether each copy that the sink makes of the topic was found equal.
   bool is_repaired(const std::string& topic) const;
   // The other sinks that copy its topic get them.
@@ -95,6 +99,8 @@ class Verification final : private comparison::Pace, private repair::Listener {
   std::vector<std::set<std::string>> earlier_gaps_;            // by feed, from before the present comparison
   std::vector<std::vector<SinkGaps::Gap>> earlier_sink_gaps_;  // the same for the feeds' sinks
   std::set<std::size_t> repaired_;                             // routes whose gaps may be closed
+  std::map<std::size_t, comparison::Outcome> equal_;  // by route: results of a repair that closed a sink's gaps
+  std::set<Connector*> resumed_;                      // sinks, during verify_all()
   std::int64_t unpaced_bytes_ = 0;
   std::int64_t paced_until_us_ = 0;
 

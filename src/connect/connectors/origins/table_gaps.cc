@@ -17,7 +17,10 @@ constexpr std::int64_t no_gap_review_ms = 30'000;  // the worker stores some too
 
 }  // namespace
 
-std::string TableGaps::with_repair(std::string_view text) const { return fmt::format("{}. {}", text, repair_); }
+std::string TableGaps::with_repair(std::string_view text, std::string_view cause) const {
+  const bool needs_rebuild = !rebuild_.empty() && is_hidden_in_index(cause);
+  return fmt::format("{}. {}", text, needs_rebuild ? rebuild_ : "Run `highwater connector verify --repair`");
+}
 
 void TableGaps::review(std::int64_t steady_ms) {
   stored_.clear();
@@ -56,7 +59,7 @@ TaskResult<> TableGaps::report_replacement(const std::string& table, Remedy reme
 }
 
 TaskResult<> TableGaps::report_rows(const std::string& table, const std::string& cause, std::string_view text) {
-  return store_once({table, cause}, with_repair(text));
+  return store_once({table, cause}, with_repair(text, cause));
 }
 
 // -- Truncate events --
@@ -166,10 +169,11 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
       if (order == KeyOrder::by_arrival && context_.task_count() == 1 &&
           place.timestamp > std::max(other_ms, history.latest_ms))
         return {};
-      return store({table, "key"},
+      return store({table, std::string(key_gap)},
                    with_repair(fmt::format("Rows may be outdated or not deleted: the keys in {} have changed their "
                                            "schema, so records of the same row may be in different partitions",
-                                           place.topic)));
+                                           place.topic),
+                               key_gap));
     };
     if (*count > 1) HW_TRY(context_.note_key_schema(key_id_, record, on_other));
     history.schema = record.key.schema;
@@ -192,7 +196,8 @@ TaskResult<> TableGaps::report_surplus(const std::string& table, const std::stri
       {table, "surplus " + origin},
       fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. To correct this, "
                   "configure the sink to upsert by primary key into a new table, and reset the offsets; take an "
-                  "incremental snapshot if the topic lacks rows",
+                  "incremental snapshot if the topic lacks rows. If a JDBC sink is meant to add a row for each change, "
+                  "set insert.mode=insert, without truncate.enabled",
                   origin.empty() ? "its source" : origin, cause));
 }
 

@@ -20,8 +20,8 @@ class TableGaps {
  public:
   // The context outlives it.
   explicit TableGaps(TableSinkContext& context) : context_(context) {}
-  // For a target that `verify` cannot repair: the sentence, a constant, that ends the texts instead.
-  void use_repair(std::string_view advice) { repair_ = advice; }
+  // For a target with gaps that `verify` cannot see: the sentence, a constant, that ends their texts instead.
+  void use_rebuild(std::string_view advice) { rebuild_ = advice; }
 
   // At the end of each put(), and at review_ms() at the latest: shows the stored gaps in the status.
   void review(std::int64_t steady_ms);
@@ -56,6 +56,9 @@ class TableGaps {
     several,  // are known to
   };
   TaskResult<> check_adopted(const std::string& table, const std::string& topic, const Origin& origin, Topics topics);
+  // Whether other source tables may write the table, as far as names and configurations tell.
+  TaskResult<bool> may_be_merged(const std::string& table, const std::string& topic, const Origin& origin,
+                                 Topics topics);
 
   // -- Keys --
 
@@ -79,17 +82,15 @@ class TableGaps {
     std::int64_t latest_ms = 0;  // of the records' timestamps
   };
 
-  std::string with_repair(std::string_view text) const;
+  std::string with_repair(std::string_view text, std::string_view cause = {}) const;
   // An empty text ends it.
   TaskResult<> store(const Id& id, const std::string& text);
   // Only once in a put().
   TaskResult<> store_once(const Id& id, const std::string& text);
   bool has_other_writer(const std::string& table, const std::string& topic, const Origin& origin) const;
-  TaskResult<bool> may_be_merged(const std::string& table, const std::string& topic, const Origin& origin,
-                                 Topics topics);
 
   TableSinkContext& context_;
-  std::string_view repair_ = "Run `highwater connector verify --repair`";
+  std::string_view rebuild_;
   std::int64_t review_ms_ = 0;
   std::set<Id> stored_;                                 // in this put()
   std::set<Id> logged_;                                 // and not ended since

@@ -53,6 +53,7 @@ TaskResult<> CopyMachine::put(std::span<Record> records) {
   // The time that a slow target has taken is no silence of the source.
   if (!waiting_.empty()) waiting_.on_received(changes_, steady_ms());
   HW_TRY(review_waiting(records));
+  HW_TRY(dropped_columns_.run(steady_ms()));
   HW_TRY(target_.end_put());
   HW_CHECK(written_ == changes_.size());
   waiting_.check_invariants();
@@ -66,11 +67,13 @@ TaskResult<> CopyMachine::put(std::span<Record> records) {
 void CopyMachine::hold_back(kafka::Offsets& offsets) {
   waiting_.hold_back(offsets);
   removals_.hold_back(offsets);
+  dropped_columns_.hold_back(offsets);
 }
 
 void CopyMachine::close(const kafka::Partitions& removed) {
   for (const kafka::Partition& partition : removed) waiting_.take(partition);
   removals_.close(removed);
+  dropped_columns_.close(removed);
 }
 
 // -- Records --
@@ -94,6 +97,8 @@ TaskResult<> CopyMachine::plan_record(const Record& record) {
   if (change.is_captured && options_.key_order)
     checked = gaps().check_key_order(record, change.table, change.origin.name, *options_.key_order);
   if (!checked || (change.truncates() && options_.truncates != Truncates::apply)) changes_.resize(first);
+  for (std::size_t index = first; options_.drops_columns && index < changes_.size(); ++index)
+    dropped_columns_.on_planned(changes_[index]);
   return checked;
 }
 
@@ -114,7 +119,7 @@ TaskResult<> CopyMachine::report_unapplied(const Record& record) {
     if (begins_reread(record)) replaced_.insert(origin);
     HW_TRY(gaps().close_surplus(*table, origin));
   } else if (operation == 't' && !only_adds) {
-    HW_TRY(gaps().set_truncate(*table, origin, "truncate.enabled is not set"));
+    HW_TRY(gaps().set_truncate(*table, origin, "the sink does not apply truncate events; see truncate.enabled"));
   } else if (operation == 't' && (begins_reread(record) || options_.truncates == Truncates::report)) {
     HW_TRY(gaps().report_surplus(*table, origin, "ignores truncate events"));
   }
@@ -384,7 +389,7 @@ TaskResult<> CopyMachine::refuse(const RowChange& change, const Refusal& refusal
   if (!skipped)
     return refusal.has_remedy && !skipped.error().is_retriable() ? cannot_write(record, refusal.reason) : skipped;
   if (!change.is_captured || options_.rows != Rows::replaced || record.value.value.is_null()) return {};
-  return gaps().report_rows(change.table, "skipped",
+  return gaps().report_rows(change.table, std::string(skipped_gap),
                             "Rows may be missing or outdated: the sink has skipped bad records");
 }
 

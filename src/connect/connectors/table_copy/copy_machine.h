@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "connect/connectors/origins/removals.h"
+#include "connect/connectors/table_copy/dropped_columns.h"
 #include "connect/connectors/table_copy/target.h"
 #include "connect/connectors/table_copy/waiting_changes.h"
 
@@ -115,6 +116,7 @@ class CopyMachine final : private origins::RemovalTargets {
   origins::Removals removals_{context_, *this, [this] { return steady_ms(); }};
   bool is_rereading_ = false;       // a re-read has begun, and none has ended since
   std::set<std::string> replaced_;  // origins whose added rows were removed, and are being sent again
+  DroppedColumns dropped_columns_{context_, target_};
 
   WaitingChanges waiting_{options_.timeout_ms};
   std::int64_t retry_ms_ = 0;       // of its conflicts

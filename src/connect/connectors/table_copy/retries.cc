@@ -24,9 +24,10 @@ constexpr std::string_view cycle_advice =
 }  // namespace
 
 Milliseconds CopyMachine::idle_limit() const {
-  if (waiting_.empty()) return removals_.idle_limit();
-  const std::int64_t due_ms = std::min({deadline_ms(), waiting_.has_conflicts() ? retry_ms_ : INT64_MAX,
-                                        waiting_.blocked_tables().empty() ? INT64_MAX : queues_ms_});
+  std::int64_t due_ms = dropped_columns_.due_ms();
+  if (!waiting_.empty())
+    due_ms = std::min({due_ms, deadline_ms(), waiting_.has_conflicts() ? retry_ms_ : INT64_MAX,
+                       waiting_.blocked_tables().empty() ? INT64_MAX : queues_ms_});
   return std::min(removals_.idle_limit(), Milliseconds(std::max<std::int64_t>(0, due_ms - steady_ms())));
 }
 

@@ -10,6 +10,7 @@ namespace highwater::connect::table_copy {
 namespace {
 
 constexpr std::size_t max_row_schemas = 1000;
+constexpr std::string_view deleted_field = "__deleted";
 
 bool has_envelope(const Record& record, const RecordFormat& format) {
   using enum RecordFormat::Envelopes;
@@ -21,6 +22,8 @@ bool has_envelope(const Record& record, const RecordFormat& format) {
 
 Result<cdc::Event, Refusal> read_event(const Record& record, const RecordFormat& format) {
   const cdc::Key key = origins::key_change_of(record);
+  // See TableSinkContext::keep_change_events().
+  if (origins::header_text(record, operation_header) == "t") return cdc::Event{.operation = cdc::Operation::truncate};
   if (record.value.value.is_null() || has_envelope(record, format)) {
     auto event = cdc::read_envelope(record.value, key);
     if (!event) return std::unexpected(Refusal{.reason = event.error().text});
@@ -53,6 +56,11 @@ char operation_of(const Record& record) {
 bool is_change_event(const Record& record) {
   return is_captured_schema(record.value.schema.name()) ||
          std::ranges::count(record.headers, source_block_header, &Header::key) > 0;
+}
+
+std::optional<std::size_t> delete_mark_of(const TypedValue& row) {
+  const auto index = row.value.type() == Type::structure ? row.schema.field_index(deleted_field) : std::nullopt;
+  return index && row.value[*index] == Value::string("true") ? index : std::nullopt;
 }
 
 Result<RowChange, Refusal> ChangeReader::read(const Record& record) {

@@ -29,6 +29,7 @@ struct CopyOptions {
   Rows rows = Rows::replaced;
   Truncates truncates = Truncates::apply;
   bool deletes = true;
+  bool drops_columns = false;
   // A written change is durable at once, and a refusal or an error leaves nothing of its batch.
   bool has_transactions = false;
   // A row is written without its missing values, so the end of its wait is a gap and not a bad record.
@@ -71,6 +72,13 @@ class Target {
   virtual bool forget_incomplete(const std::string& /*table*/, const Record& /*truncate*/,
                                  std::span<const std::int64_t> /*boundary*/) {
     return false;
+  }
+  // For DroppedColumns. The first spares reading the topic: whether the table may have columns that this row, which was
+  // written, lacks. The second removes the columns of those fields of `earlier`, or at least their values.
+  virtual bool may_have_other_columns(const RowChange& /*change*/) { return false; }
+  virtual TaskResult<> drop_columns(const RowChange& /*earlier*/, const RowChange& /*later*/,
+                                    std::span<const std::string> /*fields*/) {
+    return {};
   }
   // The event outlives the result.
   virtual std::unique_ptr<origins::RemovalTarget> open_remover(const std::string& table, const Record& truncate) = 0;

@@ -1,5 +1,6 @@
 // The keys of Confluent's Elasticsearch sink and of Aiven's OpenSearch sink.
 #include "common/http/message.h"
+#include "connect/connectors/table_copy/settings.h"
 #include "connect/connectors/web/client/target.h"
 #include "connect/connectors/web/elasticsearch/documents.h"
 #include "connect/connectors/web/elasticsearch/sink.h"
@@ -30,10 +31,10 @@ std::vector<ConfigKey> bulk_sink_keys() {
       {"topic.schema.ignore", list, unset, "Topics for which schema.ignore is true."},
       {"compact.map.entries", boolean, "true", "Write maps with string keys as objects."},
       {"external.version.header", string, unset, "Header with the document version; default: the offset."},
-      {"behavior.on.null.values", string, "fail", "How to handle tombstones.", "fail,ignore,delete"},
+      {"behavior.on.null.values", string, unset, "How to handle tombstones; default: delete, or with key.ignore fail.",
+       "fail,ignore,delete"},
       {"truncate.enabled", boolean, unset,
-       "If true, a truncate event deletes the documents of its source table; if false, it is ignored. Default: keep "
-       "the documents and report a data gap in the status."},
+       "A truncate event deletes the documents of its source table. Default: true if tombstones delete documents."},
       {"unavailable.value.placeholder", string, cdc::default_placeholder,
        "Placeholder for an unchanged PostgreSQL TOAST value; the document keeps its current value."},
       {"elastic.security.protocol", string, "PLAINTEXT", "With SSL, URLs must be https.", "PLAINTEXT,SSL"},
@@ -73,6 +74,7 @@ std::vector<ConfigKey> bulk_sink_keys() {
   add_unused_keys(keys, {"linger.ms", "max.buffered.records", "flush.timeout.ms", "flush.synchronously"},
                   "Records are sent without delay.");
   add_refused_keys(keys, {"kerberos.", "aws."}, "Use connection.username or a client certificate.");
+  table_copy::add_copy_keys(keys);
   return keys;
 }
 
@@ -108,7 +110,8 @@ void add_elasticsearch_connectors(std::vector<ConnectorClass>& classes) {
                       .keys = bulk_sink_keys(),
                       .validate = validate_bulk_sink,
                       .start_sink = elasticsearch::start_sink,
-                      .offset_use = elasticsearch::offset_use};
+                      .offset_use = elasticsearch::offset_use,
+                      .former_defaults = table_copy::former_defaults};
   classes.push_back(sink);
   sink.name = "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector";
   sink.task_class = "io.aiven.kafka.connect.opensearch.OpensearchSinkTask";

@@ -8,6 +8,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/http/message.h"
+#include "connect/api/change_headers.h"
 #include "connect/api/lists.h"
 #include "connect/connectors/web/elasticsearch/document_ids.h"
 
@@ -65,6 +66,17 @@ void set_document(Action& action, const Json& document) {
 }
 
 }  // namespace
+
+void unwrap_event(Record& record, const DocumentOptions& options) {
+  if (!options.is_copy || record.value.value.is_null() || !options.uses_keys_of(record.topic) ||
+      !cdc::is_envelope(record.value))
+    return;
+  auto event = cdc::read_envelope(record.value, cdc::Key::same);
+  if (!event || event->operation == cdc::Operation::truncate) return;
+  if (std::ranges::count(record.headers, source_block_header, &Header::key) == 0)
+    record.headers.push_back({std::string(source_block_header), cdc::member_named(record.value, "source")});
+  record.value = event->operation == cdc::Operation::remove ? TypedValue() : std::move(event->row);
+}
 
 bool map_is_object(const Schema& schema, const DocumentOptions& options) {
   return !schema || (options.compacts_maps && schema.key().type() == Type::string);
@@ -139,8 +151,10 @@ void fill_unavailable(Action& action, const Json& former) {
   Json document = document_of(action);
   const auto filled = std::erase_if(action.unavailable, [&](const std::string& name) {
     Json* own = document.find(name);
-    // The source had a long value, so null is not the one.
-    if (own == nullptr || former[name].is_null() || former[name] == *own) return false;
+    // Where the source had a long value, null is not the one.
+    if (own == nullptr ||
+        (action.marks_delete ? !former.contains(name) : former[name].is_null() || former[name] == *own))
+      return false;
     *own = former[name];
     return true;
   });

@@ -19,6 +19,8 @@ inline constexpr std::string_view index_map_key = "topic.to.external.resource.ma
 
 using IndexMap = std::map<std::string, std::string>;  // by topic
 
+enum class OnTombstone : std::uint8_t { fail, ignore, remove };
+
 struct DocumentOptions {
   bool ignores_keys = false;
   std::set<std::string> topics_ignoring_keys;
@@ -28,6 +30,8 @@ struct DocumentOptions {
   bool compacts_maps = true;
   std::string version_header;
   IndexMap indexes;
+  OnTombstone on_tombstone = OnTombstone::fail;
+  bool is_copy = false;  // without highwater.copy=false
 
   bool uses_keys_of(const std::string& topic) const { return !ignores_keys && !topics_ignoring_keys.contains(topic); }
 };
@@ -40,6 +44,7 @@ struct Action {
   bool is_versioned = false;
   std::string_view upsert_start;         // precedes the document
   std::vector<std::string> unavailable;  // the fields that have a placeholder
+  bool marks_delete = false;             // those are fillers instead, which stay only if no document has their values
   std::size_t change = 0;                // its index in the batch
 };
 
@@ -47,6 +52,8 @@ Result<std::string> index_name(std::string_view topic);
 Result<std::string> index_of(const Record& record, const DocumentOptions& options);
 // Entries of TOPIC:INDEX.
 Result<IndexMap> parse_index_map(const std::vector<std::string>& entries);
+// In a copy, a change event stands for its row, and a delete event for a tombstone. Other records stay as they are.
+void unwrap_event(Record& record, const DocumentOptions& options);
 // Otherwise a map is a list of {"key", "value"}. Without a schema, a map is a JSON object.
 bool map_is_object(const Schema& schema, const DocumentOptions& options);
 // A tombstone becomes a delete. Checks what would fail a whole bulk request instead of one item.

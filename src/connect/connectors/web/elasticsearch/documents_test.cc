@@ -56,10 +56,24 @@ TEST_CASE("a time has all its digits, or is in milliseconds beyond the years tha
   CHECK(text_of("MicroTimestamp", Value::int64(-1)) == R"("1969-12-31T23:59:59.999999Z")");
   CHECK(text_of("NanoTimestamp", Value::int64(1)) == R"("1970-01-01T00:00:00.000000001Z")");
   CHECK(text_of("MicroTimestamp", Value::int64(9'223'372'036'825'200'000)) == R"("9223372036825200")");
+  CHECK(text_of("MicroTimestamp", Value::int64(-9'223'372'036'832'400'000)) == R"("-9223372036832000")");
   CHECK(text_of("IsoDate", Value::string("1970-01-02Z")) == R"("1970-01-02T00:00:00.000000Z")");
   CHECK(text_of("ZonedTimestamp", Value::string("+10000-01-01T00:00:00Z")) == R"("253402300800000")");
   CHECK(text_of("ZonedTimestamp", Value::string("2024-01-01T00:00:00Z")).empty());
   CHECK(text_of("MicroTime", Value::int64(1)).empty());
+}
+
+TEST_CASE("milliseconds that Elasticsearch 7 misreads or refuses are written as text") {
+  const auto text_of = [](std::int64_t time_ms) {
+    std::string out;
+    append_converted(out, Value::timestamp(time_ms), Type::timestamp, FieldForm::Kind::safe_number);
+    return out;
+  };
+  CHECK(text_of(1000) == R"("1970-01-01T00:00:01.000Z")");
+  CHECK(text_of(-1000) == R"("1969-12-31T23:59:59.000Z")");
+  CHECK(text_of(-315'619'200'123) == R"("1959-12-31T23:59:59.877Z")");
+  CHECK(text_of(-63'517'780'799'877) == R"("-0043-03-15T00:00:00.123Z")");
+  for (const std::int64_t time_ms : {0, 999, 10'000, -10'000}) CHECK(text_of(time_ms).empty());
 }
 
 TEST_CASE("a field is added to a mapping unless that has a rule for it") {
@@ -69,7 +83,7 @@ TEST_CASE("a field is added to a mapping unless that has a rule for it") {
   };
   const std::string only_n = R"({"properties":{"n":{"type":"long"}}})";
   CHECK(missing(R"({"properties":{"n":{"type":"keyword"},"o":{"type":"nested"}}})") ==
-        R"({"properties":{"o":{"properties":{"x":{"type":"double"}},"type":"nested"}}})");
+        R"({"properties":{"o":{"properties":{"x":{"type":"double","ignore_malformed":true}},"type":"nested"}}})");
   CHECK(missing(R"({"dynamic":"strict"})") == "null");
   for (const char* stored : {R"({"properties":{"o":{"enabled":false}}})", R"({"properties":{"o":{"dynamic":"false"}}})",
                              R"({"properties":{"o":{"type":"flattened"}}})", R"({"runtime":{"o.x":{}}})",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/foundation/base/try.h"
+#include "serde/cdc/event.h"
 
 namespace highwater::connect::elasticsearch {
 namespace {
@@ -24,9 +25,14 @@ TaskResult<EarlierSchemas> sample_schemas(TableSinkContext& context, const Recor
     while (next < limit && !context.is_cancelled()) {
       HW_ASSIGN(const TopicReader::Slice slice, reader->read(partition, next, limit, {}));
       next = slice.next;
-      for (const Record& old : slice.records)
-        if (!old.value.value.is_null() && std::ranges::count(found.schemas, old.value.schema) == 0)
-          found.schemas.push_back(old.value.schema);
+      for (const Record& old : slice.records) {
+        // The sink may have taken the record's row from its event.
+        const bool is_wrapped =
+            cdc::is_envelope_name(old.value.schema.name()) && old.value.schema.name() != record.value.schema.name();
+        const TypedValue row = is_wrapped ? cdc::member_named(old.value, "after") : old.value;
+        if (!row.value.is_null() && std::ranges::count(found.schemas, row.schema) == 0)
+          found.schemas.push_back(row.schema);
+      }
     }
   }
   return found;

@@ -21,6 +21,7 @@ struct FieldForm {
   enum class Kind : std::uint8_t {
     unchanged,
     milliseconds,  // of days
+    safe_number,   // milliseconds, or ISO 8601 where the server would misread the number
     time_text,     // ISO 8601
     number,        // of a VariableScaleDecimal
     fraction,      // the same with a point, so that dynamic mapping does not choose an integer type
@@ -32,7 +33,7 @@ struct FieldForm {
   const FieldForm& member(std::size_t index) const;
 };
 
-// Debezium's types that belong in a date field. A time of day and a duration do not.
+// The types of Debezium and Avro that belong in a date field. A time of day and a duration do not.
 std::optional<cdc::TimeType> point_in_time_of(const Schema& schema);
 
 // As JSON. Returns false, and appends nothing, if the value is to be written unchanged.

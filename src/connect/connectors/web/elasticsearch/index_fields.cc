@@ -28,7 +28,7 @@ std::vector<serde::Field> properties_of(const Schema& schema) {
 
 bool has_forms(const Schema& schema) {
   if (schema.type() == Type::array) return has_forms(schema.element());
-  return schema.type() == Type::date || point_in_time_of(schema) || cdc::is_variable_decimal(schema) ||
+  return serde::is_temporal(schema.type()) || point_in_time_of(schema) || cdc::is_variable_decimal(schema) ||
          std::ranges::any_of(properties_of(schema), has_forms, &serde::Field::schema);
 }
 
@@ -116,7 +116,8 @@ class FormSearch {
     const bool takes_milliseconds = is_date && (format.empty() || format.contains("epoch_millis"));
     if (takes_milliseconds && counts_days(schema))
       return changed_at(mapping) ? Kind::milliseconds : days_form(schema, path);
-    if (!time || !is_date || !(format.empty() || format.contains("date_optional_time"))) return Kind::unchanged;
+    if (!is_date || !(format.empty() || format.contains("date_optional_time"))) return Kind::unchanged;
+    if (!time) return takes_milliseconds ? Kind::safe_number : Kind::unchanged;
     if (!is_count) return Kind::time_text;
     const bool is_right_as_number = takes_milliseconds && time->unit_ns == millisecond_ns;
     HW_ASSIGN(const bool may_be_kept, is_right_as_number ? true : has_pipeline(servers_, index_path_));
@@ -124,7 +125,8 @@ class FormSearch {
     // An ingest pipeline may convert the number itself.
     HW_ASSIGN(const FieldSample sample, sample_at(path));
     const bool is_unused = !sample.is_refused && !sample.has_numbers && !sample.has_other_text;
-    return sample.has_own_text || (is_unused && !is_right_as_number) ? Kind::time_text : Kind::unchanged;
+    if (sample.has_own_text || (is_unused && !is_right_as_number)) return Kind::time_text;
+    return is_right_as_number ? Kind::safe_number : Kind::unchanged;
   }
 
   // Texts and timestamps are from the column's former type, unless an ingest pipeline has made them of days.

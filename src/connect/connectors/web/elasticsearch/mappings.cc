@@ -139,7 +139,7 @@ Json common_mapping(const Json& stored, const Json& wanted) {
   if (kind != FieldKind::number && kind != FieldKind::date) return text_mapping();
   const auto column = kind == FieldKind::number ? number_column(stored["type"].text()) : std::nullopt;
   Json field = column == cdc::NumberColumn::fractions ? Json::object({{"type", "double"}}) : wanted;
-  if (!column || stored["ignore_malformed"] == true) field.add("ignore_malformed", true);
+  if (!column || stored["ignore_malformed"] == true) field.set("ignore_malformed", true);
   return field;
 }
 
@@ -151,7 +151,9 @@ Json mapping_of(const Schema& schema, const DocumentOptions& options, NumberWidt
   if (cdc::is_variable_decimal(schema)) return Json::object({{"type", "double"}});
   if (schema.type() == Type::string) return text_mapping();
   if (width == NumberWidth::widest && serde::is_integer(schema.type())) return Json::object({{"type", "long"}});
-  if (width == NumberWidth::widest && schema.type() == Type::float32) return Json::object({{"type", "double"}});
+  // Otherwise NaN or an infinity would refuse its whole document.
+  if (width == NumberWidth::widest && serde::is_float(schema.type()))
+    return Json::object({{"type", "double"}, {"ignore_malformed", true}});
   Json properties = Json::object();
   if (schema.type() == Type::map && !map_is_object(schema, options)) {
     properties.add("key", mapping_of(schema.key(), options, width));

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cmath>
 #include <deque>
 #include <iterator>
 #include <map>
@@ -15,9 +16,11 @@
 #include "common/http/url.h"
 #include "connect/api/change_headers.h"
 #include "connect/connectors/table_copy/copy_machine.h"
+#include "connect/connectors/table_copy/settings.h"
 #include "connect/connectors/web/elasticsearch/document_ids.h"
 #include "connect/connectors/web/elasticsearch/document_remover.h"
 #include "connect/connectors/web/elasticsearch/earlier_schemas.h"
+#include "connect/connectors/web/elasticsearch/field_remover.h"
 #include "connect/connectors/web/elasticsearch/index_fields.h"
 #include "connect/connectors/web/elasticsearch/mappings.h"
 #include "connect/connectors/web/elasticsearch/unchanged_values.h"
@@ -29,6 +32,7 @@ namespace {
 using table_copy::CopyOptions;
 using table_copy::Refusal;
 using table_copy::RowChange;
+using Envelopes = table_copy::RecordFormat::Envelopes;
 
 constexpr std::int64_t missing_row_timeout_ms = 5000;
 constexpr std::size_t max_known_schemas = 10'000;  // of all indexes
@@ -36,13 +40,13 @@ constexpr std::string_view rebuild_advice =
     "To rebuild the index, stop the sink, give it a new index and reset its offsets; take an incremental snapshot if "
     "the topic lacks rows";
 
-CopyOptions copy_options(const Config& config) {
+CopyOptions copy_options(const Config& config, const DocumentOptions& documents, table_copy::Deletes deletes) {
   using enum CopyOptions::Truncates;
   using enum origins::TableGaps::KeyOrder;
-  const DocumentOptions documents = document_options(config);
-  const auto unapplied = config.has("truncate.enabled") ? ignore : report;
+  const auto unapplied = config.has("truncate.enabled") || deletes == table_copy::Deletes::dropped ? ignore : report;
   return {.truncates = documents.truncates ? apply : unapplied,
-          .deletes = config.text("behavior.on.null.values") == "delete" && !documents.ignores_keys,
+          .deletes = documents.on_tombstone == OnTombstone::remove && !documents.ignores_keys,
+          .drops_columns = documents.is_copy,
           .keeps_incomplete_rows = true,
           .key_order = documents.version_header.empty() ? std::optional(documents.upserts ? by_arrival : by_offset)
                                                         : std::nullopt,
@@ -50,21 +54,36 @@ CopyOptions copy_options(const Config& config) {
           .truncate_remedy = "Copy the table into a new index, through a topic with one partition"};
 }
 
+// Foreign text: only the server's message names the field that it cannot parse.
+bool names_field(std::string_view refusal, std::string_view name) {
+  return refusal.contains(fmt::format("field [{}] of type", name));
+}
+
+OnTombstone on_tombstone(const Config& config) {
+  const std::string& given = config.text("behavior.on.null.values");
+  if (given == "ignore") return OnTombstone::ignore;
+  const bool deletes = given.empty() ? is_copy_mode(config) && !config.flag("key.ignore") : given == "delete";
+  return deletes ? OnTombstone::remove : OnTombstone::fail;
+}
+
 class BulkSink final : public SinkTask, private table_copy::Target {
  public:
-  BulkSink(const Config& config, TableSinkContext& context, Servers servers)
-      : machine_(copy_options(config), context, *this, table_copy::system_time),
+  BulkSink(const Config& config, DocumentOptions options, table_copy::Deletes deletes, TableSinkContext& context,
+           Servers servers)
+      : machine_(copy_options(config, options, deletes), context, *this, table_copy::system_time),
         config_(config),
         context_(context),
         servers_(std::move(servers)),
-        options_(document_options(config)),
-        reader_({.placeholder = config.text("unavailable.value.placeholder")}),
+        options_(std::move(options)),
+        reader_({.envelopes = options_.is_copy ? Envelopes::by_name_or_members : Envelopes::are_rows,
+                 .placeholder = config.text("unavailable.value.placeholder")}),
         max_actions_(static_cast<std::size_t>(config.integer("batch.size"))),
         max_bytes_(config.integer("bulk.size.bytes") < 0
                        ? SIZE_MAX
                        : static_cast<std::size_t>(config.integer("bulk.size.bytes"))) {
     if (!options_.ignores_keys) context.keep_change_events();
-    machine_.gaps().use_repair(rebuild_advice);
+    if (options_.ignores_keys) context.declare_history();
+    machine_.gaps().use_rebuild(rebuild_advice);
   }
 
   TaskResult<> put(std::span<Record> records) override { return machine_.put(records); }
@@ -83,6 +102,13 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     return {.reason = std::move(reason), .is_discarded = config_.flag("drop.invalid.message")};
   }
 
+  // Records that are read again stay events, of which plan() needs only the operation and the row's schema.
+  TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
+    if (is_repeated) return {};
+    for (Record& record : records) unwrap_event(record, options_);
+    return {};
+  }
+
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
     const bool uses_keys = options_.uses_keys_of(record.topic);
     // Where keys are ignored, a whole event is a document like any other.
@@ -90,11 +116,10 @@ class BulkSink final : public SinkTask, private table_copy::Target {
         record.key.value.is_null() &&
         (uses_keys ? table_copy::operation_of(record) == 't' : origins::header_text(record, operation_header) == "t");
     if (record.value.value.is_null() && !truncates) {
-      const std::string& behavior = config_.text("behavior.on.null.values");
-      if (behavior == "fail")
+      if (options_.on_tombstone == OnTombstone::fail)
         return std::unexpected(
             invalid("the value is null; to delete the document, set behavior.on.null.values=delete"));
-      if (behavior == "ignore" || record.key.value.is_null()) return {};
+      if (options_.on_tombstone == OnTombstone::ignore || record.key.value.is_null()) return {};
     }
     auto index = index_of(record, options_);
     if (truncates && (!index || !uses_keys)) return {};
@@ -131,6 +156,23 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     return open_document_remover(index, truncate, servers_);
   }
 
+  bool may_have_other_columns(const RowChange& change) override {
+    const Schema& schema = change.event.row.schema;
+    const IndexFields* fields = known_fields(change.table, schema);
+    return fields == nullptr || fields->mapping.contains("dynamic") ||
+           fields->mapping["properties"].members().size() > schema.fields().size();
+  }
+
+  TaskResult<> drop_columns(const RowChange& /*earlier*/, const RowChange& later,
+                            std::span<const std::string> fields) override {
+    using enum origins::TableGaps::Topics;
+    const std::string topic(later.record->origin->topic);
+    const bool has_full_name = index_name(later.origin.name).value_or("") == later.table;
+    HW_ASSIGN(const bool is_merged,
+              machine_.gaps().may_be_merged(later.table, topic, later.origin, has_full_name ? own : unknown));
+    return is_merged ? TaskResult<>() : remove_fields(later.table, fields, options_, servers_);
+  }
+
   // -- Documents --
 
   TaskResult<table_copy::WriteResult> write(std::span<RowChange> changes) override {
@@ -153,11 +195,21 @@ class BulkSink final : public SinkTask, private table_copy::Target {
       HW_TRY(learn_fields(change.table, record));
       return add_action(change);
     }
-    for (const std::size_t field : change.missing)
-      action->unavailable.emplace_back(cdc::member_of(row, schema, field).name);
+    const auto mark = change.is_captured ? table_copy::delete_mark_of(record.value) : std::nullopt;
+    action->marks_delete = mark.has_value();
+    for (std::size_t field = 0; field < mark.value_or(row.size()) && (mark || !change.missing.empty()); ++field)
+      if (mark || std::ranges::binary_search(change.missing, field))
+        action->unavailable.emplace_back(cdc::member_of(row, schema, field).name);
     if (!row.is_null() && change.is_captured) HW_TRY(check_row(change, *fields));
     action->change = added_;
     pending_.push_back(std::move(*action));
+    return {};
+  }
+
+  // Of an index that only a rebuild corrects. A copy has a gap then.
+  TaskResult<> report_flaw(const std::string& index, std::string_view cause, std::string_view text) {
+    if (options_.is_copy && !options_.ignores_keys) return machine_.gaps().report_rows(index, std::string(cause), text);
+    context_.report_warning(fmt::format("{}. {}", text, rebuild_advice));
     return {};
   }
 
@@ -168,11 +220,14 @@ class BulkSink final : public SinkTask, private table_copy::Target {
       if (index != change.table) index.clear();
     }
     if (std::ranges::count(record.headers, partial_key_header, &Header::key) > 0 &&
-        partly_keyed_.insert(change.table).second) {
-      context_.report_warning(fmt::format(
-          "The ids in the index {} are one value of a key with several columns, so rows that share this value "
-          "overwrite each other. Unless it is unique, remove the key's transform, and rebuild the index. {}",
-          change.table, rebuild_advice));
+        !partly_keyed_.contains(change.table)) {
+      HW_TRY(report_flaw(
+          change.table, key_gap,
+          fmt::format(
+              "The ids in the index {} are one value of a key with several columns, so rows that share this value "
+              "overwrite each other. Unless it is unique, remove the key's transform, and rebuild the index",
+              change.table)));
+      partly_keyed_.insert(change.table);
     }
     const std::vector<std::size_t> changed = fields.changed_fields(record);
     if (changed.empty()) return {};
@@ -184,7 +239,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
                          std::ranges::count(fields.retyped, changed.front()) > 0 ? "does not fit the column's new type"
                                                                                  : "drops leading zeros or fractions",
                          mapping_advice(change, ""));
-    return machine_.gaps().report_rows(change.table, "type", text);
+    return machine_.gaps().report_rows(change.table, std::string(type_gap), text);
   }
 
   // The oldest record would give a new index the same mapping again. `refusal` may name a field.
@@ -195,9 +250,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     if (fields != nullptr && !fields->mapping.is_null()) {
       const std::vector<std::size_t> changed = fields->changed_fields(*change.record);
       for (std::size_t index = 0; const serde::Field& field : schema.fields()) {
-        // Foreign text: only the server's message names the field that it cannot parse.
-        if (std::ranges::count(changed, index++) > 0 || refusal.contains(fmt::format("field [{}] of type", field.name)))
-          names.push_back(field.name);
+        if (std::ranges::count(changed, index++) > 0 || names_field(refusal, field.name)) names.push_back(field.name);
       }
     }
     const std::string advice = "The new index needs a mapping that takes the column's old and new values";
@@ -212,7 +265,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   TaskResult<> fill_pending() {
     HW_ASSIGN(const bool is_refused, fill_unchanged_values(pending_, servers_));
     for (const Action& action : pending_) {
-      if (action.unavailable.empty()) {
+      if (action.unavailable.empty() || action.marks_delete) {
         batch_[action.change].missing.clear();
         continue;
       }
@@ -228,9 +281,27 @@ class BulkSink final : public SinkTask, private table_copy::Target {
     return {};
   }
 
+  std::string refusal_advice(const RowChange& change, std::string_view refusal) const {
+    const auto& [schema, row] = change.record->value;
+    for (std::size_t index = 0; row.type() == Type::structure && index < row.size(); ++index) {
+      const std::string& name = schema.fields()[index].name;
+      if (!serde::is_float(row[index].type()) || std::isfinite(row[index].as_double()) || !names_field(refusal, name))
+        continue;
+      const IndexFields* fields = known_fields(change.table, schema);
+      Json field = fields != nullptr ? property_in(fields->mapping, name) : Json();
+      if (field.is_null()) field = Json::object({{"type", "float"}});  // as dynamic mapping chooses
+      field.set("ignore_malformed", true);
+      return fmt::format(
+          "An index cannot search NaN or an infinity. To keep such values in the documents only, send this request "
+          "and restart the task: PUT /{}/_mapping {}",
+          http::escape(change.table), Json::object({{"properties", Json::object({{name, field}})}}).dump());
+    }
+    return fmt::format("{}. {}", rebuild_advice, mapping_advice(change, refusal));
+  }
+
   TaskResult<> refuse_malformed(const RowChange& change, std::string reason) {
     const bool has_remedy = change.is_captured && config_.text("behavior.on.malformed.documents") == "fail";
-    if (has_remedy) reason += fmt::format(". {}. {}", rebuild_advice, mapping_advice(change, reason));
+    if (has_remedy) reason += ". " + refusal_advice(change, reason);
     return machine_.refuse(change, {.reason = std::move(reason),
                                     .has_remedy = has_remedy,
                                     .is_discarded = config_.text("behavior.on.malformed.documents") != "fail"});
@@ -262,11 +333,12 @@ class BulkSink final : public SinkTask, private table_copy::Target {
                       index, fields.refusal));
     }
     for (const std::string& path : fields.dates_in_days) {
-      context_.report_warning(
+      HW_TRY(report_flaw(
+          index, type_gap,
           fmt::format("The date {} is written in days since 1970, because the index {} already has dates in that form "
                       "or the sink is not allowed to search the index. Unless an ingest pipeline converts these "
-                      "values, searches read them as milliseconds. {}",
-                      printable(path), index, rebuild_advice));
+                      "values, searches read them as milliseconds",
+                      printable(path), index)));
     }
     for (const std::string& path : fields.encoded_decimals) {
       context_.report_warning(
@@ -414,7 +486,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   std::map<std::string, FieldsBySchema> indexes_;  // that are prepared
   std::size_t learned_schemas_ = 0;
   std::map<std::string, std::string> index_of_topic_;  // empty if it has several
-  std::set<std::string> partly_keyed_;                 // indexes that have had the warning
+  std::set<std::string> partly_keyed_;                 // indexes for which that was reported
   std::map<std::string, std::string> type_gaps_;       // their texts, by index
   // A repeated write() continues with these.
   std::span<RowChange> batch_;
@@ -432,14 +504,18 @@ bool upserts(const Config& config) {
 
 DocumentOptions document_options(const Config& config) {
   const auto topics = config.list("topic.key.ignore");
+  const bool follows_source =
+      is_copy_mode(config) && !config.flag("key.ignore") && on_tombstone(config) == OnTombstone::remove;
   return {.ignores_keys = config.flag("key.ignore"),
           .topics_ignoring_keys = {topics.begin(), topics.end()},
           .generates_ids = config.flag("use.autogenerated.ids"),
           .upserts = upserts(config),
-          .truncates = config.flag("truncate.enabled"),
+          .truncates = config.has("truncate.enabled") ? config.flag("truncate.enabled") : follows_source,
           .compacts_maps = config.flag("compact.map.entries"),
           .version_header = config.text("external.version.header"),
-          .indexes = parse_index_map(config.list(index_map_key)).value_or(IndexMap())};
+          .indexes = parse_index_map(config.list(index_map_key)).value_or(IndexMap()),
+          .on_tombstone = on_tombstone(config),
+          .is_copy = is_copy_mode(config)};
 }
 
 OffsetUse offset_use(const Config& config) {
@@ -447,12 +523,19 @@ OffsetUse offset_use(const Config& config) {
   if (!options.ignores_keys && !options.upserts && options.version_header.empty())
     return {.purpose = "document versions", .orders_keys = true};
   const bool ignores_keys = options.ignores_keys || !options.topics_ignoring_keys.empty();
+  if (!ignores_keys && options.upserts && options.on_tombstone == OnTombstone::remove)
+    return {.purpose = order_of_upserts, .orders_keys = true};
   return {.purpose = ignores_keys && (!options.generates_ids || options.upserts) ? "document ids" : ""};
 }
 
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context) {
   HW_ASSIGN(Servers servers, Servers::create(config, context));
-  return std::make_unique<BulkSink>(config, dynamic_cast<TableSinkContext&>(context), std::move(servers));
+  auto& tables = dynamic_cast<TableSinkContext&>(context);
+  DocumentOptions options = document_options(config);
+  const bool has_default = options.truncates && !config.has("truncate.enabled");
+  const auto deletes = has_default ? table_copy::deletes_after_transforms(tables) : table_copy::Deletes::delivered;
+  if (deletes != table_copy::Deletes::delivered) options.truncates = false;
+  return std::make_unique<BulkSink>(config, std::move(options), deletes, tables, std::move(servers));
 }
 
 }  // namespace highwater::connect::elasticsearch
