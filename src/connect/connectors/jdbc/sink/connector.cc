@@ -2,6 +2,7 @@
 #include "connect/api/table_sink.h"
 #include "connect/connectors/jdbc/sink/options.h"
 #include "connect/connectors/jdbc/sink/sink.h"
+#include "connect/connectors/table_copy/settings.h"
 #include "serde/cdc/placeholder.h"
 
 namespace highwater::connect {
@@ -9,18 +10,26 @@ namespace {
 
 std::vector<ConfigKey> with_table_sink_keys(std::vector<ConfigKey> keys) {
   using enum KeyType;
-  keys.insert(keys.begin(),
-              {
-                  {"insert.mode", string, "insert", "How records are written.", "insert,upsert,update"},
-                  {"delete.enabled", boolean, "false", "A tombstone deletes the row with its key."},
-                  {"batch.size", int32, "3000", "Maximum records per transaction."},
-                  {"unavailable.value.placeholder", string, cdc::default_placeholder,
-                   "Placeholder for an unchanged PostgreSQL TOAST value; the column keeps its current value."},
-                  {"highwater.missing.row.timeout.ms", int32, "30000",
-                   "How long to retry a record that fails because the target database lacks a row that the record "
-                   "needs, or has a conflicting row. The time starts when the source connector has caught up."},
-                  {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
-              });
+  keys.insert(
+      keys.begin(),
+      {
+          {"insert.mode", string, unset,
+           "How records are written; default: insert. An explicit insert declares a history, which no gap stops.",
+           "insert,upsert,update"},
+          {"delete.enabled", boolean, unset,
+           "A delete event or a tombstone deletes its row. Default: true if the sink replaces rows by key."},
+          {"truncate.enabled", boolean, unset,
+           "A truncate event deletes the rows of its source table. Default: true if the sink replaces rows by key and "
+           "deletes them."},
+          {"batch.size", int32, "3000", "Maximum records per transaction."},
+          {"unavailable.value.placeholder", string, cdc::default_placeholder,
+           "Placeholder for an unchanged PostgreSQL TOAST value; the column keeps its current value."},
+          {"highwater.missing.row.timeout.ms", int32, "30000",
+           "How long to retry a record that fails because the target database lacks a row that the record "
+           "needs, or has a conflicting row. The time starts when the source connector has caught up."},
+          {"highwater.allow.rounding", boolean, unset, "Round a value to the precision of its column."},
+      });
+  table_copy::add_copy_keys(keys);
   return keys;
 }
 
@@ -32,7 +41,7 @@ std::vector<ConfigKey> confluent_jdbc_keys() {
       {"pk.fields", list, unset, "The fields of the primary key; default: all."},
       {"fields.whitelist", list, unset, "The fields of the value to write; default: all."},
       {"auto.create", boolean, "false", "Create missing tables."},
-      {"auto.evolve", boolean, "false", "Add missing columns, and widen those that are too narrow."},
+      {"auto.evolve", boolean, "false", "Add, widen and drop columns as the records' schema changes."},
       {"replace.null.with.default", boolean, "false", "Write the default of a field's schema in place of null."},
       refused_key("timestamp.fields.list",
                   "Use the transform TimestampConverter, or Debezium's JDBC sink connector class."),
@@ -61,11 +70,8 @@ std::vector<ConfigKey> debezium_jdbc_keys() {
       {"primary.key.fields", list, unset, "The fields of the primary key; default: all."},
       {"field.include.list", list, unset, "The fields to write, each as FIELD or TOPIC:FIELD; default: all."},
       {"field.exclude.list", list, unset, "The fields to exclude, each as FIELD or TOPIC:FIELD."},
-      {"truncate.enabled", boolean, unset,
-       "If true, a truncate event deletes the rows of its source table; if false, the event is ignored. Default: keep "
-       "the rows and report a data gap in the status."},
-      {"schema.evolution", string, "none",
-       "With 'basic', the sink creates tables, adds columns and widens column types.", "none,basic"},
+      {"schema.evolution", string, "none", "With 'basic', the sink creates tables, and adds, widens and drops columns.",
+       "none,basic"},
       {"quote.identifiers", boolean, "false",
        "Whether to quote identifiers; if false, names are lowercased in PostgreSQL."},
       {"use.time.zone", string, "UTC", "Time zone for writing a ZonedTimestamp to a MySQL DATETIME."},
@@ -97,7 +103,9 @@ void validate_table_sink(Config& config) { jdbc_sink::read_options(config); }
 OffsetUse table_offset_use(const Config& config) {
   Config validated = config;
   const jdbc_sink::Options options = jdbc_sink::read_options(validated);
-  if (options.replaces_rows() && options.deletes) return {.purpose = order_of_upserts, .orders_keys = true};
+  // Only change events tell that the record's key, which chooses the partition, is the row's.
+  const bool is_keyed = options.is_debezium || options.key_mode == jdbc_sink::KeyMode::record_key;
+  if (options.replaces_rows() && options.deletes && is_keyed) return {.purpose = order_of_upserts, .orders_keys = true};
   return {.purpose = options.key_mode == jdbc_sink::KeyMode::kafka ? "primary keys" : ""};
 }
 
@@ -109,13 +117,17 @@ void add_jdbc_sink_connectors(std::vector<ConnectorClass>& classes) {
                      .keys = confluent_jdbc_keys(),
                      .validate = validate_table_sink,
                      .start_sink = jdbc_sink::start_sink,
-                     .offset_use = table_offset_use});
+                     .offset_use = table_offset_use,
+                     .former_defaults = table_copy::former_defaults,
+                     .keeps_microseconds = true});
   classes.push_back({.name = "io.debezium.connector.jdbc.JdbcSinkConnector",
                      .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
                      .keys = debezium_jdbc_keys(),
                      .validate = validate_table_sink,
                      .start_sink = jdbc_sink::start_sink,
-                     .offset_use = table_offset_use});
+                     .offset_use = table_offset_use,
+                     .former_defaults = table_copy::former_defaults,
+                     .keeps_microseconds = true});
 }
 
 }  // namespace highwater::connect

@@ -19,6 +19,11 @@ TaskResult<> prepare_statements(std::span<const Change> changes,
   return {};
 }
 
+std::string naming_advice(const Options& options) {
+  return fmt::format("set {} to the name of the table, or remove the topic's dots with the transform RegexRouter",
+                     options.is_debezium ? "collection.name.format" : "table.name.format");
+}
+
 Value column_default(const Schema& schema) {
   for (const auto& [name, text] : schema.parameters())
     if (name == default_parameter)

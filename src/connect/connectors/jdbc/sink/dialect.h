@@ -145,6 +145,9 @@ inline constexpr std::string_view cascade_gap =
     "this table, and a foreign key has ON DELETE CASCADE, SET NULL or SET DEFAULT. Change the foreign key to NO ACTION "
     "in the target database, and include the referencing tables in the repair";
 
+// For a table's name with too many dots, which usually are those of its topic.
+std::string naming_advice(const Options& options);
+
 // -- For the implementations --
 
 // Calls `prepare` once for each statement. Removals come last, because an insert among the changes may create their

@@ -1,9 +1,11 @@
 #include "connect/connectors/jdbc/sink/logical_types.h"
 
+#include <algorithm>
 #include <array>
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/cdc/types.h"
+#include "serde/plain/avro_logical_type.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -42,6 +44,21 @@ constexpr std::array<LogicalType, 29> debezium_types{{
     {"data.SparseDoubleVector", nullptr, "json", Form::sparse_vector, 1, "sparsevec"},
 }};
 
+// Those that are finer than Connect's own types, so that they arrive as numbers with a parameter.
+constexpr std::array<LogicalType, 5> avro_types{{
+    {"time-micros", "time", "time(6)", Form::time, micro},
+    {"timestamp-micros", "timestamp", "datetime(6)", Form::timestamp, micro, nullptr, true},
+    {"timestamp-nanos", "timestamp", "datetime(6)", Form::timestamp, 1000 * micro, nullptr, true},
+    {"local-timestamp-micros", "timestamp", "datetime(6)", Form::timestamp, micro},
+    {"local-timestamp-nanos", "timestamp", "datetime(6)", Form::timestamp, 1000 * micro},
+}};
+
+const LogicalType* find_avro_type(const Schema& schema) {
+  const auto name = schema.type() == Type::int64 ? schema.parameter(serde::avro_logical_type_parameter) : std::nullopt;
+  const auto* found = name ? std::ranges::find(avro_types, *name, &LogicalType::name) : avro_types.end();
+  return found == avro_types.end() ? nullptr : found;
+}
+
 // A record brings its own schema, so a name may come with any type.
 bool has_form(Type type, Form form) {
   if (form == Form::plain || form == Form::zoned_timestamp || form == Form::local_text) return type == Type::string;
@@ -56,7 +73,7 @@ bool has_form(Type type, Form form) {
 
 const LogicalType* find_logical_type(const Schema& schema) {
   constexpr std::string_view prefix = "io.debezium.";
-  if (!schema.name().starts_with(prefix)) return nullptr;
+  if (!schema.name().starts_with(prefix)) return find_avro_type(schema);
   for (const LogicalType& type : debezium_types)
     if (std::string_view(schema.name()).substr(prefix.size()) == type.name && has_form(schema.type(), type.form))
       return &type;
@@ -65,20 +82,23 @@ const LogicalType* find_logical_type(const Schema& schema) {
 
 const LogicalType* logical_type(const Schema& schema, const Options& options) {
   const LogicalType* type = find_logical_type(schema);
-  if (type == nullptr || options.is_debezium) return type;
+  if (type == nullptr || options.is_debezium || type == find_avro_type(schema)) return type;
   const bool is_time = type->name.starts_with("time.") && type->form != Form::year;
   return is_time || type->form == Form::variable_decimal ? type : nullptr;
 }
 
 bool keeps_encoding(const Schema& schema, ColumnContent column, const Options& options) {
-  if (options.is_debezium || column == ColumnContent::other) return false;
+  if (column == ColumnContent::other) return false;
   if (schema.type() == Type::array) return keeps_encoding(schema.element(), column, options);
+  if (find_avro_type(schema) != nullptr) return column == ColumnContent::numbers;
+  if (options.is_debezium) return false;
   return (column == ColumnContent::text || serde::is_integer(schema.type())) &&
          logical_type(schema, options) != nullptr;
 }
 
 Schema without_logical_type(const Schema& schema) {
-  return schema.type() == Type::array ? Schema::array(without_logical_type(schema.element())) : schema.with_name("");
+  if (schema.type() == Type::array) return Schema::array(without_logical_type(schema.element()));
+  return find_avro_type(schema) != nullptr ? Schema(Type::int64) : schema.with_name("");
 }
 
 bool exceeds_day(const Value& value, const Schema& schema) {

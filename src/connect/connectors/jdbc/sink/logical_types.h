@@ -1,4 +1,4 @@
-// Debezium's logical types, and the columns that each database has for them.
+// The logical types of Debezium and Avro, and the columns that each database has for them.
 #pragma once
 
 #include <cstddef>
@@ -38,6 +38,7 @@ struct LogicalType {
   Form form = Form::plain;
   std::int64_t per_second = 1;
   const char* extension_type = nullptr;  // replaces postgres_type if the server has it
+  bool is_instant = false;               // of Form::timestamp: it is written as Connect's Timestamp is
 };
 
 // Null for any other schema.

@@ -141,6 +141,8 @@ class MysqlDatabase final : public Database {
                stored != found.stored.end()) {
       if (const auto alteration = plan_widening(change, *stored, kind, type_rules(), options_))
         sql = my::widen_column_sql(named, *alteration, table.ddl, table.collations.at(column));
+      if (const auto alteration = to_datetime(*stored))
+        sql = my::alter_column_sql(named, *alteration, connection_->server(), options_);
     }
     if (!sql) return false;
     HW_ASSIGN(const Answer answer, modify(statement.table, table, {*sql}));
@@ -629,25 +631,28 @@ class MysqlDatabase final : public Database {
             common_mysql_type, wider_mysql_type, is_mysql_text};
   }
 
+  // A TIMESTAMP covers only 1970 to 2038. The server converts its rows in the session's zone, which must be the sink's.
+  std::optional<Alteration> to_datetime(const StoredColumn& column) const {
+    constexpr std::int64_t summer_ms = 1'719'792'000'000;
+    if (options_.zone.offset_at(0) != 0 || options_.zone.offset_at(summer_ms) != 0 || column.field == nullptr ||
+        !column.is_own() || column.type != "timestamp(6)")
+      return std::nullopt;
+    const auto comment = column.comment == own_required_comment(column.type) ? own_required_comment : own_comment;
+    return Alteration{&column, "datetime(6)", column.is_nullable, comment("datetime(6)")};
+  }
+
   std::vector<Advice> advice_of(const Statement& named, std::span<const Alteration> advised,
                                 std::span<const StoredColumn> stored) const {
     std::vector<Advice> advice = map_items(advised, [&](const Alteration& alteration) {
       return Advice{alteration.column->name, "",
                     my::alter_column_sql(named, alteration, connection_->server(), options_)};
     });
-    // A TIMESTAMP covers only 1970 to 2038. The server converts its rows in the session's zone, which must be the
-    // sink's.
-    constexpr std::int64_t summer_ms = 1'719'792'000'000;
-    if (options_.zone.offset_at(0) != 0 || options_.zone.offset_at(summer_ms) != 0) return advice;
     for (const StoredColumn& column : stored) {
-      if (column.field == nullptr || !column.is_own() || column.type != "timestamp(6)" ||
-          std::ranges::count(advice, column.name, &Advice::column) > 0)
-        continue;
-      const Alteration wider{
-          .column = &column, .type = "datetime(6)", .is_nullable = column.is_nullable, .comment = {}};
+      const std::optional<Alteration> wider = to_datetime(column);
+      if (!wider || std::ranges::count(advice, column.name, &Advice::column) > 0) continue;
       advice.push_back(
           {column.name, "",
-           "SET time_zone = '+00:00'; " + my::alter_column_sql(named, wider, connection_->server(), options_)});
+           "SET time_zone = '+00:00'; " + my::alter_column_sql(named, *wider, connection_->server(), options_)});
     }
     return advice;
   }

@@ -49,7 +49,7 @@ std::string upsert_tail(const Statement& statement, std::span<const Target> targ
   std::optional<std::size_t> first;  // of the writable columns
   std::vector<Column> assigned;
   for (std::size_t i = 0; i < targets.size(); ++i) {
-    if (targets[i].is_generated) continue;
+    if (targets[i].is_generated || statement.columns[i].is_only_inserted) continue;
     const bool is_spelled = i < keys.size() && targets[i].ignores_spelling;
     if (!first) first = i;
     if (i >= keys.size() || is_spelled) assigned.push_back(statement.columns[i]);

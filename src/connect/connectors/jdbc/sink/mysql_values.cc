@@ -113,6 +113,8 @@ class Literal {
       case Form::time:
       case Form::timestamp:
         if (is_count) break;
+        if (type.is_instant && !options_.is_debezium)
+          return append_moment(moment_of(Meaning::instant, value.as_int(), type.per_second));
         return append_moment(moment_of(type.form == Form::time ? Meaning::duration : Meaning::wall_clock,
                                        value.as_int(), type.per_second));
       case Form::variable_decimal: {

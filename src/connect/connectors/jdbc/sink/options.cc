@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "connect/api/table_sink.h"
+
 namespace highwater::connect::jdbc_sink {
 namespace {
 
@@ -36,9 +38,21 @@ void read_keys(Config& config, Options& options) {
     config.reject(fields_key, "must name the columns of topic, partition and offset");
   if (options.key_mode == KeyMode::none && options.insert_mode != InsertMode::insert)
     config.reject(mode_key, "upserts and updates need a primary key");
-  const bool has_old_rows = options.is_debezium && options.key_mode == KeyMode::record_value;
-  if (options.deletes && options.key_mode != KeyMode::record_key && !has_old_rows)
-    config.reject("delete.enabled", fmt::format("deletes need {}=record_key", mode_key));
+}
+
+void read_removals(Config& config, Options& options) {
+  // A key from the value is in a delete event's old row, or under the same names in the record's key.
+  const bool can_delete =
+      options.key_mode == KeyMode::record_key ||
+      (options.key_mode == KeyMode::record_value && (options.is_debezium || !options.key_fields.empty()));
+  const bool follows_source = options.is_copy && options.replaces_rows() && can_delete;
+  options.deletes = config.has("delete.enabled") ? config.flag("delete.enabled") : follows_source;
+  options.truncates =
+      config.has("truncate.enabled") ? config.flag("truncate.enabled") : follows_source && options.deletes;
+  options.skips_truncates = config.has("truncate.enabled") && !options.truncates;
+  if (options.deletes && !can_delete)
+    config.reject("delete.enabled",
+                  fmt::format("deletes need {}=record_key", options.is_debezium ? "primary.key.mode" : "pk.mode"));
 }
 
 }  // namespace
@@ -57,10 +71,9 @@ Options read_options(Config& config) {
   options.placeholder = config.text("unavailable.value.placeholder");
   options.missing_row_timeout = Milliseconds(config.integer("highwater.missing.row.timeout.ms"));
   options.hides_values = config.flag("trim.sensitive.log");
-  options.truncates = config.flag("truncate.enabled");
-  options.skips_truncates = config.has("truncate.enabled") && !options.truncates;
+  options.is_copy = is_copy_mode(config);
+  options.states_inserts = mode == "insert";
   options.replaces_null = config.flag("replace.null.with.default");
-  options.deletes = config.flag("delete.enabled");
   options.creates_tables = config.flag("auto.create") || config.text("schema.evolution") == "basic";
   options.adds_columns = config.flag("auto.evolve") || config.text("schema.evolution") == "basic";
   options.keeps_case = config.text("quote.sql.identifiers") == "always" || config.flag("quote.identifiers");
@@ -75,11 +88,12 @@ Options read_options(Config& config) {
       jdbc::read_address(config, options.is_debezium ? "connection.username" : "connection.user", jdbc::Access::write);
   options.may_round = config.flag("highwater.allow.rounding");
   const bool is_postgres = !jdbc::is_mysql_url(config.text(jdbc::url_key));
-  options.may_round_uncaptured = is_postgres && !config.has("highwater.allow.rounding");
+  options.may_round_uncaptured = is_postgres && !options.is_copy && !config.has("highwater.allow.rounding");
   if (is_postgres && options.is_debezium && config.text(zone_key) != "UTC")
     config.warn(zone_key, "has no effect in PostgreSQL: times without a zone are written as they are");
   read_table_format(config, options);
   read_keys(config, options);
+  read_removals(config, options);
   return options;
 }
 

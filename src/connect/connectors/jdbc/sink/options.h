@@ -25,6 +25,8 @@ struct Options {
   std::string table_format = "${topic}";
   std::string placeholder;  // of an unchanged TOAST value; empty: none
   Milliseconds missing_row_timeout{0};
+  bool is_copy = false;         // without highwater.copy=false
+  bool states_inserts = false;  // insert.mode=insert is given
   bool deletes = false;
   bool truncates = false;
   bool skips_truncates = false;  // on request
@@ -34,7 +36,7 @@ struct Options {
   bool adds_columns = false;
   bool keeps_case = true;
   bool may_round = false;
-  bool may_round_uncaptured = false;  // PostgreSQL's default
+  bool may_round_uncaptured = false;  // in PostgreSQL, with highwater.copy=false
   std::size_t batch_size = 1;
   datetime::TimeZone zone;
 
@@ -43,6 +45,8 @@ struct Options {
   bool replaces_rows() const { return insert_mode != InsertMode::insert && has_row_keys(); }
   // With the key of a record's place in Kafka, the table is meant to have a row for each change.
   bool only_adds_rows() const { return !replaces_rows() && key_mode != KeyMode::kafka; }
+  // Whether the user has said that the table is to have a row for each record.
+  bool is_history() const { return key_mode == KeyMode::kafka || (states_inserts && !truncates && !deletes); }
 };
 
 // Rejects the keys that are wrong.

@@ -44,23 +44,27 @@ Result<std::optional<Change>> Planner::plan(const Record& record) {
 Result<std::optional<RowChange>> Planner::read(const Record& record) {
   auto change = reader_.read(record);
   if (!change) return failure(change.error().reason);
+  // Also where whole events are the rows, since this one has no key.
+  if (options_.replaces_rows() && record.key.value.is_null() && table_copy::operation_of(record) == 't')
+    change->event = {cdc::Operation::truncate};
   const TypedValue& row = change->event.row;
   const Action action = change->truncates() ? Action::truncate : change->removes() ? Action::remove : Action::write;
   if (action == Action::truncate && !options_.truncates) return std::nullopt;
   if (action == Action::remove) {
     if (!options_.deletes && !options_.is_debezium) return failure("the value is null; see delete.enabled");
+    const bool needs_row = options_.key_mode == KeyMode::record_value && !has_key_fields(record, options_);
+    if (needs_row && !options_.is_debezium)
+      return failure("the value is null, and the key lacks the fields in pk.fields");
     // A tombstone names neither a table nor a row's fields. The delete event before it has done the work.
-    const bool needs_event = names_source_ || options_.key_mode == KeyMode::record_value;
-    if (!options_.deletes || (needs_event && record.value.value.is_null())) return std::nullopt;
-    if (options_.key_mode == KeyMode::record_value && row.value.is_null())
-      return failure("the delete event does not contain the old row");
+    if (!options_.deletes || ((names_source_ || needs_row) && record.value.value.is_null())) return std::nullopt;
+    if (needs_row && row.value.is_null()) return failure("the delete event does not contain the old row");
   }
   if (action != Action::truncate && options_.key_mode == KeyMode::record_key && record.key.value.is_null())
     return failure("the key is null");
-  const bool uses_row = action == Action::write || options_.key_mode == KeyMode::record_value;
+  const bool uses_row = action == Action::write || (options_.key_mode == KeyMode::record_value && !row.value.is_null());
   const Schema none;
   HW_ASSIGN(Planned* const planned, find_or_plan(action, record, uses_row ? row.schema : none));
-  HW_ASSIGN(change->statement, without_missing(*planned, *change));
+  HW_ASSIGN(change->statement, statement_for(*planned, *change));
   change->table = planned->statement.table;
   change->is_captured = planned->statement.is_captured;
   if (options_.deletes && change->is_captured) change->spelling = RowChange::Spelling::same;
@@ -82,6 +86,18 @@ Result<Planner::Planned*> Planner::find_or_plan(Action action, const Record& rec
   HW_ASSIGN(Statement statement, Statement::plan(action, std::move(table), record, row, options_));
   ++statement_count_;
   return &planned_.emplace(record.topic, Planned{record.key.schema, row, std::move(statement)})->second;
+}
+
+Result<const Statement*> Planner::statement_for(Planned& planned, RowChange& change) {
+  const bool may_mark = planned.statement.is_captured && options_.replaces_rows() && !change.removes();
+  const auto mark = may_mark ? table_copy::delete_mark_of(change.event.row) : std::nullopt;
+  if (!mark) return without_missing(planned, change);
+  change.missing.clear();
+  if (!planned.marking) {
+    planned.marking = planned.statement.keeping_fields_before(*mark, options_);
+    ++statement_count_;
+  }
+  return &*planned.marking;
 }
 
 // Leaves in RowChange::missing only the fields whose columns keep their values.

@@ -31,9 +31,11 @@ class Planner {
     Schema row;
     Statement statement;
     std::map<std::vector<std::size_t>, Statement> updates;  // by the columns that they leave out
+    std::optional<Statement> marking = {};                  // for a row with table_copy::delete_mark_of()
   };
 
   Result<Planned*> find_or_plan(Statement::Action action, const Record& record, const Schema& row);
+  Result<const Statement*> statement_for(Planned& planned, table_copy::RowChange& change);
   Result<const Statement*> without_missing(Planned& planned, table_copy::RowChange& change);
 
   const Options& options_;

@@ -28,6 +28,7 @@ using Action = Statement::Action;
 
 constexpr int max_attempts = 3;
 constexpr std::string_view foreign_key_violation = "23503";
+constexpr std::string_view feature_not_supported = "0A000";
 
 // From format_type() to the spelling of column_type().
 std::string short_type(std::string type) {
@@ -127,6 +128,7 @@ class PostgresDatabase final : public Database {
     std::vector<Target> targets;
     std::size_t parameter_count = 0;
     bool needs_row = false;
+    bool lacks_column = false;  // which was dropped since, so it must be prepared again
     std::vector<Advice> advice;
   };
 
@@ -165,8 +167,11 @@ class PostgresDatabase final : public Database {
 // -- Tables --
 
 TaskResult<PostgresDatabase::Table> PostgresDatabase::describe(const std::string& table) {
-  HW_ASSIGN(const postgres_catalog::WrittenTable written,
-            postgres_catalog::read_written_table(connection_, settings_, postgres_catalog::TableId(table)));
+  const auto read = postgres_catalog::read_written_table(connection_, settings_, postgres_catalog::TableId(table));
+  if (!read && read.error().sql_state == feature_not_supported)
+    return fatal(fmt::format("{} names a table in another database; {}", table, naming_advice(*options_)));
+  if (!read) return std::unexpected(read.error());
+  const postgres_catalog::WrittenTable& written = *read;
   Table described;
   for (const postgres_catalog::WrittenColumn& found : written.columns) {
     const StoredColumn column{.name = found.name,
@@ -246,6 +251,7 @@ PostgresDatabase::Prepared PostgresDatabase::prepared_for(const Statement& state
   for (std::size_t index = 0; index < named.columns.size(); ++index) {
     const auto found = table.targets.find(named.columns[index].name);
     Target& target = prepared.targets.emplace_back(found == table.targets.end() ? Target() : found->second);
+    prepared.lacks_column = prepared.lacks_column || found == table.targets.end();
     if (may_round) target.limit = Target::Limit::none;
     prepared.parameter_count += pg::is_parameter(named, prepared.targets, index) ? 1U : 0U;
   }
@@ -292,7 +298,8 @@ TaskResult<> PostgresDatabase::alter(const std::string& table, const std::string
 
 TaskResult<std::size_t> PostgresDatabase::prepare(std::span<const Change> changes) {
   HW_TRY(prepare_statements(changes, [&](const Statement& statement) {
-    return prepared_.contains(&statement) ? TaskResult<>() : prepare(statement);
+    const Prepared* known = find_value(prepared_, &statement);
+    return known != nullptr && !known->lacks_column ? TaskResult<>() : prepare(statement);
   }));
   return changes.size();
 }

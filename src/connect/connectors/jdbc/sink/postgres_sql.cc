@@ -48,6 +48,7 @@ struct Roles {
       if (is_parameter(statement, targets, i)) sent.push_back(term);
       overrides = overrides || target.is_identity;
       if (i < statement.key_count) keys.push_back(term);
+      if (statement.columns[i].is_only_inserted) continue;
       if (target.is_identity && i >= statement.key_count) identities.push_back(term);
       if (!target.is_identity && !target.is_generated) (i < statement.key_count ? writable : assigned).push_back(term);
       if (i < statement.key_count && target.ignores_spelling && !target.is_generated) spelled.push_back(term);

@@ -251,7 +251,8 @@ Result<void> append_logical(std::string& out, const Value& value, const Schema& 
       append_time(out, value.as_int(), type.per_second);
       return {};
     case Form::timestamp:
-      append_timestamp(out, value.as_int(), type.per_second, {});
+      append_timestamp(out, value.as_int(), type.per_second,
+                       type.is_instant && !options.is_debezium ? options.zone : datetime::TimeZone());
       return {};
     case Form::duration:
       out += fmt::format("{} microseconds", value.as_int());

@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/jdbc/sink/column_remover.h"
 #include "connect/connectors/jdbc/sink/inferred_schemas.h"
 #include "connect/connectors/jdbc/sink/logical_types.h"
 #include "connect/connectors/jdbc/sink/planner.h"
 #include "connect/connectors/jdbc/sink/row_remover.h"
 #include "connect/connectors/jdbc/sink/table_writer.h"
 #include "connect/connectors/table_copy/copy_machine.h"
+#include "connect/connectors/table_copy/settings.h"
 
 namespace highwater::connect::jdbc_sink {
 namespace {
@@ -45,6 +47,7 @@ CopyOptions copy_options(const Options& options) {
       .rows = options.replaces_rows() ? replaced : unkeyed,
       .truncates = options.truncates ? apply : unapplied,
       .deletes = options.deletes,
+      .drops_columns = options.is_copy && options.replaces_rows(),
       .has_transactions = true,
       .key_order = origins::TableGaps::KeyOrder::by_arrival,
       .batch_size = options.batch_size,
@@ -90,7 +93,14 @@ class TableSink final : public SinkTask, private table_copy::Target {
 
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
     auto change = planner_.read(record);
-    if (!change) return std::unexpected(Refusal{.reason = change.error().text});
+    if (!change) {
+      // Every record of the topic would be skipped.
+      const bool is_misnamed =
+          !options_.table_format.contains("${source.") && !table_of(record) && record.topic == record.origin->topic;
+      return std::unexpected(Refusal{.reason = change.error().text,
+                                     .cause = is_misnamed ? Refusal::Cause::table : Refusal::Cause::value,
+                                     .has_remedy = is_misnamed});
+    }
     if (*change && !is_list((*change)->table)) changes.push_back(std::move(**change));
     return {};
   }
@@ -107,6 +117,19 @@ class TableSink final : public SinkTask, private table_copy::Target {
   }
 
   // -- Columns --
+
+  bool may_have_other_columns(const RowChange& change) override {
+    const TableState* state = writer_ ? writer_->state_of(change.table) : nullptr;
+    return state == nullptr || state->columns.size() > change_of(change).statement->columns.size();
+  }
+
+  TaskResult<> drop_columns(const RowChange& earlier, const RowChange& later,
+                            std::span<const std::string> fields) override {
+    HW_ASSIGN(const auto database, dialect_of(options_).open(options_, context_));
+    HW_TRY(remove_columns(*database, earlier, later, fields, {options_, context_, machine_.gaps()}));
+    writer_.reset();
+    return {};
+  }
 
   // As the NULL group of a view, which a primary key cannot hold.
   bool is_null_group(const Change& change) const {
@@ -325,7 +348,16 @@ class TableSink final : public SinkTask, private table_copy::Target {
 
 TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkContext& context) {
   Config validated = config;
-  auto sink = std::make_unique<TableSink>(read_options(validated), dynamic_cast<TableSinkContext&>(context));
+  auto& tables = dynamic_cast<TableSinkContext&>(context);
+  Options options = read_options(validated);
+  if (options.truncates && !config.has("truncate.enabled")) {
+    const table_copy::Deletes deletes = table_copy::deletes_after_transforms(tables);
+    options.truncates = deletes == table_copy::Deletes::delivered;
+    options.skips_truncates = deletes == table_copy::Deletes::dropped;
+  }
+  if (options.is_copy && options.truncates) tables.keep_change_events();
+  if (options.is_history()) tables.declare_history();
+  auto sink = std::make_unique<TableSink>(std::move(options), tables);
   if (auto connected = sink->connect(); !connected) return std::unexpected(connected.error());
   return sink;
 }

@@ -56,7 +56,10 @@ Result<std::vector<Column>> key_columns(const Record& record, const Schema& row,
                                {names[1], Type::int32, Source::partition},
                                {names[2], Type::int64, Source::offset}};
   }
-  if (options.key_mode == KeyMode::record_value) return named_fields(row, names, Source::value_field);
+  if (options.key_mode == KeyMode::record_value) {
+    return !row && has_key_fields(record, options) ? named_fields(record.key.schema, names, Source::key_field)
+                                                   : named_fields(row, names, Source::value_field);
+  }
   if (options.key_mode != KeyMode::record_key) return std::vector<Column>();
   const Schema& key = record.key.schema;
   if (key.type() == Type::structure && !key.fields().empty()) return named_fields(key, names, Source::key_field);
@@ -104,6 +107,12 @@ Value Column::value_in(const Record& record, const Value& row) const {
   return {};
 }
 
+bool has_key_fields(const Record& record, const Options& options) {
+  const auto is_in_key = [&](const std::string& name) { return record.key.schema.field_index(name).has_value(); };
+  return record.key.value.type() == Type::structure && !options.key_fields.empty() &&
+         std::ranges::all_of(options.key_fields, is_in_key);
+}
+
 bool has_own_table(const Record& record, const Options& options) {
   return options.table_format.contains("${topic}") && record.topic == record.origin->topic &&
          origins::origin_of(record).is(record.topic);
@@ -116,7 +125,7 @@ Result<std::string> table_of(const Record& record, const Options& options) {
   const auto parts = http::split_list(name, '.');
   const Dialect& dialect = dialect_of(options);
   if (parts.empty() || parts.size() > dialect.max_name_parts)
-    return failure(fmt::format("{} is not TABLE or SCHEMA.TABLE", printable(name)));
+    return failure(fmt::format("{} is not TABLE or SCHEMA.TABLE; {}", printable(name), naming_advice(options)));
   std::string quoted;
   for (const std::string_view part : parts) {
     HW_ASSIGN(const std::string checked, dialect.checked_name(part, options));
@@ -171,6 +180,16 @@ Statement Statement::without(std::span<const std::size_t> omitted, const Options
   for (std::size_t i = 0; i < columns.size(); ++i)
     if (!std::ranges::binary_search(omitted, i)) update.columns.push_back(columns[i]);
   return update;
+}
+
+Statement Statement::keeping_fields_before(std::size_t field, const Options& options) const {
+  std::vector<std::size_t> kept;
+  for (std::size_t i = key_count; i < columns.size(); ++i)
+    if (columns[i].field < field) kept.push_back(i);
+  if (mode == InsertMode::update) return without(kept, options);
+  Statement upsert = *this;
+  for (const std::size_t index : kept) upsert.columns[index].is_only_inserted = true;
+  return upsert;
 }
 
 Statement Statement::named_for(const std::function<bool(const std::string&)>& has_column) const {

@@ -21,7 +21,8 @@ struct Column {
   Schema schema;
   Source source = Source::value_field;
   std::size_t field = 0;
-  std::string source_name;  // of the captured column, if the field's name was adjusted
+  std::string source_name;        // of the captured column, if the field's name was adjusted
+  bool is_only_inserted = false;  // an upsert leaves the value of an existing row
 
   // `row` is the value that the statement was planned for.
   Value value_in(const Record& record, const Value& row) const;
@@ -41,6 +42,8 @@ struct Statement {
                                 const Options& options);
   // Updates the row, but not the columns with these ascending indexes.
   Statement without(std::span<const std::size_t> omitted, const Options& options) const;
+  // The same statement, but an existing row keeps its values of the fields before that one.
+  Statement keeping_fields_before(std::size_t field, const Options& options) const;
   // With the names that the columns have in a table. A new one gets its source_name, as in Debezium's FieldDescriptor.
   Statement named_for(const std::function<bool(const std::string&)>& has_column) const;
 
@@ -71,6 +74,9 @@ struct Change {
   std::vector<Value> key() const;
   bool has_null_key() const;  // in any of its columns
 };
+
+// With a key from the value: whether the record's key has those fields too, so that a tombstone names its row.
+bool has_key_fields(const Record& record, const Options& options);
 
 // Whether no other origin reaches the record's table, which is named after the whole name of this one.
 bool has_own_table(const Record& record, const Options& options);

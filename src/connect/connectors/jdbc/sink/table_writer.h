@@ -40,6 +40,8 @@ class TableWriter {
   TaskResult<bool> widen(const Change& change, const std::string& column, Widening kind) {
     return database_->widen(change, column, kind);
   }
+  // As the last write has found it; null if it is unknown.
+  const TableState* state_of(const std::string& table) const { return database_->prepared_state(table); }
 
  private:
   enum class NewList : std::uint8_t { no, yes };
