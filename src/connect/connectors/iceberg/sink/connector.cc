@@ -5,6 +5,7 @@
 #include "connect/connectors/iceberg/sink/options.h"
 #include "connect/connectors/iceberg/sink/rest_catalog.h"
 #include "connect/connectors/iceberg/sink/sink.h"
+#include "connect/connectors/table_copy/settings.h"
 
 namespace highwater::connect {
 namespace {
@@ -27,7 +28,9 @@ void add_iceberg_connectors(std::vector<ConnectorClass>& classes) {
                      .keys = iceberg::sink_keys(),
                      .validate = iceberg::validate_sink,
                      .start_sink = start_iceberg,
-                     .offset_use = iceberg_offset_use});
+                     .offset_use = iceberg_offset_use,
+                     .former_defaults = table_copy::former_defaults,
+                     .keeps_microseconds = true});
   ConnectorClass tabular = classes.back();
   tabular.name = "io.tabular.iceberg.connect.IcebergSinkConnector";
   tabular.task_class = "io.tabular.iceberg.connect.IcebergSinkTask";

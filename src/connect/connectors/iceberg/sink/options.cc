@@ -8,6 +8,7 @@
 #include "common/foundation/regex/regex.h"
 #include "connect/connectors/iceberg/sink/file_layout.h"
 #include "connect/connectors/iceberg/sink/request_signer.h"
+#include "connect/connectors/table_copy/settings.h"
 #include "connect/connectors/web/client/target.h"
 #include "serde/cdc/placeholder.h"
 
@@ -76,6 +77,7 @@ void add_change_keys(std::vector<ConfigKey>& keys) {
        {"highwater.iceberg.truncate.events", string, "apply", "Action for truncate events.", "apply,skip"},
        {"highwater.iceberg.compaction.delete.files", int32, "500",
         "Number of delete files at which the status recommends compaction.", "", 1}});
+  table_copy::add_copy_keys(keys);
 }
 
 void add_login_keys(std::vector<ConfigKey>& keys) {

@@ -13,6 +13,7 @@
 #include "connect/connectors/iceberg/sink/routing.h"
 #include "connect/connectors/iceberg/sink/row_remover.h"
 #include "connect/connectors/iceberg/sink/table_writer.h"
+#include "connect/connectors/table_copy/settings.h"
 
 namespace highwater::connect::iceberg {
 namespace {
@@ -28,6 +29,7 @@ CopyOptions copy_options(const Config& config) {
   return {.rows = copies ? CopyOptions::Rows::replaced : CopyOptions::Rows::added,
           .truncates = copies && !skips ? CopyOptions::Truncates::apply : CopyOptions::Truncates::ignore,
           .deletes = copies,
+          .drops_columns = copies && is_copy_mode(config) && config.flag("iceberg.tables.evolve-schema-enabled"),
           .batch_size = 1,  // a commit may follow any record, and must not pass a refused one
           .truncate_remedy = truncate_remedy};
 }
@@ -46,6 +48,14 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
         interval_(config.integer("iceberg.control.commit.interval-ms")),
         buffer_bytes_(static_cast<std::size_t>(config.integer("highwater.iceberg.buffer.bytes"))) {
     for (const std::string& name : config.list("iceberg.tables")) writer_of(name);
+    if (!is_change_mode_) context.declare_history();
+    // A truncate event has no route-field. With a cdc-field, a marked row is deleted too.
+    const table_copy::Deletes deletes = table_copy::deletes_after_transforms(context);
+    const bool follows_deletes =
+        deletes == table_copy::Deletes::delivered ||
+        (deletes == table_copy::Deletes::marked && !config.text("iceberg.tables.cdc-field").empty());
+    if (is_change_mode_ && is_copy_mode(config) && follows_deletes && !router_.reads_values())
+      context.keep_change_events();
   }
 
   TaskResult<> open(const kafka::Partitions& added) override {
@@ -125,6 +135,17 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
                          std::span<const std::int64_t> boundary) override {
     Changes* const changes = writers_.contains(table) ? writer_of(table).pending_changes() : nullptr;
     return changes != nullptr && changes->remove_lacking(truncate, boundary);
+  }
+
+  bool may_have_other_columns(const RowChange& change) override {
+    const TableWriter* writer = find_value(writers_, change.table);
+    return writer == nullptr || writer->column_count() > change.event.row.schema.fields().size();
+  }
+
+  TaskResult<> drop_columns(const RowChange& /*earlier*/, const RowChange& later,
+                            std::span<const std::string> fields) override {
+    HW_ASSIGN(TableWriter* const writer, open_writer(later));
+    return writer == nullptr ? TaskResult<>() : writer->drop_columns(later, fields);
   }
 
   TableWriter& writer_of(const std::string& name) {

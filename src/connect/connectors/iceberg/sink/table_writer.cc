@@ -16,6 +16,16 @@ namespace {
 constexpr int attempts_at_once = 10;
 constexpr std::size_t max_fitting_schemas = 64;
 
+// Whether the table's metadata refers to the column, or to one within it.
+bool is_needed(const TableMetadata& table, const Field& column) {
+  const auto is_source = [&](const Json& field) { return field["source-id"].as_int() == column.id; };
+  return table.sorted_ids.contains(column.id) || std::ranges::count(table.schema.identifier_ids, column.id) > 0 ||
+         std::ranges::any_of(
+             table.specs,
+             [&](const auto& spec) { return std::ranges::any_of(spec.second["fields"].items(), is_source); }) ||
+         std::ranges::any_of(column.children, [&](const Field& child) { return is_needed(table, child); });
+}
+
 }  // namespace
 
 TableWriter::TableWriter(std::unique_ptr<CatalogTable> table, TableOptions options, TaskState& task)
@@ -338,6 +348,25 @@ TaskResult<> TableWriter::change_schema(TableSchema schema) {
   HW_TRY(check_unchanged(state));
   if (state->metadata.schema.root == layout_->schema.root) HW_TRY(commit_schema(state->metadata, std::move(schema)));
   return reload();
+}
+
+TaskResult<> TableWriter::drop_columns(const RowChange& later, std::span<const std::string> fields) {
+  HW_TRY(commit());
+  for (int attempt = 0; attempt < attempts_at_once; ++attempt) {
+    HW_ASSIGN(const std::optional<State> state, load());
+    HW_TRY(check_unchanged(state));
+    const TableMetadata& table = state->metadata;
+    const origins::TableOrigins sources = origins_of(table);
+    if (sources.is_shared || !later.origin.is(sources.first)) return {};
+    TableSchema schema = table.schema;
+    const auto is_dropped = [&](const Field& column) {
+      return std::ranges::count(fields, column.name) > 0 && std::ranges::count(key_names_, column.name) == 0 &&
+             !is_needed(table, column);
+    };
+    if (std::erase_if(schema.root.children, is_dropped) == 0) return reload();
+    HW_TRY(commit_schema(table, std::move(schema)));
+  }
+  return repeatable(fmt::format("Other writers keep changing the schema of the table {}", options_.name));
 }
 
 TaskResult<> TableWriter::commit_schema(const TableMetadata& table, TableSchema schema) {

@@ -68,6 +68,11 @@ class TableWriter {
   Changes* pending_changes() { return changes_.get(); }
   TaskResult<> commit();
 
+  std::size_t column_count() const { return layout_ ? layout_->schema.root.children.size() : 0; }
+  // As table_copy::Target::drop_columns(), for an open table. Columns that a key, a partition spec or the sort order
+  // needs stay, as do all of a table with several source tables.
+  TaskResult<> drop_columns(const RowChange& later, std::span<const std::string> fields);
+
   // Lowers the offsets to the first records that are not committed.
   void hold_back(kafka::Offsets& offsets) const;
   // Discards all files if they have records of these partitions. Returns false if records of others were among them.
