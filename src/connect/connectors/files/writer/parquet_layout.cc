@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/whole_number.h"
 #include "serde/avro/conventions.h"
+#include "serde/plain/avro_logical_type.h"
 
 namespace highwater::connect::storage {
 namespace {
@@ -42,6 +43,15 @@ Value reshaped(const Value& value, const Schema& schema, const Node& node) {
   std::vector<Value> entries;
   for (std::size_t i = 0; i < result.size(); ++i) entries.push_back(Value::structure({result.key(i), result.value(i)}));
   return Value::array(std::move(entries));
+}
+
+// Avro's times that are finer than milliseconds arrive as numbers with a parameter.
+void set_avro_time(Node& node, const Schema& schema) {
+  const std::string_view name = schema.parameter(serde::avro_logical_type_parameter).value_or("");
+  if (name.starts_with("local-timestamp-")) node.is_utc = false;
+  if (schema.type() != Type::int64 || (name != "time-micros" && !name.contains("timestamp-"))) return;
+  node.kind = name == "time-micros" ? Kind::time : Kind::timestamp;
+  node.unit = name.ends_with("-nanos") ? parquet::TimeUnit::nanos : parquet::TimeUnit::micros;
 }
 
 class NodeBuilder {
@@ -115,6 +125,7 @@ class NodeBuilder {
         {Type::float64, Kind::float64}, {Type::decimal, Kind::decimal},     {Type::string, Kind::string},
         {Type::bytes, Kind::binary}};
     node.kind = std::ranges::find(kinds, schema.type(), &std::pair<Type, Kind>::first)->second;
+    set_avro_time(node, schema);
     const int fixed_size = whole_number<int>(schema.parameter(avro::fixed_size_parameter).value_or("")).value_or(0);
     if (node.kind == Kind::string && schema.parameter(avro::enum_parameter) && settings_.translation.qualified_branches)
       node.kind = Kind::enumeration;
