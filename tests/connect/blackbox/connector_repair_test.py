@@ -4,7 +4,9 @@ import unittest
 
 from tests.connect.support.damaged_copies import Repair
 from tests.connect.support.verify_fixture import VerifyTest
-from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connect_api import wait_for_states
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS
+from tests.harness.waiting import PATIENCE, until
 
 EQUAL = ("equal",)
 
@@ -31,8 +33,8 @@ class Repairs(VerifyTest):
     def test_an_archive_keeps_the_rows_whose_deletes_are_not_published(self):
         self.postgres.run("""CREATE TABLE log (id int PRIMARY KEY); INSERT INTO log VALUES (1), (2), (3);
                              CREATE PUBLICATION log FOR TABLE log WITH (publish = 'insert, update')""")
-        self.capture("log", **{"publication.autocreate.mode": "disabled"})
-        self.lab.create("archive", self.postgres.change_event_sink("archive") | {"topics": "log.public.log"})
+        self.capture("log", **{"publication.autocreate.mode": "disabled", "highwater.copy": "false"})
+        self.lab.create("archive", self.postgres.change_event_sink("archive") | ACCEPTS_GAPS | {"topics": "log.public.log"})
         self.lab.wait("the archive", lambda: self.ids("archive") == [1, 2, 3])
         self.postgres.run("DELETE FROM log WHERE id < 3")
         self.assertEqual(self.result("archive", "--repair", "--delete-other-rows", "9")[:2],
@@ -106,29 +108,33 @@ class Repairs(VerifyTest):
         self.lab.wait("the copy", lambda: self.ids("spread_copy") == [1])
         self.platform.tool("topics", "--alter", "--topic", "spread.public.spread", "--partitions", "2")
 
-        def has_read_new_partition():
+        def has_stopped():
             self.postgres.run("INSERT INTO spread SELECT max(id) + 1 FROM spread")
-            return len(offsets(self.lab.worker, "spread-copy")) == 2
+            return self.lab.failure("spread-copy")
 
-        self.lab.wait("the new partition's offset", has_read_new_partition)
+        self.assertIn("now has more partitions", self.lab.wait("the stop", has_stopped))
         self.assertIn("now has more partitions", str(self.result("spread-copy")))
         self.assertEqual(self.result("spread-copy", "--repair"), EQUAL)
+        wait_for_states(self.lab.worker, "spread-copy", "RUNNING", "RUNNING")
 
     def test_a_gap_of_the_source_is_listed_and_a_repair_closes_it_for_that_copy(self):
         self.mysql.sql("""CREATE TABLE events (id int PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION old VALUES LESS THAN (2), PARTITION new VALUES LESS THAN (9));
                           INSERT INTO events VALUES (1), (2)""")
-        self.lab.create("events", self.mysql.source("events", "shop.events"))
+        self.lab.create("events", self.mysql.source("events", "shop.events") | {"highwater.copy": "false"})
         for name, table in (("events-copy", "events"), ("events-other", "other_events")):
             self.lab.create(name, self.postgres.change_event_sink(table) | {"topics": "events.shop.events"})
         self.lab.wait("the copies", lambda: self.ids("events") == self.ids("other_events") == [1, 2])
         self.mysql.sql("ALTER TABLE events DROP PARTITION old")
-        self.lab.wait_for_trouble("events", '"gaps"')
+        for name in ("events-copy", "events-other"):
+            self.lab.wait_for_failure(name)
         result, gap, finding = self.result("events-copy")
         self.assertEqual((result, gap.split(":")[0], finding), ("different", "the source events reports a gap (changes may be missing)", "id=1: only in the copy"))
         self.assertEqual(self.result("events-copy", "--repair")[0], "equal")
-        self.lab.wait("the end of the gap", lambda: '"gaps"' not in self.lab.worker.get("/connectors/events/status").text)
+        until(PATIENCE, "the end of the gap", lambda: '"gaps"' not in self.lab.worker.get("/connectors/events/status").text)
         self.assertIn("only the table of another sink was repaired", self.result("events-other")[1])
         self.assertNotIn("only the table of another sink", str(self.result("events-other", "--repair")))
+        for name in ("events-copy", "events-other"):
+            wait_for_states(self.lab.worker, name, "RUNNING", "RUNNING")
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ import urllib.parse
 
 from tests.connect.support.iceberg_catalog import Table, sink
 from tests.harness.connect.connect_api import offsets, path_of, produce, wait_for_states
-from tests.harness.connect.connector_fixture import PLAIN, Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS, PLAIN, Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Bucket, Mock, numbered, s3_error
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.security.certificates import Authority
@@ -264,7 +264,7 @@ class Iceberg(unittest.TestCase):
         """The sink has upserted the offsets 0 to 2, and gets 3 to 5 while it is stopped."""
         table = Table(f"file://{self.platform.folder}")
         empty = table.metadata | {"table-uuid": "new"}
-        self.feed(name, sink(self.mock(table).url) | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
+        self.feed(name, sink(self.mock(table).url) | ACCEPTS_GAPS | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
         self.wait_for_offset(name, 3)
 
         def produce_and_change():
@@ -303,7 +303,7 @@ class Iceberg(unittest.TestCase):
             with self.subTest(name):
                 table = Table(f"file://{self.platform.folder}")
                 self.platform.tool("topic", "create", name, "--partitions", "2")
-                self.feed(name, sink(self.mock(table).url) | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
+                self.feed(name, sink(self.mock(table).url) | ACCEPTS_GAPS | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "n"})
                 self.wait_for_offset(name, 3)
                 backup = dict(table.metadata)
                 produce(self.lab.bootstrap, name, ['k|{"n": 7}'], "-K|", f"-p{partition}")

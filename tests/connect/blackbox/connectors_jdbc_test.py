@@ -96,14 +96,14 @@ class Jdbc(unittest.TestCase):
         self.lab.produce("held", [keyed(2)])
         self.lab.wait("the last offset", lambda: offsets(self.lab.worker, "held") == [{"kafka_offset": 4}])
 
-    def test_a_truncate_is_skipped_unless_it_is_enabled(self):
+    def test_a_truncate_is_applied_unless_it_is_disabled(self):
         self.database.run("CREATE TABLE emptied (id int PRIMARY KEY, bits bit(4), secret text); INSERT INTO emptied VALUES (1, '0010', 's')")
         self.lab.create("emptied", self.database.source("emptied", "public.emptied") | {"skipped.operations": "none"})
         self.lab.wait_for_records("emptied.public.emptied", 1)
         self.database.run("TRUNCATE emptied; INSERT INTO emptied VALUES (2, '0001', 's'), (3, NULL, NULL); DELETE FROM emptied WHERE id = 3")
         self.lab.wait_for_records("emptied.public.emptied", 6)
         rows = [{"id": 1, "bits": "0010"}, {"id": 2, "bits": "0001"}]
-        for name, config, expected in (("kept", {}, rows), ("cut", {"truncate.enabled": "true", "primary.key.mode": "record_value"}, rows[1:])):
+        for name, config, expected in (("kept", {"truncate.enabled": "false"}, rows), ("cut", {"primary.key.mode": "record_value"}, rows[1:])):
             self.lab.create(name, self.database.change_event_sink(name) | {"topics": "emptied.public.emptied", "primary.key.fields": "id",
                                                                            "field.exclude.list": "emptied.public.emptied:secret"} | config)
             self.wait_for_rows(f"SELECT * FROM {name} ORDER BY id", expected)

@@ -51,11 +51,9 @@ class FlattenedTypes(VerifyTest):
         for sink in ("grown_copy", "grown_mysql"):
             self.assertEqual(self.result(sink)[0], "equal", sink)
         # PostgreSQL has rewritten the table, so the source replaces it.
+        self.lab.wait("the replacement", lambda: any("__highwater.reread.end" in str(record) for record in self.lab.consume("grown.public.grown")))
         for sink in ("grown_copy", "grown_mysql"):
-            self.lab.wait_for_trouble(sink, "drops truncate events")
-            result, gap = self.result(sink)
-            self.assertEqual(result, "equal", sink)
-            self.assertIn("drops truncate events", gap)
+            self.assertEqual(self.result(sink), ("equal",), sink)
         self.assertEqual(self.postgres_types("grown_copy"), "integer,numeric,text,timestamp without time zone")
 
     def test_a_time_column_takes_mysqls_durations(self):

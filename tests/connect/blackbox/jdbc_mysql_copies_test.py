@@ -125,12 +125,11 @@ class Copies:
     def test_a_delete_or_truncate_that_can_cascade_is_a_gap(self):
         for name, rule, removal in (("erased", "CASCADE", event(1)), ("emptied", "SET NULL", ("", event(1, op="t")[1]))):
             with self.subTest(name):
-                self.copy(name, [event(1, n=0)], **{"truncate.enabled": "true"})
+                self.copy(name, [event(1, n=0)])
                 self.expect_all_written(name, 1)
                 self.run_sql(f"CREATE TABLE of_{name} (up bigint, FOREIGN KEY (up) REFERENCES {name} (id) ON DELETE {rule}); INSERT INTO of_{name} VALUES (1)")
                 self.lab.produce(self.prefix + name, [removal])
-                self.expect(f"SELECT up FROM of_{name} WHERE up = 1", [])
-                self.lab.wait("the gap", lambda name=name: "ON DELETE CASCADE" in str(gaps_of(self.lab, self.prefix + name)), interval=0.2)
+                self.assertRegex(self.failure(name), "stopped at a gap.*ON DELETE CASCADE")
 
     def test_children_beyond_the_memory_limit_wait_unread_for_their_parents(self):
         self.run_sql("CREATE TABLE buyer (id int PRIMARY KEY, n int); CREATE TABLE sale (id int PRIMARY KEY, up int, FOREIGN KEY (up) REFERENCES buyer (id))")
@@ -252,23 +251,21 @@ class InMySql(Copies, JdbcTest):
     def setUp(self):
         self.target, self.run_sql, self.quoted = self.database, self.database.sql, "`{}`".format
 
-    def test_a_time_beyond_the_range_of_timestamp_has_advice(self):
+    def test_a_time_beyond_the_range_of_timestamp_widens_the_column(self):
         zoned = named("string", DEBEZIUM + "time.ZonedTimestamp")
-        self.copy("far", [event(1, due=(zoned, "2024-01-01T10:00:00Z")), event(2, due=(zoned, "9999-12-31T00:00:00Z"))])
-        self.run_sql(re.search(r"try (SET .*?)\. The table", self.failure("far"))[1])
-        self.copy("far", [])
-        self.expect("SELECT year(due), hour(due) FROM far ORDER BY id", [(2024, 10), (9999, 0)])
+        self.copy("far", [event(1, due=(zoned, "2024-01-01T10:00:00Z")), event(2, due=(zoned, "1960-12-31T00:00:00Z"))])
+        self.expect("SELECT year(due), hour(due) FROM far ORDER BY id", [(2024, 10), (1960, 0)])
 
     def test_a_user_with_rights_only_on_tables_sees_a_cascade(self):
         self.run_sql(f"""CREATE TABLE head (id int PRIMARY KEY); CREATE TABLE tail (up int, FOREIGN KEY (up) REFERENCES head (id) ON DELETE CASCADE);
                          CREATE USER narrow IDENTIFIED BY '{PASSWORD}'; GRANT SELECT, DELETE ON head TO narrow; GRANT INSERT ON tail TO narrow""")
         self.copy("head", [event(1)], **{"connection.username": "narrow", "collection.name.format": "shop.head"})
-        self.lab.wait_for_trouble("my-head", "ON DELETE CASCADE")
+        self.assertIn("ON DELETE CASCADE", self.failure("head"))
 
     def test_a_truncate_among_several_partitions_fails_the_task(self):
         self.run_sql("CREATE TABLE spread (id int PRIMARY KEY); INSERT INTO spread VALUES (1)")
         self.platform.tool("topics", "--create", "--topic", "my-spread", "--partitions", "2")
-        self.copy("spread", [event(0, op="t")], **{"truncate.enabled": "true"})
+        self.copy("spread", [event(0, op="t")])
         self.assertIn("the topic has 2 partitions", self.failure("spread"))
         self.expect("SELECT id FROM spread", [(1,)])
 

@@ -1,4 +1,6 @@
-"""The JDBC sink removes only the rows of the origin concerned. MariaDB or MySQL is captured into copies in itself and in PostgreSQL."""
+"""The JDBC sink removes only the rows of the origin concerned. MariaDB or MySQL is captured into copies in itself and in PostgreSQL.
+
+Its sinks accept gaps, so that a test can go on after one. sink_defaults_test.py has those that stop."""
 
 import contextlib
 import json
@@ -10,7 +12,7 @@ from typing import Any
 from tests.connect.support.key_orders import overtaken_key
 from tests.connect.support.lost_commits import CommitLoser
 from tests.harness.connect.connect_api import offsets, path_of, produce, wait_for_states
-from tests.harness.connect.connector_fixture import Lab, worker_settings
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS, Lab, worker_settings
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PASSWORD, PROGRAMS, Postgres
 from tests.harness.paths import BINARY
@@ -64,7 +66,7 @@ class Origins(unittest.TestCase):
         for server, sink in (("pg", self.postgres.change_event_sink(table)), ("my", self.mysql.change_event_sink(table, "copies"))):
             name = f"{table}-{server}{suffix}"
             self.sinks[name] = [f"{table}.shop.{topic}" for topic in topics]
-            self.lab.create(name, sink | {"topics": ",".join(self.sinks[name]), "truncate.enabled": "true"} | config)
+            self.lab.create(name, sink | ACCEPTS_GAPS | {"topics": ",".join(self.sinks[name]), "truncate.enabled": "true"} | config)
 
     def copy_through_relays(self, table, **config):
         relays = [CommitLoser(server.port) for server in (self.postgres, self.mysql)]
@@ -74,7 +76,7 @@ class Origins(unittest.TestCase):
             url = sink["connection.url"].replace(f":{relay.target_port}/", f":{relay.port}/").partition("?")[0]
             url += "?sslMode=DISABLED&allowPublicKeyRetrieval=true" * (server == "my")
             self.sinks[f"{table}-{server}"] = [f"{table}.shop.{table}"]
-            self.lab.create(f"{table}-{server}", sink | {"topics": f"{table}.shop.{table}", "connection.url": url, "errors.retry.delay.max.ms": 100} | config)
+            self.lab.create(f"{table}-{server}", sink | ACCEPTS_GAPS | {"topics": f"{table}.shop.{table}", "connection.url": url, "errors.retry.delay.max.ms": 100} | config)
         return relays
 
     def in_copies(self, sql):
@@ -557,7 +559,7 @@ class Origins(unittest.TestCase):
         self.copy("notes", ["notes"], **APPEND)
         self.expect("SELECT * FROM notes", [(1,), (2,)])
         for name, topic, config in (("plain", "notes", APPEND), ("flat", "notes", APPEND | FLATTEN), ("tags", "tags", {}), ("flat_tags", "tags", FLATTEN)):
-            self.lab.create(name, self.postgres.change_event_sink(name) | {"topics": f"notes.shop.{topic}"} | config)
+            self.lab.create(name, self.postgres.change_event_sink(name) | {"topics": f"notes.shop.{topic}", "highwater.copy": "false"} | config)
         self.mysql.sql("UPDATE notes SET n = 3 WHERE n = 1")
         for name in (*self.sinks, "plain", "flat"):
             self.lab.wait_for_trouble(name, "some source rows were updated or deleted")
@@ -565,7 +567,7 @@ class Origins(unittest.TestCase):
         self.expect("SELECT * FROM notes", [(4,)])
         for name in self.sinks:
             self.lab.wait("the end of the gap", lambda name=name: '"gaps"' not in self.lab.worker.get(path_of(name, "status")).text)
-        self.lab.wait_for_trouble("tags", "truncate.enabled is not set")
+        self.lab.wait_for_trouble("tags", "does not apply truncate events")
         self.lab.wait_for_trouble("flat_tags", "ExtractNewRecordState drops truncate events")
 
     def test_rows_without_a_key_that_are_delivered_again_are_a_gap(self):

@@ -33,13 +33,24 @@ class Changes(unittest.TestCase):
         platform, server = self.enterContext(Platform(BINARY)), self.enterContext(Mock(self.respond, [("_mget", (503, ""))]))
         lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("search")))
         lab.produce("t", [event("u", 1, n=1, body=PLACEHOLDER), event("c", 2, n=0, body="new"), event("u", 2, n=2, body=PLACEHOLDER)])
-        lab.create_sink("t", UNWRAP | {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "behavior.on.null.values": "delete"})
+        lab.create_sink("t", UNWRAP | {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "behavior.on.null.values": "delete",
+                                       "highwater.copy": "false"})
         lab.wait("the updates", lambda: self.documents.get("2", {}).get("n") == 2)
         self.assertEqual((self.documents, gaps_of(lab, "t")), ({"1": {"n": 1, "body": "stored"}, "2": {"n": 2, "body": "new"}}, []))
         lab.produce("t", [event("t"), event("u", 3, n="007", body=PLACEHOLDER)])
-        for words in ("truncate.enabled is not set", "Indexed values of n", "a placeholder in body"):
+        for words in ("does not apply truncate events", "Indexed values of n", "a placeholder in body"):
             lab.wait(words, lambda words=words: words in str(gaps_of(lab, "t")), interval=0.2)
-        self.assertNotIn("--repair", str(gaps_of(lab, "t")))
+        self.assertEqual(["rebuild the index" in gap["reason"] for gap in gaps_of(lab, "t")].count(True), 1)
+
+    def test_a_new_sink_takes_the_rows_of_events_and_stops_at_a_gap(self):
+        self.documents = {}
+        platform, server = self.enterContext(Platform(BINARY)), self.enterContext(Mock(self.respond, []))
+        lab = Lab(platform.bootstrap, platform.start("connect", worker_settings("search")))
+        lab.produce("t", [event("c", 1, n=1)])
+        lab.create("t", {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "topics": "t"})
+        lab.wait("the row", lambda: self.documents == {"1": {"n": 1}})
+        lab.produce("t", [event("u", 1, n="007")])
+        self.assertRegex(lab.wait_for_failure("t"), "stopped at a gap.*Indexed values of n")
 
     def test_a_sink_that_waits_for_its_topic_and_may_not_map_new_fields_continues(self):
         self.documents = {}

@@ -12,7 +12,7 @@ import subprocess
 from typing import Any
 
 from tests.connect.interop.pipeline import LONG, Pipeline
-from tests.connect.support.search_copies import UNWRAP, gaps_of
+from tests.connect.support.search_copies import gaps_of
 from tests.harness import corpus
 from tests.harness.connect.iceberg import Catalog
 from tests.harness.databases.postgres import Postgres, literal
@@ -45,9 +45,9 @@ class CopiesPipeline(Pipeline):
         return {**self.source.source("debian", "public.packages"), "highwater.copy": "true", "status.update.interval.ms": 1000}
 
     def sink(self, name: str) -> dict[str, Any]:
-        own = {"table": self.table.change_event_sink("packages") | {"truncate.enabled": "true"},
+        own = {"table": self.table.change_event_sink("packages"),
                "lake": self.catalog.sink("debian.packages") | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.control.commit.interval-ms": 3000},
-               "index": self.search.sink() | UNWRAP | {"transforms.id.field": "name", "truncate.enabled": "true", "bulk.size.bytes": 1 << 20}}
+               "index": self.search.sink() | {"bulk.size.bytes": 1 << 20}}
         return {**own[name], "topics": TOPIC, "tasks.max": 2}
 
     def trouble(self, name: str) -> str:

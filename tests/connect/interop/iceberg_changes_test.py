@@ -378,7 +378,14 @@ class FromPostgres(Test):
         database.run("UPDATE t SET created = '2025-01-01 00:00:00.000001' WHERE id = 1; DELETE FROM t WHERE id = 2; UPDATE t SET id = 5 WHERE id = 3")
         wait_for_copies(*pipelines)
         database.run("TRUNCATE t; INSERT INTO t VALUES (4, '2026-01-01 00:00:01', '2026-01-01', '01:00', now(), 0.25, md5('')::uuid, 'small')")
-        wait_for_copies("envelopes", "routed_t")
+        wait_for_copies(*pipelines)
+        database.run("ALTER TABLE t ADD secret text; UPDATE t SET secret = 's'")
+        for self.table in (f"db.{name}" for name in pipelines):
+            self.lab.wait("the new column", lambda: "secret" in self.load().schema().column_names, interval=0.3)
+        database.run("ALTER TABLE t DROP secret; UPDATE t SET amount = 0.5")
+        for self.table in (f"db.{name}" for name in pipelines):
+            self.lab.wait("the end of the column", lambda: "secret" not in self.load().schema().column_names, interval=0.3)
+        wait_for_copies(*pipelines)
         database.run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, day)")
         database.run("INSERT INTO t (id, created, day) VALUES (4, now(), '2027-01-01')")
         self.assertIn("the source's primary key is (id, day)", self.lab.wait_for_failure("envelopes"))

@@ -9,7 +9,7 @@ import unittest
 
 from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
 from tests.harness.connect.connect_api import offsets, wait_for_states
-from tests.harness.connect.connector_fixture import Lab, with_schema, worker_settings
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS, Lab, with_schema, worker_settings
 from tests.harness.connect.connector_mocks import Mock
 from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY
@@ -20,7 +20,6 @@ from tests.harness.waiting import PATIENCE
 EARLIER = os.environ.get("HIGHWATER_EARLIER")
 LONG = "(SELECT string_agg(md5(k::text), '') FROM generate_series(1, 200) k)"
 DAY_MS = 86_400_000
-TRUNCATES = {"truncate.enabled": "true"}
 
 
 class Copies(unittest.TestCase):
@@ -50,14 +49,49 @@ class Copies(unittest.TestCase):
     def test_long_values_truncates_and_rereads_with_several_tasks(self):
         self.postgres.run(f"CREATE TABLE a (id int PRIMARY KEY, n int, body text); INSERT INTO a SELECT n, 0, CASE WHEN n < 50 THEN n || {LONG} END FROM generate_series(1, 1200) n")
         topic = self.capture("a", partitions=3)
-        self.copy("replaced", topic, TRUNCATES | {"tasks.max": 2})
-        self.copy("merged", topic, TRUNCATES | routed(".*", "merged") | {"write.method": "upsert"})
+        self.copy("replaced", topic, {"tasks.max": 2})
+        self.copy("merged", topic, routed(".*", "merged") | {"write.method": "upsert"})
         for sql in ("", "UPDATE a SET n = 1 WHERE id < 99; UPDATE a SET n = 2 WHERE id < 9", "UPDATE a SET id = -id WHERE id < 3",
                     "BEGIN; CREATE TABLE b (LIKE a INCLUDING ALL); INSERT INTO b SELECT * FROM a WHERE id < 30; DROP TABLE a; ALTER TABLE b RENAME TO a; COMMIT",
                     "TRUNCATE a; INSERT INTO a VALUES (7, 7, 'new')", "INSERT INTO a VALUES (8, 8, 'again')"):
             self.postgres.run(sql)
             self.expect("SELECT * FROM a", topic, "merged")
         self.assertEqual(gaps_of(self.lab, "replaced") + gaps_of(self.lab, "merged"), [])
+
+    def test_a_sink_without_settings_follows_deletes_truncates_and_dropped_columns(self):
+        self.postgres.run("CREATE TABLE p (id int PRIMARY KEY, n int, secret text); INSERT INTO p SELECT n, 0, 's' FROM generate_series(1, 9) n")
+        # This source reads no table again, so only the sink can remove the column from the other documents.
+        self.lab.create("p", self.postgres.source("p", "public.p") | {"highwater.copy": "false", "skipped.operations": "none"})
+        plain = {"connector.class": self.search.sink()["connector.class"], "connection.url": self.search.url, "topics": "p.public.p"}
+        self.lab.create("plain", plain)
+        self.lab.create("flat", plain | UNWRAP | routed(".*", "p"))
+        for sql in ("", "DELETE FROM p WHERE id > 2", "TRUNCATE p; INSERT INTO p VALUES (3, 0, 's'), (4, 0, 's')", "ALTER TABLE p DROP secret; UPDATE p SET n = 1 WHERE id = 3",
+                    "UPDATE p SET n = 2"):
+            self.postgres.run(sql)
+            self.expect("SELECT * FROM p", "p.public.p", "p")
+        self.search.delete("/p.public.p/_doc/4")
+        self.assertEqual(self.verify("plain", "--repair"), ("equal", "id=4: missing in the copy (repaired)"))
+
+    def test_early_times_infinities_and_nan_survive(self):
+        self.postgres.run("""CREATE TABLE e (id int PRIMARY KEY, coarse timestamp(3), fine timestamp, f float8);
+                             INSERT INTO e SELECT id, t, t, f FROM (VALUES (1, '1970-01-01 00:00:01'::timestamp, 1::float8), (2, '1960-01-01 00:00:00.123', 'NaN'),
+                               (3, '-infinity', '-infinity'), (4, '0044-03-15 00:00:00.5 BC', 'infinity')) v(id, t, f)""")
+        topic = self.capture("e", times="adaptive")
+        self.copy("early", topic, {})
+        self.assertEqual(self.verify("early"), ("equal",))
+        for field in ("coarse", "fine"):
+            self.assertEqual([self.found(topic, field, gte="1970-01-01"), self.found(topic, field, gte="0001-01-01", lt="1970-01-01")], [["1"], ["2"]])
+
+    def test_a_row_that_is_marked_as_deleted_keeps_its_values_and_counts_as_absent_without_a_mapping(self):
+        self.postgres.run("CREATE TABLE w (id int PRIMARY KEY, name text NOT NULL, note text); INSERT INTO w VALUES (1, 'pen', NULL), (2, 'ink', 'x')")
+        topic = self.capture("w")
+        self.search.put(f"/{topic}", {"mappings": {"properties": {"id": {"type": "long"}}, "dynamic": False}})
+        self.copy("marked", topic, {"transforms.row.delete.tombstone.handling.mode": "rewrite"})
+        self.lab.wait("the rows", lambda: len(self.search.documents(topic)) == 2, interval=0.3)
+        self.postgres.run("DELETE FROM w WHERE id = 1")
+        self.lab.wait("the mark", lambda: self.search.documents(topic)["1"]["__deleted"] == "true", interval=0.3)
+        self.assertEqual(self.search.documents(topic)["1"], {"id": 1, "name": "pen", "note": None, "__deleted": "true"})
+        self.assertEqual(self.verify("marked"), ("equal",))
 
     def verify(self, sink, *options):
         command = [BINARY, "connector", "verify", sink, "--url", self.lab.worker.url, "-o", "json", *options]
@@ -67,7 +101,7 @@ class Copies(unittest.TestCase):
     def test_the_emptied_index_of_a_dropped_table_is_no_finding(self):
         self.postgres.run("CREATE TABLE d1 (id int PRIMARY KEY); CREATE TABLE d2 (LIKE d1 INCLUDING ALL); INSERT INTO d1 VALUES (1); INSERT INTO d2 VALUES (1)")
         self.lab.create("d", self.postgres.source("d", "public.d[12]") | {"highwater.copy": "true", "status.update.interval.ms": 100})
-        self.copy("dropped", "d.public.d1,d.public.d2", TRUNCATES)
+        self.copy("dropped", "d.public.d1,d.public.d2", {})
         self.expect("SELECT * FROM d2", "d.public.d2")
         self.postgres.run("DROP TABLE d2")
         self.lab.wait("the truncate event", lambda: self.search.documents("d.public.d2") == {}, interval=0.3)
@@ -159,7 +193,7 @@ class Copies(unittest.TestCase):
     def test_a_column_of_another_kind_is_a_gap_until_the_advised_rebuild(self):
         self.postgres.run("CREATE TABLE t (id int PRIMARY KEY, at int, day int, n text); INSERT INTO t VALUES (1, 1700000000, 20240101, 'x9'), (2, 5, 20240102, '0100')")
         topic = self.capture("t", times="adaptive")
-        self.copy("retyped", topic, TRUNCATES)
+        self.copy("retyped", topic, ACCEPTS_GAPS)
         self.expect("SELECT * FROM t", topic)
         self.lab.worker.put("/connectors/retyped/stop")
         wait_for_states(self.lab.worker, "retyped", "STOPPED")
@@ -180,7 +214,7 @@ class Copies(unittest.TestCase):
                                   INSERT INTO {times} SELECT 1, 1, t, '2024-01-01', t, t, t FROM CAST('2024-01-01 10:00' AS timestamp) t""")
             topic, name = self.capture(times, times=times), f"{times}-copy"
             self.search.put(f"/{topic}", {"mappings": {"properties": fields}})
-            self.copy(name, topic, TRUNCATES)
+            self.copy(name, topic, {})
             self.lab.wait("the row", lambda topic=topic: self.search.documents(topic), interval=0.3)
             self.postgres.run(f"ALTER TABLE {times} ALTER code TYPE bigint, ALTER coarse TYPE date, ALTER fine TYPE date, ALTER zoned TYPE date; UPDATE {times} SET code = 2")
             self.lab.wait("the update", lambda topic=topic: self.search.documents(topic).get("1", {}).get("code") == 2, interval=0.3)
@@ -194,7 +228,7 @@ class Copies(unittest.TestCase):
 
         self.postgres.run("CREATE TABLE r (id int PRIMARY KEY, amount int, zip int); INSERT INTO r VALUES (1, 1, 1)")
         topic = self.capture("r")
-        self.copy("rebuilt", topic, TRUNCATES)
+        self.copy("rebuilt", topic, ACCEPTS_GAPS)
         self.expect("SELECT * FROM r", topic)
         self.postgres.run("ALTER TABLE r ALTER amount TYPE numeric(9, 2); UPDATE r SET amount = 1.5")
         rebuild(self.type_gap("rebuilt"))
@@ -229,7 +263,7 @@ class Copies(unittest.TestCase):
             with self.subTest(index):
                 self.search.put(f"/{index}", {"mappings": {"properties": dict.fromkeys(columns, mapping)}, "settings": {"index.default_pipeline": pipeline}})
                 self.assertEqual(self.search.put(f"/{index}/_doc/0?refresh", earlier).status, 201)
-                self.copy(index, topic, routed(".*", index))
+                self.copy(index, topic, ACCEPTS_GAPS | routed(".*", index))
                 document = self.lab.wait("the row", lambda index=index: self.search.documents(index).get("1"), interval=0.3)
                 self.assertEqual([document[column] for column in columns], expected)
                 price = self.search.get(f"/{index}/_mapping").json()[index]["mappings"]["properties"]["price"]
@@ -240,9 +274,9 @@ class Copies(unittest.TestCase):
         self.postgres.run(r"""CREATE TABLE k (sale text, line text, at timestamp DEFAULT '2024-01-01', n int, PRIMARY KEY (sale, line, at));
                               INSERT INTO k VALUES ('a', '1'), ('a', '2'), ('a:b', 'c'), ('a', 'b:c'), ('a\', 'b:c'), ('', ''), (repeat('x', 600), '1'), (repeat('x', 600), '2')""")
         topic = self.capture("k", partitions=2, times="adaptive")
-        self.copy("lines", topic, TRUNCATES | {"transforms": "row"})
+        self.copy("lines", topic, {"transforms": "row"})
         self.copy("partial", topic, routed(".*", "partial") | {"transforms.id.field": "at"})
-        self.lab.wait_for_trouble("partial", "overwrite each other")
+        self.assertIn("overwrite each other", self.lab.wait_for_failure("partial"))
         self.lab.remove("partial")
         for sql, count in (("", 8), ("DELETE FROM k WHERE line = '2'; UPDATE k SET line = '3' WHERE line = '1'", 6)):
             self.postgres.run(sql)
@@ -281,7 +315,7 @@ class Copies(unittest.TestCase):
         load = "INSERT INTO f SELECT generate_series(1, 20)"
         self.postgres.run(f"CREATE TABLE f (id int PRIMARY KEY); {load}")
         topic, proxy = self.capture("f", partitions=2), self.enterContext(Mock(delay_removal, []))
-        self.copy("reloaded", topic, TRUNCATES | {"tasks.max": 2, "write.method": "upsert", "connection.url": proxy.url, "read.timeout.ms": 60_000})
+        self.copy("reloaded", topic, {"tasks.max": 2, "write.method": "upsert", "connection.url": proxy.url, "read.timeout.ms": 60_000})
         self.expect("SELECT * FROM f", topic)
         self.lab.wait("a partition for each task", lambda: len(owners()) == 2, interval=0.3)
         self.postgres.run("TRUNCATE f")
@@ -297,7 +331,7 @@ class Copies(unittest.TestCase):
 
         self.postgres.run("CREATE TABLE s (id int PRIMARY KEY)")
         topic, proxy = self.capture("s"), self.enterContext(Mock(self.forward, []))
-        self.copy("slow", topic, TRUNCATES | {"connection.url": proxy.url})
+        self.copy("slow", topic, {"connection.url": proxy.url})
         self.assertEqual(self.verify("slow"), ("equal",))
         self.search.put(f"/{topic}/_doc/0", {"id": 0})
         proxy.faults.append((r"_search\?scroll", timed_out))
@@ -344,8 +378,8 @@ class Copies(unittest.TestCase):
     def test_after_retention_only_an_index_with_the_full_name_is_emptied(self):
         self.postgres.run("CREATE TABLE c (id int PRIMARY KEY); INSERT INTO c VALUES (1), (2)")
         topic = self.capture("c")
-        self.copy("own", topic, TRUNCATES)
-        self.copy("shared", topic, TRUNCATES | routed(".*", "c"))
+        self.copy("own", topic, {})
+        self.copy("shared", topic, ACCEPTS_GAPS | routed(".*", "c"))
         self.expect("SELECT * FROM c", topic, "c")
         plan = os.path.join(self.platform.folder, "expired.json")
         with open(plan, "w", encoding="utf-8") as file:
@@ -359,7 +393,7 @@ class Copies(unittest.TestCase):
     def test_a_date_is_found_and_a_changed_type_is_named(self):
         self.postgres.run("CREATE TABLE d (id int PRIMARY KEY, day date, zip int); INSERT INTO d VALUES (1, '2024-03-04', 1), (2, '1960-01-02', 2), (3, '1990-01-02', 3)")
         topic = self.capture("d")
-        self.copy("dates", topic, TRUNCATES)
+        self.copy("dates", topic, ACCEPTS_GAPS)
         self.lab.wait("the rows", lambda: len(self.search.documents(topic)) == 3, interval=0.3)
         for row in self.postgres.rows("SELECT * FROM d"):
             found = self.search.post(f"/{topic}/_search", {"query": {"range": {"day": {"gte": row["day"], "lte": row["day"]}}}}).json()
@@ -395,7 +429,7 @@ class Copies(unittest.TestCase):
         else:
             self.assertNotIn("written in days", self.lab.worker.get("/connectors/kept/status").text)
         self.lab.remove("kept")
-        self.copy("kept", topic, TRUNCATES)
+        self.copy("kept", topic, {"highwater.copy": "false", "truncate.enabled": "true"})
         self.postgres.run("TRUNCATE e; INSERT INTO e VALUES (9, 0, 'new', '2024-03-05')")
         self.expect(query, topic)
         self.assertEqual(gaps_of(self.lab, "kept"), [])

@@ -12,6 +12,7 @@ import sys
 from tests.connect.support.histories import History
 from tests.connect.support.history_copies import DECLARED_COPY, Run
 from tests.connect.support.search_copies import UNWRAP, gaps_of, routed
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS
 from tests.harness.paths import BINARY
 from tests.harness.storage.targets import Search
 
@@ -63,7 +64,7 @@ class SearchRun(Run):
             source = connectors[self.source_of(history)]
             source |= DECLARED_COPY | {"time.precision.mode": source.get("time.precision.mode", "microseconds")}
             kept = {key: value for key, value in connectors[history.name].items() if key.startswith(("topics", "errors.", "consumer.", "batch.", "truncate."))}
-            connectors[history.name] = self.search.sink() | UNWRAP | routed(r".*\.(h\d+[ab]).*", "$1") | kept | {
+            connectors[history.name] = self.search.sink() | UNWRAP | routed(r".*\.(h\d+[ab]).*", "$1") | kept | ACCEPTS_GAPS | {
                 "schema.ignore": str(not is_mapped(history)).lower(), "write.method": "upsert" if history.seed % 7 == 0 else "insert"}
             for table in history.tables:
                 self.search.put(f"/{table.name}", {"mappings": {"dynamic": is_mapped(history)}})

@@ -33,6 +33,7 @@ ALTERATIONS = [("ADD reviewed timestamp(6)", "ADD reviewed datetime(6) AFTER rev
                ("ADD score numeric(8, 3)", "ADD score decimal(8, 3) FIRST", "score = {n:.3f}"),
                ("ALTER section TYPE text", "MODIFY section text", None)]
 # No copy is declared, since a reread would hide a fault of the stream. So PostgreSQL's rewrite for the new type is a gap.
+EVENT_STREAM = {"highwater.copy": "false"}
 ALTERED_GAP = re.compile("the source source reports a gap.*: .*ALTER TABLE")
 
 
@@ -69,11 +70,11 @@ class VerifiedPipeline(Pipeline):
 
     def source_config(self):
         if self.is_postgres:
-            return self.source.source("debian", "public.packages") | {"transaction.boundary": "connector", "status.update.interval.ms": 1000}
-        return self.source.source("debian", "shop.packages")
+            return self.source.source("debian", "public.packages") | {"transaction.boundary": "connector", "status.update.interval.ms": 1000} | EVENT_STREAM
+        return self.source.source("debian", "shop.packages") | EVENT_STREAM
 
     def sink(self, name):
-        common = {"topics": f"debian.{'public' if self.is_postgres else 'shop'}.packages", "tasks.max": 2}
+        common = {"topics": f"debian.{'public' if self.is_postgres else 'shop'}.packages", "tasks.max": 2, "highwater.incomplete.tables": ".*"}
         if name == "database":
             return self.table.change_event_sink("packages") | common
         return self.catalog.sink(LAKE) | common | {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.control.commit.interval-ms": 3000}

@@ -11,6 +11,7 @@ import threading
 import unittest
 
 from tests.connect.support.verify_fixture import VerifyTest
+from tests.harness.connect.connector_fixture import ACCEPTS_GAPS
 
 ROWS, HOT, OTHER = 60, 1000, 5000  # the application writes ids from HOT on, and the other writer those from OTHER on
 DAMAGES = ["changed", "missing", "missing child", "deleted", "deleted child", "reused", "adopted", "moved", "other"]
@@ -61,7 +62,7 @@ class Repair:
         topics = [f"{self.name}.{schema}.{name}" for name in self.tables.values()]
         for topic in topics:  # otherwise the sink's consumer could create it, with one partition
             self.test.lab.wait(topic, lambda topic=topic: topic in self.test.lab.worker.get(f"/connectors/{self.name}/topics").text)
-        self.test.lab.create(f"{self.name}-copy", self.copy.change_event_sink("${source.table}_copy") |
+        self.test.lab.create(f"{self.name}-copy", self.copy.change_event_sink("${source.table}_copy") | ACCEPTS_GAPS |  # of cascades
                              {"topics": ",".join(topics), "tasks.max": self.random.choice([1, 2])})
         self.wait_for_copy({})
 

@@ -8,6 +8,7 @@ from tests.harness.connect.connect_api import JSON, STRING, cluster_settings, co
 from tests.harness.waiting import PATIENCE, until
 
 PLAIN = {"key.converter": STRING, "value.converter": JSON, "value.converter.schemas.enable": "false"}
+ACCEPTS_GAPS = {"highwater.incomplete.tables": ".*"}  # so a table sink lists them and goes on
 TYPES = {int: "int64", str: "string", bool: "boolean", float: "double"}
 
 
@@ -68,8 +69,11 @@ class Lab:
         def checked():
             if result := attempt():
                 return result
-            for name in self.names:
-                assert not self.failure(name), f"{name}: {self.failure(name)}"
+            failures = {name: failure for name in self.names if (failure := self.failure(name))}
+            # What was awaited may have come together with the failure.
+            if failures and (result := attempt()):
+                return result
+            assert not failures, failures
             return time.sleep(interval)
 
         try:
