@@ -66,10 +66,8 @@ class Takeover(unittest.TestCase):
     def test_a_schema_that_the_registry_refuses_skips_no_change(self):
         database, registry = self.enterContext(Postgres()), self.platform.start("registry")
         database.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
-        config = database.source("shop", "public.t") | {"name": "shop", "skipped.operations": "none", "errors.tolerance": "all",
+        config = database.source("shop", "public.t") | {"name": "shop", "highwater.copy": "false", "errors.tolerance": "all",
                                                         "value.converter": "io.confluent.connect.avro.AvroConverter", "value.converter.schema.registry.url": registry.url}
-        validated = self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", {key: str(value) for key, value in config.items()})
-        self.assertIn("compatibility NONE", json.dumps(validated.json()))
         self.lab.create("shop", config)
         wait_for_records(self.lab.bootstrap, "shop.public.t", 1)
         database.run("ALTER TABLE t ADD z int NOT NULL DEFAULT 7; ALTER TABLE t ALTER z DROP DEFAULT; INSERT INTO t VALUES (2, 8)")

@@ -154,7 +154,7 @@ class Tables(unittest.TestCase):
             self.capture("gap")
             self.assertIn("no longer has the changes", self.lab.wait_for_failure("gap"))
             self.lab.delete_all()
-        self.capture("gap", **{"snapshot.mode": "when_needed"})
+        self.capture("gap", **{"snapshot.mode": "when_needed", "highwater.copy": "false"})
         self.assertEqual(changes(self.lab.wait_for_records("gap.public.gap", 3)), [("r", 1), ("r", 1), ("r", 2)])
 
     def test_an_offset_of_another_server_or_before_the_slot_fails_the_task(self):

@@ -153,7 +153,7 @@ class Servers(CaptureTest):
         self.database.sql("DELETE FROM lost; INSERT INTO lost VALUES (2, 0); DROP TABLE lost_too")
         self.purge(self.database)
         self.resume("lost")
-        self.fails("lost", "was purged", "highwater.copy=true")
+        self.fails("lost", "was purged", "in copy mode")
         self.capture("lost", "shop.lost.*", {"skipped.operations": "none"})
         self.assertEqual(self.rows("lost", 3)[1:], [("t", None), ("r", {"id": 2, "n": 0})])
         self.assertEqual([record["headers"][0] for record in self.lab.consume("lost.shop.lost")[1:]], ["__highwater.reread.begin", "__highwater.reread.end"])

@@ -226,16 +226,17 @@ class Signals(CaptureTest):
         self.assertEqual([row["id"] for _, row in self.all_rows("paused")], [*range(1, 11), 29, 30])
 
     def test_wrong_signals_are_logged_and_a_table_without_a_key_needs_a_surrogate(self):
-        self.database.sql("CREATE TABLE loose (id int NOT NULL, body mediumtext)")
-        self.fill("loose", 60, "1 + {n} DIV 4, REPEAT('x', 100000)")
+        self.database.sql("CREATE TABLE loose (id int NOT NULL, body mediumtext, n int)")
+        self.fill("loose", 60, "1 + {n} DIV 4, REPEAT('x', 100000), NULL")
         self.listen("loose", config={"incremental.snapshot.chunk.size": 500, "column.truncate.to.1.chars": "shop.loose.body"})
         wanted = {"data-collections": ["shop.loose"]}
         for data, words in (("{", "malformed JSON"), ({"data-collections": ["shop.none"]}, "names no captured table"), (wanted, "it has no key"),
-                            (wanted | {"surrogate-key": "body"}, "body may be null"), (wanted | {"surrogate-key": "id", "additional-condition": "absent"}, "Unknown column")):
+                            (wanted | {"surrogate-key": "n"}, "n may be null"), (wanted | {"surrogate-key": "body"}, "that events show in full"),
+                            (wanted | {"surrogate-key": "id", "additional-condition": "absent"}, "Unknown column")):
             self.signal("loose", "execute-snapshot", data)
             self.wait_for_log(words)
         self.signal("loose", "execute-snapshot", wanted | {"surrogate-key": "id"})
-        self.assertEqual([row["id"] for _, row in self.all_rows("loose")], [1 + n // 4 for n in range(1, 61)])
+        self.assertEqual([row["id"] for _, row in self.all_rows("loose", "0, 0, 0")], [1 + n // 4 for n in range(1, 61)])
 
     def test_rows_that_share_the_key_of_a_change_precede_it(self):
         self.database.sql("CREATE TABLE grouped (id int PRIMARY KEY, n int, team int NOT NULL)")

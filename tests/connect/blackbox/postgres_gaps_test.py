@@ -240,7 +240,8 @@ class Gaps(CaptureTest):
         self.assertEqual(self.rows("denied", 1), [("c", {"id": 2})])
 
     def test_tables_with_one_topic_are_a_gap_unless_their_names_are_escaped(self):
-        self.database.run("CREATE SCHEMA cn; CREATE TABLE cn.订单 AS SELECT 1 AS id; CREATE TABLE cn.用户 AS SELECT 2 AS id")
+        self.database.run("CREATE SCHEMA cn; CREATE TABLE cn.订单 AS SELECT 1 AS id; CREATE TABLE cn.用户 AS SELECT 2 AS id;"
+                          "ALTER TABLE cn.订单 REPLICA IDENTITY FULL; ALTER TABLE cn.用户 REPLICA IDENTITY FULL")
         self.capture("names", r"cn\..*")
         self.wait_for_gap("names", "cn.订单", "have the same topic, names.cn.__")
         url = self.lab.worker.url

@@ -119,7 +119,7 @@ class MySqlOracle(Oracle):
         with self.database.session() as gate:
             gate.sql("SELECT get_lock('gate', 0)")
             self.lab.create(SOURCE, self.database.source(SOURCE, ",".join(f"{DATABASE}.{table.name}" for table in self.tables)) | RETRIES | TOPICS | {
-                "skipped.operations": "none", "highwater.snapshot.altered.tables": "none",  # reading a table again would hide a fault of the stream
+                "highwater.copy": "true", "highwater.snapshot.altered.tables": "none",  # reading a table again would hide a fault of the stream
                 "bigint.unsigned.handling.mode": "precise", "snapshot.select.statement.overrides": f"{DATABASE}.{GATE}",
                 f"snapshot.select.statement.overrides.{DATABASE}.{GATE}": f"SELECT * FROM {DATABASE}.{GATE} WHERE get_lock('gate', {PATIENCE}) AND release_lock('gate')"})
             self.lab.wait("the snapshot's last table", lambda: self.database.sql("SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'"))
@@ -129,7 +129,7 @@ class MySqlOracle(Oracle):
             self.kill(victim)
         self.lab.wait("the snapshot's topics", lambda: len(self.end_offsets()) == len(self.tables), interval=0.2)
         self.lab.create(COPY, self.database.change_event_sink("${source.table}", COPY) | RETRIES | {
-            "topics": ",".join(map(self.topic_of, self.tables)), "truncate.enabled": "true", "batch.size": self.rng.choice([7, 3000]),
+            "topics": ",".join(map(self.topic_of, self.tables)), "highwater.incomplete.tables": ".*", "truncate.enabled": "true", "batch.size": self.rng.choice([7, 3000]),
             "consumer.override.group.instance.id": COPY})
 
     @staticmethod

@@ -12,7 +12,7 @@ from tests.harness.databases.postgres import Postgres, literal
 COPIES = ("direct", "pooled")
 # A schema of the database, the settings of its source, and the values beyond VALUES that those can carry.
 FORMS = {
-    "usual": ({}, []),
+    "usual": ({"interval.handling.mode": "numeric"}, []),
     "strings": ({"decimal.handling.mode": "string", "interval.handling.mode": "string", "hstore.handling.mode": "map"}, [STRING_VALUES]),
     "text": ({"highwater.text.types": ".*"}, [STRING_VALUES, TEXT_VALUES]),
 }
@@ -109,7 +109,7 @@ class PostgresOracle(Oracle):
         for schema, (forms, _) in FORMS.items():
             self.lab.create(schema, self.database.source(schema, f"{schema}\\..*") | RETRIES | forms | {
                 "highwater.snapshot.altered.tables": "none",  # reading a table again would hide a fault of the stream
-                "include.unknown.datatypes": "true", "skipped.operations": "none", "publish.via.partition.root": "true"} | TOPICS)
+                "include.unknown.datatypes": "true", "publish.via.partition.root": "true"} | TOPICS)
         topics = [self.topic_of(table) for table in self.tables]
         self.lab.wait("the snapshots' topics", lambda: len(self.end_offsets()) == len(topics), interval=0.2)
         urls = {"direct": f"jdbc:postgresql://127.0.0.1:{self.database.port}/direct", "pooled": self.pooler.url("pooled")}
@@ -117,7 +117,7 @@ class PostgresOracle(Oracle):
         for name, copy, share in [("direct", "direct", topics), *((f"pooled{n}", "pooled", topics[n::3]) for n in range(3))]:
             self.lab.create(name, self.database.change_event_sink("${source.schema}.${source.table}") | RETRIES | {
                 "connection.url": urls[copy], "topics": ",".join(share), "truncate.enabled": "true", "batch.size": self.rng.choice([7, 3000]),
-                "consumer.override.group.instance.id": name})
+                "highwater.incomplete.tables": ".*", "consumer.override.group.instance.id": name})
 
     @staticmethod
     def topic_of(table):
