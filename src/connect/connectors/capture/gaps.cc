@@ -217,7 +217,8 @@ void Gaps::publish() {
   for (const auto& [cause, gaps] : lasting_) shown.insert(shown.end(), gaps.begin(), gaps.end());
   for (const CaptureGap& one : left_out_)
     if (options_.is_copy || !one.column.empty()) shown.push_back(one.gap);
-  stored_ = stored.dump();
+  // Sinks find the gaps in the committed offset.
+  if (std::string text = stored.dump(); std::exchange(stored_, text) != text && has_changed_) context_.request_commit();
   context_.report_gaps(shown);
 }
 
