@@ -15,6 +15,9 @@ export const SessionContext = createContext<Session>({
 });
 export const useSession = () => useContext(SessionContext);
 
+/** What the server sends instead of a secret. */
+export const HIDDEN = "[hidden]";
+
 export class ApiError extends Error {
   constructor(
     message: string,

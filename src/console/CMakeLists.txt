@@ -1,4 +1,4 @@
-highwater_component(console USES common client serde toolkit service sql)
+highwater_component(console USES common client serde toolkit service connect sql)
 
 # The web pages in console/ are bundled by esbuild from Debian's packages and compiled into the service.
 file(GLOB_RECURSE console_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/console/src/*)
@@ -16,7 +16,7 @@ highwater_module(console/records
     sql/functions sql/syntax sql/types toolkit/records)
 highwater_module(console ADMIN
   DEPS toolkit/activity toolkit/records toolkit/service_client toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
-    common/http/server common/io/linux common/machines/sasl common/protocol/api console/oidc console/records serde/registry service/host sql/syntax
+    common/http/server common/io/linux common/machines/sasl common/protocol/api connect/api console/oidc console/records serde/registry service/host sql/syntax
   GENERATED ${console_assets}
   COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader traffic.*)
 

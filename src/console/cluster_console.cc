@@ -6,17 +6,27 @@
 #include "console/record_routes.h"
 
 namespace highwater::console {
+namespace {
+
+constexpr std::size_t connect_index = 1;
+
+std::vector<Upstream> read_upstreams(services::Context& context, const Mount& mount) {
+  std::vector<Upstream> upstreams;
+  upstreams.emplace_back(context, mount, "registry", "Schema Registry", "schema.registry.");
+  upstreams.emplace_back(context, mount, "connect", "Connect", "connect.");
+  upstreams.emplace_back(context, mount, "sql", "The SQL server", "ksql.");
+  return upstreams;
+}
+
+}  // namespace
 
 ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
     : api_(context, std::move(mount)),
       balancing_(api_, context.runtime()),
       traffic_(context, api_.clients()),
+      upstreams_(read_upstreams(context, api_.mount())),
       schemas_(context),
       background_(context.runtime().create_task([this] { return sample_and_expire(); })) {
-  upstreams_.emplace_back(context, api_.mount(), "registry", "Schema Registry", "schema.registry.");
-  upstreams_.emplace_back(context, api_.mount(), "connect", "Connect", "connect.");
-  upstreams_.emplace_back(context, api_.mount(), "sql", "The SQL server", "ksql.");
-
   add_cluster_routes(api_);
   add_topic_routes(api_, upstreams_);
   add_partition_routes(api_);
@@ -29,10 +39,11 @@ ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
   api_.add("GET", "/topics/{name}/traffic", std::bind_front(&ClusterConsole::get_topic_traffic, this));
   api_.add("GET", "/group/lag-history", std::bind_front(&LagHistory::get, &traffic_.lags()));
   for (const Upstream& upstream : upstreams_)
-    context.router().add_async(
-        "*", upstream.path() + "/{path...}",
-        [this, &upstream](const http::ExchangePtr& exchange) { upstream.forward(api_.sessions(), *exchange); },
-        {.run = http::Run::thread, .access = http::Access::open});
+    context.router().add_async("*", upstream.path() + "/{path...}",
+                               [this, &upstream](const http::ExchangePtr& exchange) {
+                                 upstream.forward(api_.sessions(), upstreams_[connect_index], *exchange);
+                               },
+                               {.run = http::Run::thread, .access = http::Access::open});
 }
 
 void ClusterConsole::stop() {

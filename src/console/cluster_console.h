@@ -30,8 +30,8 @@ class ClusterConsole {
   Api api_;
   Balancing balancing_;
   Traffic traffic_;
-  Registries schemas_;
   std::vector<Upstream> upstreams_;
+  Registries schemas_;
   kafka::Task background_;
 };
 

@@ -3,9 +3,11 @@
 #include <highwater/maintenance.h>
 
 #include "client/internal/console.h"
+#include "common/foundation/base/secret_text.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
+#include "console/connector_secrets.h"
 #include "toolkit/activity/summary.h"
 
 namespace highwater::console {
@@ -114,7 +116,7 @@ Reply get_config(kafka::Owner owner, Call& call) {
   Json list = Json::array();
   for (const auto& [key, setting] : settings)
     list.push(Json::object({{"name", key},
-                            {"value", json_or_null(setting.value)},
+                            {"value", setting.value ? Json(hide_secrets(key, *setting.value)) : Json()},
                             {"source", source_name(setting.source)},
                             {"sensitive", setting.is_sensitive},
                             {"read_only", setting.is_read_only}}));
@@ -127,13 +129,21 @@ Reply change_config(kafka::Owner owner, Call& call) {
   const Json& body = call.input.body();
   for (const auto& member : call.input.members(body, "config")) changes[member.key] = call.input.optional_text(member);
   if (changes.empty()) call.input.reject("\"config\" needs at least one key.");
+  connect::Secrets secrets;  // a broker's refusal quotes the value
+  for (const auto& [key, value] : changes) {
+    if (!value) continue;
+    if (value->contains(hidden_text)) call.input.reject(whole_value_request(key));
+    secrets.add_from(key, *value);
+  }
   if (call.input.failed()) return call.input.error();
   if (owner == kafka::Owner::topic && api::holds_platform_state(name))
     for (const char* key : {"cleanup.policy", "retention.ms", "retention.bytes"})
       if (changes.contains(key))
         return refuse(409, fmt::format("Topic '{}' is internal, and changing {} may delete its records. {}", name, key,
                                        api::loss_if_deleted(name).value_or("")));
-  return changed(call.admin("Changing the configuration").change_settings(owner, name, changes));
+  auto result = call.admin("Changing the configuration").change_settings(owner, name, changes);
+  if (!result) result.error().text = secrets.redact(result.error().text);
+  return changed(result);
 }
 
 Reply get_clients(Call& call) {

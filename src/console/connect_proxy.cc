@@ -7,7 +7,6 @@
 #include "common/http/url.h"
 #include "common/io/linux/wait.h"
 #include "console/api.h"
-#include "toolkit/service_client/endpoint.h"
 
 namespace highwater::console {
 namespace {
@@ -15,7 +14,6 @@ namespace {
 using services::ConnectCluster;
 using services::ConnectClusters;
 using services::ConnectWorker;
-using ConnectRoute = Result<std::vector<std::string>, http::Response>;
 
 constexpr std::string_view clusters_path = "/highwater/clusters";
 constexpr std::chrono::seconds slow_failure_time{2}, outage_time{30};
@@ -29,15 +27,17 @@ std::string take_segment(std::string_view& path, std::string_view prefix) {
   return http::unescape(segment).value_or(std::string(segment));
 }
 
-std::vector<std::string> urls_of(const std::vector<ConnectWorker>& workers) {
-  std::vector<std::string> urls;
-  for (const ConnectWorker& worker : workers) urls.push_back(worker.url);
-  return urls;
+ConnectRoute route_to(const std::vector<ConnectWorker>& workers, Json members = {}) {
+  ConnectRoute route{.members = std::move(members)};
+  for (const ConnectWorker& worker : workers) route.urls.push_back(worker.url);
+  return route;
 }
 
-ConnectRoute own_response(const Result<Json>& body) {
+Outcome<ConnectRoute> own_response(const ConnectClusters& clusters, Result<Json> body) {
   if (!body) return refuse(502, "Connect: " + body.error().text);
-  return std::unexpected(http::Response::json(200, *body));
+  ConnectRoute route{.members = std::move(*body)};
+  for (const ConnectCluster& cluster : clusters.all) route.sources.push_back(cluster.worker());
+  return route;
 }
 
 Json describe_clusters(const ConnectClusters& clusters) {
@@ -64,18 +64,10 @@ Result<const ConnectCluster*> cluster_for(const ConnectClusters& clusters, const
 }
 
 // The editor shows where the connector will run.
-ConnectRoute validate_on(const ConnectCluster& cluster, http::ClientRequest request) {
+ConnectRoute validate_on(const ConnectCluster& cluster, const http::ClientRequest& request) {
   const Json config = Json::parse(request.body).value_or(Json());
-  request.headers = {{"Content-Type", "application/json"}};
-  request.timeout = Duration::from_seconds(90);  // a connector may contact its server
-  auto response = cluster.worker().send(std::move(request));
-  if (!response) return own_response(failure(response.error().text));
-  if (!response->ok())
-    return refuse(response->status == 401 ? 502 : response->status, services::error_message(*response));
-  Json result = Json::parse(response->body).value_or(Json());
-  result.set("cluster", cluster.name);
-  result.set("warning", ignored_keys_warning(cluster, config));
-  return own_response(result);
+  return route_to(cluster.workers,
+                  Json::object({{"cluster", cluster.name}, {"warning", ignored_keys_warning(cluster, config)}}));
 }
 
 }  // namespace
@@ -105,37 +97,37 @@ ConnectClusters ConnectProxy::discover(std::vector<ConnectWorker> workers) {
   return ConnectClusters::discover(workers);
 }
 
-ConnectRoute ConnectProxy::route(const std::vector<ConnectWorker>& workers, http::ClientRequest& request) {
+Outcome<ConnectRoute> ConnectProxy::route(const std::vector<ConnectWorker>& workers, http::ClientRequest& request) {
   const std::string target = request.url;
   std::string_view path = std::string_view(target).substr(0, target.find('?'));
   const std::string query = target.substr(path.size());
   const std::string chosen = take_segment(path, "/clusters/");
   request.url = std::string(path.empty() ? "/" : path) + query;
   const ConnectClusters clusters = workers.size() == 1 && chosen.empty() ? ConnectClusters() : discover(workers);
-  if (path == clusters_path) return own_response(describe_clusters(clusters));
-  if (clusters.all.empty() && chosen.empty()) return urls_of(workers);
+  if (path == clusters_path) return own_response(clusters, describe_clusters(clusters));
+  if (clusters.all.empty() && chosen.empty()) return route_to(workers);
   const auto candidates = clusters.named(chosen);
   if (!candidates && clusters.unanswered.empty()) return refuse(404, candidates.error().text);
-  if (!candidates) return own_response(std::unexpected(clusters.unanswered.begin()->second));
-  if (!clusters.are_several()) return urls_of(candidates->front()->workers);
+  if (!candidates) return own_response(clusters, std::unexpected(clusters.unanswered.begin()->second));
+  if (!clusters.are_several()) return route_to(candidates->front()->workers);
 
   const bool reads = request.method == "GET";
-  if (reads && path == "/connectors") return own_response(clusters.list_connectors(query, chosen));
-  if (reads && path == "/connector-plugins") return own_response(clusters.list_plugins(query, chosen));
+  if (reads && path == "/connectors") return own_response(clusters, clusters.list_connectors(query, chosen));
+  if (reads && path == "/connector-plugins") return own_response(clusters, clusters.list_plugins(query, chosen));
   const std::string connector = take_segment(path, "/connectors/");
   const auto found = cluster_for(clusters, request, connector, path, chosen);
   if (!found) {
     const bool is_ambiguous = found.error().cause == Failure::Cause::invalid_value;
     return refuse(409, found.error().text + (is_ambiguous ? " Open the connector from the list of connectors." : ""));
   }
-  if (*found == nullptr) return urls_of(candidates->front()->workers);
+  if (*found == nullptr) return route_to(candidates->front()->workers);
   if (request.method == "PUT" && path.ends_with("/validate")) return validate_on(**found, request);
   if (!reads || connector.empty() || path != "/status" || (*found)->statuses.at(connector).is_null())
-    return urls_of((*found)->workers);
+    return route_to((*found)->workers);
   Json status = (*found)->statuses.at(connector);
   status.set("cluster", (*found)->name);
   status.set("is_apache", (*found)->is_apache);
-  return own_response(status);
+  return own_response(clusters, status);
 }
 
 }  // namespace highwater::console

@@ -11,12 +11,18 @@
 
 namespace highwater::console {
 
+struct ConnectRoute {
+  std::vector<std::string> urls;  // of one cluster, to try in turn; empty if `members` is the whole response
+  Json members = {};              // to add to a successful response
+  std::vector<services::ConnectWorker> sources = {};  // without `urls`: a worker of each cluster behind the response
+};
+
 class ConnectProxy {
  public:
   services::ConnectClusters discover(std::vector<services::ConnectWorker> workers);
-  // The URLs to try in turn, or else the response. `request.url` is a path and a query, and loses the cluster's name.
-  Result<std::vector<std::string>, http::Response> route(const std::vector<services::ConnectWorker>& workers,
-                                                         http::ClientRequest& request);
+  // `request.url` is a path and a query, and loses the cluster's name.
+  Result<ConnectRoute, http::Response> route(const std::vector<services::ConnectWorker>& workers,
+                                             http::ClientRequest& request);
 
  private:
   struct Outage {

@@ -7,11 +7,19 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/http/server/json_body.h"
 #include "common/http/server/options.h"
+#include "common/http/url.h"
 
 namespace highwater::console {
 
 std::unexpected<http::Response> refuse(int status, std::string_view message) {
   return std::unexpected(http::json_error(status, message));
+}
+
+std::vector<std::string> path_segments(std::string_view target) {
+  std::vector<std::string> segments;
+  for (const std::string_view segment : http::split_list(target.substr(0, target.find('?')), '/'))
+    segments.push_back(http::unescape(segment).value_or(std::string(segment)));
+  return segments;
 }
 
 const Json& Input::body() {

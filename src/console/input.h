@@ -63,4 +63,7 @@ class Input {
 
 std::unexpected<http::Response> refuse(int status, std::string_view message);
 
+// Decoded, and without the empty ones, as a server's router sees them. The target may have a query.
+std::vector<std::string> path_segments(std::string_view target);
+
 }  // namespace highwater::console

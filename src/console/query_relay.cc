@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/json/json.h"
+#include "console/connector_secrets.h"
 #include "console/token_renewal.h"
 
 namespace highwater::console {
@@ -59,6 +60,8 @@ bool QueryRelay::write(std::string_view bytes) {
   if (rest == bytes.size() && !is_too_long) return true;
   is_inside_line_ = is_too_long;
   const std::size_t count = incomplete_line_.size() - (is_too_long ? 0 : rest);
+  is_refused_ = is_text_ && has_stored_connector_config(incomplete_line_);
+  if (is_refused_) return false;
   const bool is_written =
       exchange_.wait_writable() && exchange_.write(std::string_view(incomplete_line_).substr(0, count));
   incomplete_line_.erase(0, count);
@@ -76,6 +79,7 @@ void QueryRelay::fail(std::string cause) {
   if (is_inside_line_) return exchange_.abort();  // a line feed would make a row of its beginning
   renewal_.stop();
   if (!renewal_refusal_.empty()) cause += " The SQL server did not accept the new token: " + renewal_refusal_;
+  if (is_refused_) cause = config_topic_refusal;
   const Json error = Json::object({{"errorMessage", Json::object({{"message", cause}})}});
   exchange_.write(fmt::format("{}\n", is_text_ ? "Error: " + printable(cause) : error.dump()));
   exchange_.finish();

@@ -21,7 +21,7 @@ class QueryRelay {
   QueryRelay(http::Exchange& exchange, const Caller& caller, const http::Client& client, std::string server,
              const http::Response& head, const kafka::Runtime& runtime);
 
-  // Blocks for a slow browser. Returns false if that has gone.
+  // Blocks for a slow browser. Returns false if that has gone, or must not see the result.
   bool write(std::string_view bytes);
   void finish();
   // Drops an incomplete line, and ends the response with the cause.
@@ -37,6 +37,7 @@ class QueryRelay {
   const bool is_text_;
   std::string incomplete_line_;
   bool is_inside_line_ = false;  // the browser has the beginning of a long line
+  bool is_refused_ = false;      // PRINT has met a connector's secrets
   // Only the task uses these until it has stopped.
   std::string authorization_;  // that the query has
   std::string renewal_refusal_;

@@ -6,8 +6,19 @@
 
 #include "client/internal/read_to_end.h"
 #include "common/protocol/api/error_code.h"
+#include "console/connector_secrets.h"
 
 namespace highwater::console {
+namespace {
+
+// By the record's form, because Connect's configuration topic can have any name, and so can a mirror's copy of it.
+bool is_connect_secret(const kafka::Received& record) {
+  const std::string_view key = record.key.value_or(""), value = record.value.value_or("");
+  if (key == "session-key") return value.contains(R"("creation-timestamp":)");
+  return (key.starts_with("connector-") || key.starts_with("task-")) && has_stored_connector_config(value);
+}
+
+}  // namespace
 
 std::int64_t offset_count(const OffsetRanges& ranges) {
   std::int64_t count = 0;
@@ -67,18 +78,24 @@ kafka::Result<void> TopicReader::read(OffsetRanges& ranges, const OnRecord& on_r
     for (const auto& [partition, range] : reading.ranges)
       ranges[partition.index].first = std::max(ranges[partition.index].first, range.next.value_or(0));
   };
+  bool has_secrets = false;
   reading.should_stop = [&] {
     advance();
-    return should_stop();
+    return has_secrets || should_stop();
   };
   kafka::Result<void> done = kafka::read_to_end(consumer_, reading, [&](const kafka::Received& record) {
     OffsetRange& range = ranges[record.partition];
     if (record.offset < range.first) return kafka::AfterRecord::go_on;
+    has_secrets = has_secrets || is_connect_secret(record);
+    if (has_secrets) return kafka::AfterRecord::skip_partition;
     range.first = record.offset + 1;
     return on_record(record) ? kafka::AfterRecord::go_on : kafka::AfterRecord::skip_partition;
   });
   advance();
-  return done;
+  if (!has_secrets) return done;
+  return std::unexpected(kafka::Error{.kind = kafka::Error::Kind::refused,
+                                      .code = api::wire_code(api::ErrorCode::topic_authorization_failed),
+                                      .text = std::string(config_topic_refusal)});
 }
 
 kafka::Result<void> TopicReader::limit_to_stable(OffsetRanges& ranges) {

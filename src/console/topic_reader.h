@@ -38,7 +38,7 @@ class TopicReader {
                                          const kafka::TopicFacts& topic, OnRemoval on_removal);
 
   // Advances the `first` of each range as it is read. Returns when all are empty or stopped, or when `should_stop`,
-  // which is called after every poll and at least once a second, says so.
+  // which is called after every poll and at least once a second, says so. Fails at a record with a connector's secrets.
   kafka::Result<void> read(OffsetRanges& ranges, const OnRecord& on_record, const std::function<bool()>& should_stop);
   // Lowers the ends to the last stable offsets, for isolation.level=read_committed.
   kafka::Result<void> limit_to_stable(OffsetRanges& ranges);

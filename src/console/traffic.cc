@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/secret_text.h"
 #include "common/io/linux/clock.h"
 #include "console/upstream.h"
 
@@ -50,7 +51,8 @@ Result<NodeFigures> Traffic::scrape(const std::string& url) const {
   const kafka::BlockingScope blocking;
   const auto response = http_.send({.url = target, .on_data = read_lines});
   if (!response) return failure(response.error().text);
-  if (!response->ok()) return failure(fmt::format("{} responded with status {}", target, response->status));
+  if (!response->ok())
+    return failure(fmt::format("{} responded with status {}", hide_secrets("", url), response->status));
   return figures;
 }
 

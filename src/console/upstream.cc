@@ -31,12 +31,12 @@ http::Headers own_headers(http::Headers headers) {
   return headers;
 }
 
-// Such a path could leave the base path of the configured URL.
-bool has_dot_segment(std::string_view path) {
-  return std::ranges::any_of(http::split_list(path, '/'), [](std::string_view segment) {
-    const auto decoded = http::unescape(segment);
-    return decoded == "." || decoded == "..";
-  });
+// A dot segment could leave the base path of the configured URL. Java's servers ignore what follows a semicolon in a
+// segment, so they would see another path than the console's checks.
+bool is_plain_path(const http::Request& request) {
+  const auto is_dots = [](const std::string& segment) { return segment == "." || segment == ".."; };
+  return !request.target.contains('#') && !request.path().contains(';') &&
+         std::ranges::none_of(path_segments(request.target), is_dots);
 }
 
 // The SQL server cuts a result off when the cluster refuses its credentials, and may notice that first.
@@ -53,8 +53,8 @@ std::vector<std::string> read_urls(services::Settings& settings, const std::stri
   std::vector<std::string> urls = settings.list(key);
   for (std::string& url : urls) {
     const auto parsed = http::Url::parse(url);
-    if (!parsed || parsed->host.empty() || !parsed->user_info.empty())
-      settings.reject(key, "expected URLs such as https://host:port, without credentials");
+    if (!parsed || parsed->host.empty() || !parsed->user_info.empty() || url.contains('?'))
+      settings.reject(key, "expected URLs such as https://host:port, without credentials or a query");
     while (url.ends_with('/')) url.pop_back();
   }
   return urls;
@@ -70,14 +70,15 @@ Upstream::Upstream(services::Context& context, const Mount& mount, std::string n
       urls_(read_urls(context.settings(), url_key_)),
       client_(upstream_options(context, prefix)),
       runtime_(context.runtime()),
-      connect_(name_ == "connect" ? std::make_unique<ConnectProxy>() : nullptr) {}
+      connect_(name_ == "connect" ? std::make_unique<ConnectProxy>() : nullptr),
+      passwords_(connect_ ? std::make_unique<PluginPasswords>() : nullptr) {}
 
 Result<http::ClientRequest, http::Response> Upstream::upstream_request(const Caller& caller,
                                                                        const http::Request& request) const {
   if (urls_.empty()) return refuse(404, fmt::format("{} is not configured: set {}.", title_, url_key_));
-  if (!request.target.starts_with(path_ + '/') || request.target.contains('#') || has_dot_segment(request.path()))
-    return refuse(400,
-                  "The path must start with the API prefix, and must not contain '#' or the segments '.' and '..'.");
+  if (!request.target.starts_with(path_ + '/') || !is_plain_path(request))
+    return refuse(
+        400, "The path must start with the API prefix, and must not contain '#', ';' or the segments '.' and '..'.");
   http::ClientRequest outgoing{
       .method = request.method, .url = request.target.substr(path_.size()), .body = request.body};
   for (const char* header : {"Accept", "Content-Type"})
@@ -125,7 +126,7 @@ std::vector<services::ConnectWorker> Upstream::workers(const Caller& caller) con
   return all;
 }
 
-std::vector<services::ConnectWorker> Upstream::installations(const Caller& caller) const {
+std::vector<services::ConnectWorker> Upstream::unfiltered_installations(const Caller& caller) const {
   std::vector<services::ConnectWorker> all;
   if (connect_ && urls_.size() > 1) {
     const services::ConnectClusters clusters = connect_->discover(workers(caller));
@@ -135,7 +136,79 @@ std::vector<services::ConnectWorker> Upstream::installations(const Caller& calle
   return all;
 }
 
-void Upstream::forward(Sessions& sessions, http::Exchange& exchange) const {
+std::vector<services::ConnectWorker> Upstream::installations(const Caller& caller) const {
+  std::vector<services::ConnectWorker> all = unfiltered_installations(caller);
+  if (!passwords_) return all;
+  for (services::ConnectWorker& worker : all)
+    worker.send = [this, unfiltered = worker](http::ClientRequest request) {
+      SecretFilter filter(*passwords_, {unfiltered}, path_segments(request.url));
+      auto response = unfiltered.send(std::move(request));
+      if (response) filter.hide_in_errors(*response);
+      return response;
+    };
+  return all;
+}
+
+http::Response Upstream::response_for_browser(Result<http::Response, http::ClientError> response) const {
+  if (!response) return http::json_error(502, title_ + ": " + response.error().text);
+  // A 401 would tell the browser that its session has ended.
+  if (response->status == 401) return http::json_error(502, title_ + " rejected the credentials.");
+  return {response->status, response->content_type, std::move(response->body),
+          response->ok() ? own_headers(std::move(response->headers)) : http::Headers()};
+}
+
+Outcome<http::Response> Upstream::call_connect(const Caller& caller, http::ClientRequest request) const {
+  HW_ASSIGN(ConnectRoute route, connect_->route(workers(caller), request));
+  if (route.urls.empty()) {
+    http::Response response = http::Response::json(200, route.members);
+    SecretFilter(*passwords_, std::move(route.sources), path_segments(request.url)).hide(response);
+    return response;
+  }
+  SecretFilter filter(*passwords_, {sender_to(caller, route.urls)}, path_segments(request.url));
+  HW_ASSIGN(const std::string body, filter.restore(request.method, request.body));
+  request.body = body;
+  http::Response response = response_for_browser(send_to_any(route.urls, request));
+  filter.hide(response);
+  if (!response.ok() || route.members.is_null()) return response;
+  Json result = Json::parse(response.body).value_or(Json());
+  for (const auto& [key, value] : route.members.members()) result.set(key, value);
+  return http::Response::json(response.status, result);
+}
+
+// CREATE CONNECTOR returns the configuration, DESCRIBE CONNECTOR the traces, and SET its own text.
+http::Response Upstream::run_statements(const Caller& caller, const Upstream& connect,
+                                        http::ClientRequest request) const {
+  http::Response response = response_for_browser(send_to_any(urls_, request));
+  const bool has_connector = response.body.contains(R"("connector.class")") || response.body.contains(R"("trace")");
+  auto clusters = has_connector ? connect.unfiltered_installations(caller) : std::vector<services::ConnectWorker>();
+  SecretFilter(*connect.passwords_, std::move(clusters), {}).hide(response);
+  return response;
+}
+
+void Upstream::stream(const Caller& caller, http::ClientRequest request, const std::function<bool()>& has_logged_out,
+                      http::Exchange& exchange) const {
+  const std::string target = request.url;
+  bool has_begun = false;
+  std::optional<QueryRelay> query;
+  request.on_headers = [&](const http::Response& head) {
+    has_begun = head.ok() && head.status != 204;
+    if (!has_begun) return;
+    exchange.begin(as_data({head.status, head.content_type, "", own_headers(head.headers)}));
+    if (name_ == "sql" && QueryRelay::fits(target, head))
+      query.emplace(exchange, caller, client_, request.url.substr(0, request.url.size() - target.size()), head,
+                    runtime_);
+  };
+  request.on_data = [&](std::string_view bytes) {
+    return query ? query->write(bytes) : exchange.wait_writable() && exchange.write(bytes);
+  };
+  auto response = send_to_any(urls_, request);
+  if (query && response) return query->finish();
+  if (query) return query->fail(end_cause(caller, has_logged_out(), response.error()));
+  if (has_begun) return response ? exchange.finish() : exchange.abort();
+  exchange.respond(as_data(response_for_browser(std::move(response))));
+}
+
+void Upstream::forward(Sessions& sessions, const Upstream& connect, http::Exchange& exchange) const {
   auto caller = sessions.identify(exchange.request());
   if (!caller) return exchange.respond(as_data(std::move(caller.error())));
   auto request = upstream_request(*caller, exchange.request());
@@ -146,34 +219,15 @@ void Upstream::forward(Sessions& sessions, http::Exchange& exchange) const {
     if (!checked_body) return exchange.respond(as_data(std::move(checked_body.error())));
     request->body = *checked_body;
   }
-  auto urls = connect_ ? connect_->route(workers(*caller), *request) : urls_;
-  if (!urls) return exchange.respond(as_data(std::move(urls.error())));
-  const std::string target = request->url;
-  bool has_begun = false;
-  std::optional<QueryRelay> query;
-  request->on_headers = [&](const http::Response& head) {
-    has_begun = head.ok() && head.status != 204;
-    if (!has_begun) return;
-    exchange.begin(as_data({head.status, head.content_type, "", own_headers(head.headers)}));
-    if (name_ == "sql" && QueryRelay::fits(target, head))
-      query.emplace(exchange, *caller, client_, request->url.substr(0, request->url.size() - target.size()), head,
-                    runtime_);
-  };
-  request->on_data = [&](std::string_view bytes) {
-    return query ? query->write(bytes) : exchange.wait_writable() && exchange.write(bytes);
-  };
   const auto has_logged_out = sessions.watch(exchange.request());
   request->is_cancelled = [&] { return exchange.is_closed() || has_logged_out(); };
-
-  auto response = send_to_any(*urls, *request);
-  if (query && response) return query->finish();
-  if (query) return query->fail(end_cause(*caller, has_logged_out(), response.error()));
-  if (has_begun) return response ? exchange.finish() : exchange.abort();
-  if (!response) return exchange.respond(as_data(http::json_error(502, title_ + ": " + response.error().text)));
-  // A 401 would tell the browser that its session has ended.
-  if (response->status == 401)
-    return exchange.respond(as_data(http::json_error(502, title_ + " rejected the credentials.")));
-  exchange.respond(as_data({response->status, response->content_type, std::move(response->body)}));
+  if (connect_) {
+    auto response = call_connect(*caller, std::move(*request));
+    return exchange.respond(as_data(std::move(response ? *response : response.error())));
+  }
+  if (name_ == "sql" && path_segments(request->url) == std::vector<std::string>{"ksql"})
+    return exchange.respond(as_data(run_statements(*caller, connect, std::move(*request))));
+  stream(*caller, std::move(*request), has_logged_out, exchange);
 }
 
 }  // namespace highwater::console

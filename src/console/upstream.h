@@ -1,5 +1,6 @@
 // Another service that the console has pages for. /api/proxy/NAME/PATH is passed on to it with the caller's
-// credentials, and its response is streamed back. Thread-safe.
+// credentials. A response that may describe connectors loses their secrets, and any other is streamed back.
+// Thread-safe.
 #pragma once
 
 #include <memory>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "console/connect_proxy.h"
+#include "console/secret_filter.h"
 #include "console/sessions.h"
 
 namespace highwater::console {
@@ -21,14 +23,21 @@ class Upstream {
   const std::string& path() const { return path_; }
   const std::string& url_key() const { return url_key_; }
   bool is_configured() const { return !urls_.empty(); }
-  void forward(Sessions& sessions, http::Exchange& exchange) const;
+  // `connect` is the cluster's upstream for Connect, which knows the secrets that SQL's responses may hold.
+  void forward(Sessions& sessions, const Upstream& connect, http::Exchange& exchange) const;
   // For the console's own requests in the caller's name: one for each Connect cluster, or else one that tries all URLs.
-  // `caller` outlives them. Blocks.
+  // Their responses have no secrets in errors. `caller` outlives them. Blocks.
   std::vector<services::ConnectWorker> installations(const Caller& caller) const;
 
  private:
   services::ConnectWorker sender_to(const Caller& caller, const std::vector<std::string>& urls) const;
   std::vector<services::ConnectWorker> workers(const Caller& caller) const;
+  std::vector<services::ConnectWorker> unfiltered_installations(const Caller& caller) const;
+  Result<http::Response, http::Response> call_connect(const Caller& caller, http::ClientRequest request) const;
+  http::Response run_statements(const Caller& caller, const Upstream& connect, http::ClientRequest request) const;
+  void stream(const Caller& caller, http::ClientRequest request, const std::function<bool()>& has_logged_out,
+              http::Exchange& exchange) const;
+  http::Response response_for_browser(Result<http::Response, http::ClientError> response) const;
   // Tries the URLs in turn. While it runs, `request.url` is the whole URL.
   Result<http::Response, http::ClientError> send_to_any(const std::vector<std::string>& urls,
                                                         http::ClientRequest& request) const;
@@ -44,7 +53,9 @@ class Upstream {
   std::vector<std::string> urls_;  // tried in turn
   http::Client client_;
   kafka::Runtime runtime_;
-  std::unique_ptr<ConnectProxy> connect_;  // null for the other services
+  // Null for the other services.
+  std::unique_ptr<ConnectProxy> connect_;
+  std::unique_ptr<PluginPasswords> passwords_;
 };
 
 // The URLs of a setting, without a trailing slash.

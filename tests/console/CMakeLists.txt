@@ -1,1 +1,1 @@
-highwater_blackboxes(SERVICES console registry cli NEEDS oidc:highwater)
+highwater_blackboxes(SERVICES console registry cli mirror NEEDS oidc:highwater)

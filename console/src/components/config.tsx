@@ -1,6 +1,6 @@
 // The configuration of a topic or a broker.
 import { useState } from "react";
-import { api, useResource } from "../api";
+import { api, HIDDEN, useResource } from "../api";
 import { bytes, duration, includes } from "../format";
 import { useParam } from "../router";
 import { DialogButton, FormDialog } from "./dialog";
@@ -119,12 +119,15 @@ function DeletionNotice() {
 function Edit({ path, entry, isOwn, onClose }: { path: string; entry: Entry; isOwn: boolean; onClose: () => void }) {
   const [value, setValue] = useState(entry.value ?? "");
   const [resets, setResets] = useState(false);
+  // The page does not have a secret, so it must not write back what it shows instead.
+  const keepsSecret = !resets && value === (entry.value ?? "") && (entry.sensitive || value.includes(HIDDEN));
   return (
     <FormDialog
       title={`Edit ${entry.name}`}
       action="Save"
       done="Setting saved"
       onClose={onClose}
+      disabled={keepsSecret}
       onSubmit={() => api("PATCH", path, { config: { [entry.name]: resets ? null : value } })}
     >
       <Input

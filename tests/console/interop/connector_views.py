@@ -70,6 +70,24 @@ class ConnectorViews(BrowserTest):
         self.submit("Delete connector", {"Type archive to confirm": "archive"})
         self.assertNotIn("archive", self.worker.get("/connectors").json())
 
+    def test_a_password_is_hidden_and_kept_until_its_host_changes(self):
+        config = {"connector.class": "HttpSink", "topics": "unwritten", "http.api.url": self.console.url, "auth.type": "BASIC",
+                  "connection.user": "ann", "connection.password": "planted"}
+        create(self.worker, "hook", config)
+        self.addCleanup(self.worker.delete, path_of("hook"))
+        self.page.goto("/connectors/hook/config")
+        self.click("JSON")
+        expect(self.field("Configuration as JSON")).to_have_value(re.compile(r'"connection.password": "\[hidden\]"'))
+        self.click("Form")
+        self.fill({"http.api.url": self.worker.url}, self.main)
+        expect(self.field("connection.password")).to_have_accessible_description(re.compile("Enter connection.password again"))
+        self.fill({"http.api.url": self.console.url, "tasks.max": "2"}, self.main)
+        self.sees("The stored secret is kept")
+        self.shot("connector-secret")
+        self.click("Save")
+        expect(self.rows).to_have_count(2)
+        self.assertEqual(self.worker.get(path_of("hook", "config")).json(), config | {"name": "hook", "tasks.max": "2"})
+
     def test_json_is_validated_and_does_not_replace_another_connector(self):
         config = {"connector.class": SOURCE, "topic": "lines", "file": str(self.folder / "lines.txt")}
         (self.folder / "lines.txt").write_text("a line\n")

@@ -1,6 +1,6 @@
 // The form for a plugin's key definitions. Keys that are neither needed nor set are hidden at first.
 import { useId, useState } from "react";
-import { useResource } from "../../api";
+import { HIDDEN, useResource } from "../../api";
 import { Checkbox, Search } from "../../components/form";
 import { Empty } from "../../components/page";
 import { includes } from "../../format";
@@ -117,6 +117,7 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
     onChange: (event: { target: { value: string } }) => onChange(event.target.value),
   };
   const hides = isSecret(definition);
+  const isKept = text.includes(HIDDEN);
   return (
     <div className="setting">
       <div>
@@ -133,6 +134,7 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
             type={hides ? "password" : "text"}
             autoComplete={hides ? "new-password" : "off"}
             list={`${id}-list`}
+            onFocus={(event) => text === HIDDEN && event.target.select()}
             {...control}
           />
         )}
@@ -141,6 +143,7 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
             <option key={choice} value={choice} />
           ))}
         </datalist>
+        {isKept && !errors.length && <small className="muted">The stored secret is kept unless you replace it.</small>}
         <p id={`${id}-errors`} className="bad" aria-live="polite">
           {errors.join(" ")}
         </p>

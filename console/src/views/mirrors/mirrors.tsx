@@ -231,12 +231,9 @@ function Inventory({ items }: { items: Item[] }) {
   );
 }
 
-const SECRET_KEY = /password|secret|token$|jaas|user\.info|keystore\.key/;
-
-/** Instead of the connector's editor, which would show another cluster's password and private key. */
+/** Instead of the connector's editor, because commands manage a mirror's settings. */
 export function MirrorSettings({ settings }: { settings: Settings }) {
-  const shown = (key: string) =>
-    SECRET_KEY.test(key) ? "[hidden]" : settings[key].replace(/:\/\/[^/]*@/g, "://[hidden]@").split("\n", 1)[0];
+  const shown = (key: string) => settings[key].split("\n", 1)[0];
   return (
     <>
       <Notice tone="info">
