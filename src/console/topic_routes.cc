@@ -155,12 +155,17 @@ Reply add_partitions(Call& call) {
 }
 
 Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
+  const auto only = call.input.query_integer("partition");
+  // A script's unset variable must not select all partitions.
+  if (!only && call.request.query("partition")) call.input.reject("\"partition\" must not be empty.");
+  if (call.input.failed()) return call.input.error();
   HW_TRY(refuse_loss(call.request.parameter("name")));
-  HW_ASSIGN(Json reply, require_unused(upstreams, call, call.request.parameter("name")));
-  const auto topic = call.topic(call.request.parameter("name"));
-  if (!topic) return std::unexpected(topic.error());
+  HW_ASSIGN(const kafka::TopicFacts topic, call.topic(call.request.parameter("name")));
   kafka::Offsets below;
-  for (const auto& partition : partitions_of(*topic)) below[partition] = kafka::latest;
+  for (const auto& partition : partitions_of(topic))
+    if (!only || partition.index == *only) below[partition] = kafka::latest;
+  if (below.empty()) return refuse(404, "The topic has no such partition.");
+  HW_ASSIGN(Json reply, require_unused(upstreams, call, topic.name));
   HW_TRY(checked(call.admin("Deleting the records of").delete_records(below)));
   return reply;
 }

@@ -130,6 +130,14 @@ class OpenCluster(ConsoleTest):
         self.eventually("/topics", lambda topics: "life" not in [topic["name"] for topic in topics])
         self.call("POST", f"{path}/records", {"value": "creates nothing"}, 404)
 
+    def test_a_purge_of_one_partition_keeps_the_others(self):
+        path = self.create("halves", 2)
+        for partition in 0, 1:
+            self.write("halves", partition, [b"%d" % partition])
+        for partition, status in ("", 400), ("one", 400), ("2", 404), ("0", 200):
+            self.call("DELETE", f"{path}/records?partition={partition}", status=status)
+        self.assertEqual(texts(self.get(f"{path}/records")["records"]), ["1"])
+
     def test_pages_have_every_record_once_and_in_order(self):
         path, chance, start = self.create("paged", 4, config={"retention.ms": "-1"}), random.Random(1), 1_700_000_000_000
         values = [f"value {i}{' Needle' * (chance.random() < 0.1)}" for i in range(120)]
