@@ -77,7 +77,10 @@ Outcome<void> Browse::read_one(std::int64_t offset, const std::function<void(con
   const auto status = reader.read(ranges, keep, [&] { return io::read_monotonic() >= deadline; });
   if (!status) return refuse(status.error());
   if (!range.empty()) return refuse(504, "The record could not be read in time.");
-  if (!is_found) return refuse(404, "There is no record at this offset. It may have been deleted or compacted.");
+  if (!is_found)
+    return refuse(404,
+                  "There is no record at this offset. It may have been deleted or compacted, or its transaction may be "
+                  "aborted or still open.");
   return {};
 }
 
@@ -109,6 +112,10 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   if (!filter) input.reject(filter.error().text);
   auto columns = RecordColumns::parse(input.query("columns"));
   if (!columns) input.reject(columns.error().text);
+  const bool is_copy = purpose == BrowsePurpose::copy;
+  const bool only_committed = !http::equals_ignoring_case(input.query("committed"), "false");
+  if (is_copy && !only_committed)
+    input.reject("A copy has only committed records, because it would commit the others.");
   // The topic that the cursor's offsets belong to.
   const auto topic_id = call.request.body.empty() ? std::nullopt : input.optional_text(input.body(), "topic_id");
   if (input.failed()) return input.error();
@@ -118,8 +125,6 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   if (only) std::erase_if(partitions, [&](const auto& partition) { return partition.index != *only; });
   if (partitions.empty()) return refuse(404, "The topic has no such partition.");
 
-  const bool is_copy = purpose == BrowsePurpose::copy;
-  const bool only_committed = is_copy || call.request.query_flag("committed");
   kafka::Config config = call.config;
   config["isolation.level"] = only_committed ? "read_committed" : "read_uncommitted";
   config["fetch.max.wait.ms"] = purpose == BrowsePurpose::tail ? "250" : "10";

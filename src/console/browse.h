@@ -19,7 +19,7 @@ enum class BrowsePurpose : std::uint8_t {
   search,
   tail,
   download,  // fails if retention passes its position
-  copy,      // the same, and reads only committed records
+  copy,      // the same, and refuses to read uncommitted records
 };
 
 struct Browse {

@@ -184,6 +184,9 @@ export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSum
   const partitions = !found || found.partitions === topic.partitions ? "keep" : "key";
   const placement = chosen ?? { partitions, timestamps: "keep" };
 
+  const selection = new URLSearchParams(search);
+  selection.delete("committed"); // a copy has only committed records
+
   // Each request copies for a moment and returns a cursor, so the count is exact wherever the copy stops.
   const copy = async () => {
     let total: CopyState = { target, phase: "running", written: 0, scanned: 0 };
@@ -192,7 +195,7 @@ export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSum
     try {
       do {
         const body = { target, cursor: step?.cursor, topic_id: step?.topic_id, target_id: step?.target_id };
-        step = await api<CopyStep>("POST", `${path}/copy?${query({ ...placement })}&${search}`, body);
+        step = await api<CopyStep>("POST", `${path}/copy?${query({ ...placement })}&${selection}`, body);
         total = {
           target,
           phase: !step.cursor ? "done" : shouldStop.current ? "stopped" : "running",

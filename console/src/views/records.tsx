@@ -67,11 +67,12 @@ function Progress({ source: { scanned, total, stop } }: { source: Source }) {
 export function Records({ topic }: { topic: TopicSummary }) {
   const values = useQuery();
   const chosen = Object.fromEntries(SEARCH_PARAMS.map((name) => [name, values.get(name)]));
-  const wanted = query({ ...chosen, committed: chosen.committed === "false" ? "false" : "true" });
+  const wanted = query(chosen);
   const listing = [wanted, query({ columns: values.get("columns") })].filter(Boolean).join("&");
   const search = useDebounced(listing);
   const columns = parseColumns(new URLSearchParams(search).get("columns"));
-  const formats = query({ key_format: values.get("key_format"), value_format: values.get("value_format") });
+  const { key_format, value_format, committed } = chosen;
+  const formats = query({ key_format, value_format, committed });
   const [again, setAgain] = useState<KafkaRecord>();
   const isLive = values.has("live") && !values.has("from") && !values.has("to");
   const isFiltered = values.has("filter") || values.has("where");

@@ -203,10 +203,10 @@ class Records(unittest.TestCase):
         self.assertEqual(producer.put("ledger", 0, [b"open"]), 0)
         self.assertTrue(self.post("/ledger/copy", {"target": "ledger-copy"})["open_transaction"])
         self.assertEqual(self.values("ledger-copy"), ["kept"])
-        self.assertEqual(self.values("ledger", committed="true"), ["kept"])
-        self.assertTrue(json.loads(self.export("ledger", committed="true", check="true"))["open_transaction"])
-        self.assertEqual(self.values("ledger"), ["kept", "aborted", "open"])
-        self.assertEqual(self.console.get("/api/topics/ledger/record?partition=0&offset=2").json()["value"]["text"], "aborted")
+        self.assertEqual(self.values("ledger"), ["kept"])
+        self.assertTrue(json.loads(self.export("ledger", check="true"))["open_transaction"])
+        self.assertEqual(self.values("ledger", committed="false"), ["kept", "aborted", "open"])
+        self.assertEqual(self.console.get("/api/topics/ledger/record?partition=0&offset=2&committed=false").json()["value"]["text"], "aborted")
         self.assertIn("transactionalId", self.records("__transaction_state")[0]["key"]["text"])
 
     def test_a_key_goes_where_the_topics_producers_put_it(self) -> None:

@@ -150,7 +150,7 @@ class OpenCluster(ConsoleTest):
             self.assertEqual(texts(self.pages(path, query)), expected, query)
         self.assertEqual([record["offset"] for record in self.get(f"{path}/records?from=offset&at=7&partition=0&limit=2")["records"]], [7, 8])
 
-    def test_transaction_markers_do_not_stall_a_page(self):
+    def test_only_committed_records_are_read_by_default_and_markers_do_not_stall_a_page(self):
         path = self.create("marked")
         producer = txn_client.Producer(group_client.Speaker(self.port), "console", joins=True)
         self.addCleanup(producer.speaker.close)
@@ -158,8 +158,14 @@ class OpenCluster(ConsoleTest):
         for value, commits in (b"kept", True), (b"aborted", False):
             self.assertEqual((producer.put("marked", 0, [value]), producer.end(commits)), (0, 0))
         self.eventually(path, lambda topic: topic["records"] == 4)
-        self.assertEqual(texts(self.pages(path, "")), ["aborted", "kept"])
-        self.assertEqual(texts(self.pages(path, "committed=true")), ["kept"])
+        self.assertEqual(texts(self.pages(path, "committed=false")), ["aborted", "kept"])
+        self.assertEqual(texts(self.pages(path, "")), ["kept"])
+        self.assertEqual(texts(map(json.loads, self.console.get(f"/api{path}/export").text.splitlines())), ["kept"])
+        self.assertIn("aborted", self.call("POST", f"{path}/record?partition=0&offset=2", {}, 404)["message"])
+        copy = self.create("marked-copy")
+        self.call("POST", f"{path}/copy?committed=false", {"target": "marked-copy"}, 400)
+        self.call("POST", f"{path}/copy", {"target": "marked-copy"})
+        self.assertEqual(texts(self.pages(copy, "committed=false")), ["kept"])
         self.get(f"{path}/record?partition=0&offset=1", 404)
 
     def test_binary_large_and_null_fields_are_produced_and_shown(self):
