@@ -46,6 +46,9 @@ export function query(values: Record<string, string | number | boolean | null | 
 /** The path of another service's endpoint: proxy("registry", "/subjects"). */
 export const proxy = (service: Service, path: string) => `/api/proxy/${service}${path}`;
 
+/** For a request that destroys data, once the user has seen what would be lost and has agreed. */
+export const confirmed = (path: string) => `${path}${path.includes("?") ? "&" : "?"}confirm=true`;
+
 export interface RequestOptions {
   signal?: AbortSignal;
   headers?: Record<string, string>;

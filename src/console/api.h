@@ -121,8 +121,8 @@ class Api {
 // Adds the headers that keep a browser from caching the response or treating it as a page.
 http::Response as_data(http::Response response);
 
-void add_cluster_routes(Api& api);
 // `upstreams` outlives the routes.
+void add_cluster_routes(Api& api, const std::vector<Upstream>& upstreams);
 void add_topic_routes(Api& api, const std::vector<Upstream>& upstreams);
 void add_partition_routes(Api& api);
 void add_group_routes(Api& api);

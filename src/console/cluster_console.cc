@@ -27,7 +27,7 @@ ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
       upstreams_(read_upstreams(context, api_.mount())),
       schemas_(context),
       background_(context.runtime().create_task([this] { return sample_and_expire(); })) {
-  add_cluster_routes(api_);
+  add_cluster_routes(api_, upstreams_);
   add_topic_routes(api_, upstreams_);
   add_partition_routes(api_);
   add_group_routes(api_);

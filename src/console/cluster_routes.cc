@@ -1,5 +1,5 @@
 // Health, brokers, and the configuration of brokers and topics.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <highwater/maintenance.h>
 
 #include "client/internal/console.h"
@@ -7,8 +7,11 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
+#include "console/confirmation.h"
 #include "console/connector_secrets.h"
+#include "console/topic_use.h"
 #include "toolkit/activity/summary.h"
+#include "toolkit/queries/setting_risks.h"
 
 namespace highwater::console {
 namespace {
@@ -123,7 +126,26 @@ Reply get_config(kafka::Owner owner, Call& call) {
   return list;
 }
 
-Reply change_config(kafka::Owner owner, Call& call) {
+// What the changes would do to stored records, as a sentence; empty if nothing.
+Outcome<std::string> loss_by_settings(const Call& call, kafka::Owner owner, const std::string& name,
+                                      const kafka::SettingChanges& changes) {
+  if (std::ranges::none_of(changes, [](const auto& change) { return tools::can_be_risky(change.first); })) return "";
+  HW_ASSIGN(auto settings, checked(call.admin("Describing the configuration").describe_settings(owner, name)));
+  Properties effective;
+  for (const auto& [key, setting] : settings) effective[key] = setting.value.value_or("");
+  const auto own = owner == kafka::Owner::topic ? kafka::SettingSource::topic : kafka::SettingSource::this_broker;
+  std::vector<std::string> losses;
+  for (const auto& [key, value] : changes) {
+    if (!tools::can_be_risky(key)) continue;
+    if (!value && settings.contains(key) && settings[key].source == own)
+      losses.push_back(fmt::format("Without {}, the default applies, which may keep fewer records.", key));
+    if (const std::string risk = value ? tools::risk_of(key, *value, effective) : ""; !risk.empty())
+      losses.push_back(fmt::format("With {}={}, {}.", key, *value, risk));
+  }
+  return fmt::format("{}", fmt::join(losses, " "));
+}
+
+Reply change_config(const std::vector<Upstream>& upstreams, kafka::Owner owner, Call& call) {
   HW_ASSIGN(const std::string name, owner_name(call, owner));
   kafka::SettingChanges changes;
   const Json& body = call.input.body();
@@ -141,6 +163,13 @@ Reply change_config(kafka::Owner owner, Call& call) {
       if (changes.contains(key))
         return refuse(409, fmt::format("Topic '{}' is internal, and changing {} may delete its records. {}", name, key,
                                        api::loss_if_deleted(name).value_or("")));
+  if (!is_confirmed(call.request)) {
+    HW_ASSIGN(const std::string loss, loss_by_settings(call, owner, name, changes));
+    if (!loss.empty())
+      HW_TRY(owner == kafka::Owner::topic
+                 ? require_unused_or_confirmed(upstreams, call, name, api::AclOperation::alter_configs, loss)
+                 : require_confirmation(call.request, loss));
+  }
   auto result = call.admin("Changing the configuration").change_settings(owner, name, changes);
   if (!result) result.error().text = secrets.redact(result.error().text);
   return changed(result);
@@ -157,15 +186,16 @@ Reply get_clients(Call& call) {
 
 }  // namespace
 
-void add_cluster_routes(Api& api) {
+void add_cluster_routes(Api& api, const std::vector<Upstream>& upstreams) {
   api.add("GET", "/health", get_health);
   api.add("GET", "/clients", get_clients);
   api.add("GET", "/quorum", get_quorum);
   api.add("GET", "/brokers/{name}/directories", get_directories);
   api.add("GET", "/brokers/{name}/config", std::bind_front(get_config, kafka::Owner::broker));
-  api.add("PATCH", "/brokers/{name}/config", std::bind_front(change_config, kafka::Owner::broker));
+  api.add("PATCH", "/brokers/{name}/config",
+          std::bind_front(change_config, std::cref(upstreams), kafka::Owner::broker));
   api.add("GET", "/topics/{name}/config", std::bind_front(get_config, kafka::Owner::topic));
-  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, kafka::Owner::topic));
+  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, std::cref(upstreams), kafka::Owner::topic));
 }
 
 }  // namespace highwater::console

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "console/api.h"
+#include "console/confirmation.h"
 #include "console/group_lags.h"
 
 namespace highwater::console {
@@ -140,6 +141,21 @@ Reply preview_reset(Call& call) {
   return Json::object({{"offsets", offsets}, {"left_out", left_out}});
 }
 
+// A first offset of a partition replaces nothing.
+Outcome<void> confirm_moved_offsets(const Call& call, const std::string& id, const kafka::Offsets& offsets) {
+  if (is_confirmed(call.request)) return {};
+  const auto group = checked(read_group_lag(call.admin(), {.id = id}, LagDepth::positions));
+  if (!group && group.error().status == 404) return {};
+  HW_TRY(group);
+  for (const auto& [name, partition] : group->partitions)
+    if (const auto wanted = offsets.find({name.topic, name.index});
+        wanted != offsets.end() && partition.offset && *partition.offset != wanted->second)
+      return require_confirmation(
+          call.request, fmt::format("Group '{}' would move from offset {} to {} in {}, and skip or repeat records.", id,
+                                    *partition.offset, wanted->second, name.text()));
+  return {};
+}
+
 Reply put_offsets(Call& call) {
   Input& input = call.input;
   const std::string id = input.required_query("id");
@@ -150,6 +166,7 @@ Reply put_offsets(Call& call) {
   if (offsets.empty()) input.reject("\"offsets\" needs at least one entry.");
   if (input.failed()) return input.error();
   call.audit("SET GROUP OFFSETS", id);
+  HW_TRY(confirm_moved_offsets(call, id, offsets));
   Reply reply = changed(call.admin("Setting the offset of").set_group_offsets(id, offsets));
   if (!reply && reply.error().status == 409) return refuse(409, "The group has active members. Stop them first.");
   return reply;
@@ -161,6 +178,8 @@ Reply remove_offsets(Call& call) {
   if (call.input.failed()) return call.input.error();
   call.audit("DELETE GROUP OFFSETS", fmt::format("{} for topic {}", id, name));
   HW_ASSIGN(const auto topic, call.topic(name));
+  HW_TRY(
+      require_confirmation(call.request, fmt::format("Group '{}' would lose its position in topic '{}'.", id, name)));
   return changed(call.admin("Deleting offsets").delete_group_offsets(id, partitions_of(topic)));
 }
 
@@ -168,6 +187,7 @@ Reply remove_group(Call& call) {
   const std::string id = call.input.required_query("id");
   if (call.input.failed()) return call.input.error();
   call.audit("DELETE GROUP", id);
+  HW_TRY(require_confirmation(call.request, fmt::format("Group '{}' would lose its position in all topics.", id)));
   return changed(call.admin().delete_group(id));
 }
 

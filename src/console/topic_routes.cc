@@ -138,10 +138,10 @@ Outcome<void> refuse_loss(const std::string& topic) {
 }
 
 Reply remove_topic(const std::vector<Upstream>& upstreams, Call& call) {
-  HW_TRY(refuse_loss(call.request.parameter("name")));
-  HW_ASSIGN(Json reply, require_unused(upstreams, call, call.request.parameter("name")));
-  HW_TRY(changed(call.admin().delete_topic(call.request.parameter("name"))));
-  return reply;
+  const std::string& name = call.request.parameter("name");
+  HW_TRY(refuse_loss(name));
+  HW_TRY(require_unused_or_confirmed(upstreams, call, name, api::AclOperation::remove, "It would be deleted."));
+  return changed(call.admin().delete_topic(name));
 }
 
 Reply add_partitions(Call& call) {
@@ -165,9 +165,10 @@ Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
   for (const auto& partition : partitions_of(topic))
     if (!only || partition.index == *only) below[partition] = kafka::latest;
   if (below.empty()) return refuse(404, "The topic has no such partition.");
-  HW_ASSIGN(Json reply, require_unused(upstreams, call, topic.name));
+  HW_TRY(require_unused_or_confirmed(upstreams, call, topic.name, api::AclOperation::remove,
+                                     "Its records would be deleted."));
   HW_TRY(checked(call.admin("Deleting the records of").delete_records(below)));
-  return reply;
+  return Json::object();
 }
 
 }  // namespace

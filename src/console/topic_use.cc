@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "console/confirmation.h"
+#include "service/host/cluster_user.h"
 #include "toolkit/usage/admin/survey.h"
 
 namespace highwater::console {
@@ -52,19 +54,22 @@ Reply get_topic_uses(const std::vector<Upstream>& upstreams, Call& call) {
   return reply;
 }
 
-Reply require_unused(const std::vector<Upstream>& upstreams, const Call& call, const std::string& topic) {
-  if (!call.request.query_flag("if_unused")) return Json::object();
+Outcome<void> require_unused_or_confirmed(const std::vector<Upstream>& upstreams, const Call& call,
+                                          const std::string& topic, api::AclOperation right, std::string_view loss) {
+  const bool must_be_unused = call.request.query_flag("if_unused");
+  if (is_confirmed(call.request) && !must_be_unused) return {};
   HW_TRY(call.topic(topic));
-  const auto allowed = call.caller.user->may({api::AclOperation::remove, api::AclResource::topic, topic});
-  if (allowed && !*allowed) return refuse(403, fmt::format("Not authorized: this needs DELETE on topic '{}'.", topic));
+  const auto allowed = call.caller.user->may({right, api::AclResource::topic, topic});
+  if (allowed && !*allowed)
+    return refuse(403,
+                  fmt::format("Not authorized: this needs {} on topic '{}'.", services::operation_name(right), topic));
   HW_ASSIGN(const usage::UseMap map, survey_topic(upstreams, call, topic));
-  const usage::Verdict with_producers = map.verdict_on(topic);
-  if (with_producers.is_unused()) return Json::object();
-  const usage::Verdict verdict =
-      map.verdict_on(topic, [](const usage::Dependent& dependent) { return dependent.kind == usage::Kind::producer; });
-  if (verdict.is_unused()) return Json::object({{"warning", with_producers.reason}});
-  return refuse(409, fmt::format("Topic '{}' {} in use: {}.", topic,
-                                 verdict.state == usage::Verdict::State::in_use ? "is" : "may be", verdict.reason));
+  const usage::Verdict verdict = map.verdict_on(topic);
+  if (verdict.is_unused()) return {};
+  const std::string use = fmt::format("Topic '{}' {} in use: {}.", topic,
+                                      verdict.state == usage::Verdict::State::in_use ? "is" : "may be", verdict.reason);
+  if (must_be_unused) return refuse(409, use);
+  return require_confirmation(call.request, fmt::format("{} {}", use, loss));
 }
 
 }  // namespace highwater::console

@@ -7,6 +7,7 @@
 #include "common/http/server/json_body.h"
 #include "common/http/url.h"
 #include "console/api.h"
+#include "console/confirmation.h"
 #include "console/oidc_settings.h"
 #include "console/query_relay.h"
 #include "console/read_only.h"
@@ -80,7 +81,7 @@ Result<http::ClientRequest, http::Response> Upstream::upstream_request(const Cal
     return refuse(
         400, "The path must start with the API prefix, and must not contain '#', ';' or the segments '.' and '..'.");
   http::ClientRequest outgoing{
-      .method = request.method, .url = request.target.substr(path_.size()), .body = request.body};
+      .method = request.method, .url = without_confirmation(request.target.substr(path_.size())), .body = request.body};
   for (const char* header : {"Accept", "Content-Type"})
     if (const auto value = request.header(header)) outgoing.headers.push_back({header, std::string(*value)});
   if (!caller.authorization.empty()) outgoing.headers.push_back({"Authorization", caller.authorization});
@@ -219,6 +220,9 @@ void Upstream::forward(Sessions& sessions, const Upstream& connect, http::Exchan
     if (!checked_body) return exchange.respond(as_data(std::move(checked_body.error())));
     request->body = *checked_body;
   }
+  if (const auto loss = loss_in_service(name_, request->method, path_segments(request->url)); !loss.empty())
+    if (auto confirmed = require_confirmation(exchange.request(), loss); !confirmed)
+      return exchange.respond(as_data(std::move(confirmed.error())));
   const auto has_logged_out = sessions.watch(exchange.request());
   request->is_cancelled = [&] { return exchange.is_closed() || has_logged_out(); };
   if (connect_) {

@@ -1,9 +1,9 @@
 // The configuration of a topic or a broker.
-import { useState } from "react";
-import { api, HIDDEN, useResource } from "../api";
+import { ReactNode, useState } from "react";
+import { api, ApiError, confirmed, HIDDEN, useResource } from "../api";
 import { bytes, duration, includes } from "../format";
 import { useParam } from "../router";
-import { DialogButton, FormDialog } from "./dialog";
+import { DialogButton, FormDialog, KEEP_OPEN } from "./dialog";
 import { Checkbox, Input, Search } from "./form";
 import { Badge, Card, Empty, Loaded, Notice } from "./page";
 import { Table } from "./table";
@@ -91,22 +91,44 @@ export function Config({ path, owner }: { path: string; owner: "topic" | "broker
   );
 }
 
+interface ChangeProps {
+  path: string;
+  title: string;
+  config: Record<string, string | null>;
+  disabled?: boolean;
+  onClose: () => void;
+  children: ReactNode;
+}
+
+/** If the server finds that records could be lost, the dialog says so, and a second press saves the same change. */
+function Change({ path, config, children, ...rest }: ChangeProps) {
+  const [warning, setWarning] = useState<{ change: string; loss: string }>();
+  const change = JSON.stringify(config);
+  const loss = warning?.change === change ? warning.loss : undefined;
+  const save = () =>
+    api("PATCH", loss ? confirmed(path) : path, { config }).catch((error: ApiError) => {
+      if (error.causeName !== "unconfirmed") throw error;
+      setWarning({ change, loss: (error.body as { loss: string }).loss });
+      return KEEP_OPEN;
+    });
+  return (
+    <FormDialog {...rest} action={loss ? "Save anyway" : "Save"} danger={!!loss} done="Setting saved" onSubmit={save}>
+      {children}
+      {loss && <Notice>{loss}</Notice>}
+    </FormDialog>
+  );
+}
+
 // For the keys that a topic lists only where it sets them.
 function Add({ path, onClose }: { path: string; onClose: () => void }) {
   const [key, setKey] = useState("");
   const [value, setValue] = useState("");
   return (
-    <FormDialog
-      title="Add a setting"
-      action="Save"
-      done="Setting saved"
-      onClose={onClose}
-      onSubmit={() => api("PATCH", path, { config: { [key.trim()]: value } })}
-    >
+    <Change path={path} title="Add a setting" config={{ [key.trim()]: value }} onClose={onClose}>
       <Input label="Key" value={key} onChange={setKey} hint="For example log.durability" />
       <Input label="Value" value={value} onChange={setValue} />
       {canDelete(key) && <DeletionNotice />}
-    </FormDialog>
+    </Change>
   );
 }
 
@@ -122,13 +144,12 @@ function Edit({ path, entry, isOwn, onClose }: { path: string; entry: Entry; isO
   // The page does not have a secret, so it must not write back what it shows instead.
   const keepsSecret = !resets && value === (entry.value ?? "") && (entry.sensitive || value.includes(HIDDEN));
   return (
-    <FormDialog
+    <Change
+      path={path}
       title={`Edit ${entry.name}`}
-      action="Save"
-      done="Setting saved"
-      onClose={onClose}
+      config={{ [entry.name]: resets ? null : value }}
       disabled={keepsSecret}
-      onSubmit={() => api("PATCH", path, { config: { [entry.name]: resets ? null : value } })}
+      onClose={onClose}
     >
       <Input
         label="Value"
@@ -140,6 +161,6 @@ function Edit({ path, entry, isOwn, onClose }: { path: string; entry: Entry; isO
       />
       {isOwn && <Checkbox label="Remove the override and use the default" value={resets} onChange={setResets} />}
       {canDelete(entry.name) && <DeletionNotice />}
-    </FormDialog>
+    </Change>
   );
 }

@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { api, url, useResource } from "../api";
+import { api, confirmed, url, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog, KEEP_OPEN } from "../components/dialog";
 import { Input, optionalNumber, Select } from "../components/form";
 import { Card, Empty, Loaded, Notice, Page, Stats } from "../components/page";
@@ -76,7 +76,7 @@ export function Group({ params: { id } }: { params: Params }) {
 }
 
 function Actions({ group }: { group: Details }) {
-  const remove = () => api("DELETE", url`/api/group?id=${group.id}`).then(() => navigate("/groups"));
+  const remove = () => api("DELETE", confirmed(url`/api/group?id=${group.id}`)).then(() => navigate("/groups"));
   return (
     <>
       {group.offsets.length > 0 && (
@@ -114,7 +114,7 @@ function DeleteOffsets({ group, onClose }: GroupDialog) {
       title="Delete offsets?"
       action="Delete offsets"
       done="Offsets deleted"
-      onSubmit={() => api("DELETE", url`/api/group/offsets?id=${group.id}&topic=${topic}`)}
+      onSubmit={() => api("DELETE", confirmed(url`/api/group/offsets?id=${group.id}&topic=${topic}`))}
       onClose={onClose}
     >
       <Select label="Topic" value={topic} onChange={setTopic} options={topicsOf(group.offsets)} />
@@ -154,7 +154,7 @@ function Reset({ group, onClose }: GroupDialog) {
   const isActive = group.members.length > 0;
 
   const submit = async () => {
-    if (offsets) return api("PUT", url`/api/group/offsets?id=${group.id}`, { offsets });
+    if (offsets) return api("PUT", confirmed(url`/api/group/offsets?id=${group.id}`), { offsets });
     const found = await api<Preview>("POST", url`/api/group/reset-preview?id=${group.id}`, request);
     setPreview({ request: JSON.stringify(request), ...found });
     return KEEP_OPEN;

@@ -1,6 +1,6 @@
 // What the pages of share groups and streams groups have in common.
 import { ReactNode } from "react";
-import { api, Resource, url } from "../api";
+import { api, confirmed, Resource, url } from "../api";
 import { Confirm, DialogButton } from "../components/dialog";
 import { Card, Empty, Loaded, Page } from "../components/page";
 import { Column, Table } from "../components/table";
@@ -25,7 +25,7 @@ interface GroupPageProps<Details> {
 
 export function GroupPage<Details extends { state: string }>(props: GroupPageProps<Details>) {
   const { id, kind, resource, consequence, children } = props;
-  const remove = () => api("DELETE", url`/api/group?id=${id}`).then(() => navigate("/groups"));
+  const remove = () => api("DELETE", confirmed(url`/api/group?id=${id}`)).then(() => navigate("/groups"));
   const confirm = (close: () => void) => (
     <Confirm title="Delete this group?" action="Delete group" done="Group deleted" onSubmit={remove} onClose={close}>
       <b>{id}</b> {consequence}

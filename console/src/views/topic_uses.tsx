@@ -1,6 +1,6 @@
 // What writes, reads or needs a topic, and the confirmation before it or its records are deleted.
 import { ReactNode } from "react";
-import { api, url, useResource, useSession } from "../api";
+import { api, confirmed, url, useResource, useSession } from "../api";
 import { Confirm } from "../components/dialog";
 import { ownerName } from "../components/owner";
 import { Notice } from "../components/page";
@@ -116,7 +116,7 @@ export function ConfirmDeletion({ topic, path, action, onDeleted, ...rest }: Del
       action={isDoubtful ? `${action} anyway` : action}
       typed={topic}
       disabled={!data && !error}
-      onSubmit={() => api("DELETE", isDoubtful ? path : `${path}?if_unused=true`).then(onDeleted)}
+      onSubmit={() => api("DELETE", isDoubtful ? confirmed(path) : path).then(onDeleted)}
       details={
         data ? (
           <>

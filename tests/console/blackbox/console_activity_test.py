@@ -22,7 +22,7 @@ def create_topic(console: Http, name: str, records: int = 0) -> None:
 
 
 def commit(console: Http, group: str, **offsets: int) -> None:
-    ok(console.put(f"/api/group/offsets?id={group}", {"offsets": [{"topic": topic, "partition": 0, "offset": at} for topic, at in offsets.items()]}))
+    ok(console.put(f"/api/group/offsets?id={group}&confirm=true", {"offsets": [{"topic": topic, "partition": 0, "offset": at} for topic, at in offsets.items()]}))
 
 
 def lags(console: Http, group: str) -> dict[str, list[Any]]:
@@ -89,24 +89,36 @@ class Activity(unittest.TestCase):
         neighbours = ok(self.console.get("/api/topics/orders/uses"))["neighbours"]
         self.assertEqual([each["topics"] for each in neighbours if each["kind"] == "query"], [["large"]])
         for path in "/api/topics/orders/records", "/api/topics/orders":
-            refusal = self.console.delete(f"{path}?if_unused=true")
-            self.assertEqual((refusal.status, "connector archive" in refusal.text), (409, True), refusal)
+            for query in "", "?confirm=false", "?if_unused=true&confirm=true":
+                refusal = self.console.delete(path + query)
+                self.assertEqual((refusal.status, "connector archive" in refusal.text), (409, True), refusal)
+        for method, path, body, status in (
+                ("PATCH", "/api/topics/orders/config", {"config": {"retention.ms": "86400000"}}, 200),
+                ("PATCH", "/api/topics/orders/config", {"config": {"retention.ms": None}}, 200),
+                ("PUT", "/api/group/offsets?id=billing", {"offsets": [{"topic": "orders", "partition": 0, "offset": 1}]}, 200),
+                ("DELETE", "/api/group/offsets?id=billing&topic=orders", None, 200), ("DELETE", "/api/group?id=billing", None, 200),
+                ("DELETE", "/api/proxy/registry/subjects/orders-value?permanent=false", None, 200),
+                ("DELETE", "/api/proxy/connect/connectors/archive/offsets", None, 400)):  # it is not stopped
+            refusal = self.console.request(method, path, body)
+            self.assertEqual((refusal.status, refusal.headers["Highwater-Error-Cause"]), (409, "unconfirmed"), (method, path, refusal))
+            self.assertEqual(self.console.request(method, f"{path}{'&' if '?' in path else '?'}confirm=true", body).status, status, path)
         self.assertEqual(ok(self.console.get("/api/topics/orders"))["records"], 1)
-        ok(self.console.delete("/api/topics/orders/records"))
+        ok(self.console.delete("/api/topics/orders/records?confirm=true"))
         self.assertEqual(ok(self.console.get("/api/topics/orders"))["records"], 0)
 
-    def test_a_recent_write_is_a_use_of_which_a_deletion_only_warns(self) -> None:
+    def test_a_recent_write_is_a_use(self) -> None:
         create_topic(self.console, "written", 1)
         self.assertEqual(ok(self.console.get("/api/topics/written/uses"))["verdict"], "in use")
-        self.assertIn("producer highwater-console writes it", ok(self.console.delete("/api/topics/written?if_unused=true"))["warning"])
+        refusal = self.console.delete("/api/topics/written")
+        self.assertEqual((refusal.status, "producer highwater-console writes it" in refusal.text), (409, True), refusal)
 
     def test_a_silent_service_makes_a_topic_unknown_and_not_unused(self) -> None:
         create_topic(self.console, "spare")
         uses = ok(self.plain.get("/api/topics/spare/uses"))
         self.assertEqual((uses["verdict"], "connect" in [gap["source"] for gap in uses["unknown"]]), ("unknown", True))
-        self.assertEqual(self.plain.delete("/api/topics/spare?if_unused=true").status, 409)
+        self.assertEqual(self.plain.delete("/api/topics/spare").status, 409)
         until(PATIENCE, "every answer", lambda: ok(self.console.get("/api/topics/spare/uses"))["verdict"] == "unused")
-        ok(self.console.delete("/api/topics/spare?if_unused=true"))
+        ok(self.console.delete("/api/topics/spare"))
 
 
 class Rights(unittest.TestCase):

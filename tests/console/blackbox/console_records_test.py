@@ -177,7 +177,7 @@ class Records(unittest.TestCase):
         self.assertEqual(sorted(map(int, self.values("short"))), [n for n in range(30) if n != 4])
         self.assertGreater(self.records("short")[0]["timestamp"], START)
         self.post("/long/copy", steps[0] | {"target": "short", "target_id": "other"}, 410, **options)
-        self.assertEqual(self.console.delete("/api/topics/long/records").status, 200)
+        self.assertEqual(self.console.delete("/api/topics/long/records?confirm=true").status, 200)
         self.assertRegex(self.post("/long/copy", steps[0] | {"target": "short"}, 400, **options)["message"], "^Wrote 0 records. .* were removed")
 
     def test_a_copy_and_an_import_that_fail_midway_say_how_many_they_wrote(self) -> None:
@@ -267,7 +267,7 @@ class Records(unittest.TestCase):
                 self.assertEqual(connection.produce_batch("expiring", 0, batch)[0], 0)
         with self.console.open("GET", "/api/topics/expiring/export") as download:
             download.read(1)
-            self.assertEqual(self.console.delete("/api/topics/expiring/records").status, 200)
+            self.assertEqual(self.console.delete("/api/topics/expiring/records?confirm=true").status, 200)
             self.assertRaises((http.client.IncompleteRead, ConnectionError), download.read)
 
     def test_the_commands_of_the_manual_run(self) -> None:

@@ -113,7 +113,7 @@ class OpenCluster(ConsoleTest):
     def test_a_topic_is_created_configured_extended_purged_and_deleted(self):
         path = self.create("life", 2, config={"retention.ms": "3600000"})
         self.call("POST", "/topics", {"name": "life"}, 409)
-        self.call("PATCH", f"{path}/config", {"config": {"retention.ms": None, "segment.ms": "99999"}})
+        self.call("PATCH", f"{path}/config?confirm=true", {"config": {"retention.ms": None, "segment.ms": "99999"}})
         self.eventually(f"{path}/config", lambda entries: [e["name"] for e in entries if e["source"] == "topic"] == ["segment.ms"])
         self.assertIn("segment.ms", self.call("PATCH", f"{path}/config", {"config": {"segment.ms": "soon"}}, 400)["message"])
         self.write("life", 1, [b"a", b"b"])
@@ -122,11 +122,11 @@ class OpenCluster(ConsoleTest):
         size = next(size for size in self.get("/topic-sizes") if size["name"] == "life")
         self.assertEqual(size["records"], 2)
         self.assertGreater(size["bytes"], 0)
-        self.call("DELETE", f"{path}/records")
+        self.call("DELETE", f"{path}/records?confirm=true")
         self.assertEqual(self.get(f"{path}/records")["records"], [])
         self.call("POST", f"{path}/partitions", {"total": 3})
         self.eventually("/partitions?search=LIF&skip=2", lambda page: (page["total"], len(page["partitions"])) == (3, 1))
-        self.call("DELETE", path)
+        self.call("DELETE", f"{path}?confirm=true")
         self.eventually("/topics", lambda topics: "life" not in [topic["name"] for topic in topics])
         self.call("POST", f"{path}/records", {"value": "creates nothing"}, 404)
 
@@ -135,7 +135,7 @@ class OpenCluster(ConsoleTest):
         for partition in 0, 1:
             self.write("halves", partition, [b"%d" % partition])
         for partition, status in ("", 400), ("one", 400), ("2", 404), ("0", 200):
-            self.call("DELETE", f"{path}/records?partition={partition}", status=status)
+            self.call("DELETE", f"{path}/records?confirm=true&partition={partition}", status=status)
         self.assertEqual(texts(self.get(f"{path}/records")["records"]), ["1"])
 
     def test_pages_have_every_record_once_and_in_order(self):
@@ -213,13 +213,13 @@ class OpenCluster(ConsoleTest):
         for to, value, offset in ("earliest", 0, 0), ("latest", 0, 10), ("offset", 99, 10), ("shift", -5, 0), ("time", 99_000, 10), ("time", 6500, 7):
             preview = self.call("POST", "/group/reset-preview" + query, {"to": to, "value": value})
             self.assertEqual([(row["committed"], row["offset"]) for row in preview["offsets"]], [(4, offset)], to)
-        self.call("PUT", "/group/offsets" + query, preview, 409)
+        self.assertIn("active members", self.call("PUT", f"/group/offsets{query}&confirm=true", preview, 409)["message"])
         member.leave()
-        self.call("PUT", "/group/offsets" + query, preview)
+        self.call("PUT", f"/group/offsets{query}&confirm=true", preview)
         self.assertEqual(self.get("/group" + query)["offsets"][0]["committed"], 7)
-        self.call("DELETE", f"/group/offsets{query}&topic=read")
+        self.call("DELETE", f"/group/offsets{query}&topic=read&confirm=true")
         self.assertEqual(self.get("/group" + query)["offsets"], [])
-        self.call("DELETE", "/group" + query)
+        self.call("DELETE", f"/group{query}&confirm=true")
         self.get("/group" + query, 404)
 
     def test_share_groups_and_streams_groups_are_described(self):
@@ -244,8 +244,8 @@ class OpenCluster(ConsoleTest):
         self.assertEqual([(part["sources"], part["changelogs"]) for part in group["subtopologies"]], [(["jobs"], []), ([], ["count-counts-changelog"])])
         self.assertEqual({row["topic"]: row["lag"] for row in group["offsets"]}, {"jobs": 1, "count-words-repartition": None})
         self.get("/share-group?id=count", 404)
-        self.call("DELETE", "/group?id=count", status=409)
-        self.call("DELETE", "/group?id=queue")
+        self.call("DELETE", "/group?id=count&confirm=true", status=409)
+        self.call("DELETE", "/group?id=queue&confirm=true")
 
     def test_traffic_is_charted_with_and_without_metrics(self):
         self.create("busy")
@@ -340,7 +340,7 @@ class ReplicatedCluster(ConsoleTest):
         self.create("pair", replicas=2)
         self.assertIn("replication factor 2", self.call("POST", "/balance", {"drain": [2], "sample_seconds": 0}, status=409)["message"])
         for name in "pair", "copied":
-            self.call("DELETE", f"/topics/{name}")
+            self.call("DELETE", f"/topics/{name}?confirm=true")
         self.create("lone", 4, replicas=1)
         moves = [{"topic": "lone", "partition": index, "replicas": [2]} for index in range(4)]
         self.call("POST", "/reassignments", {"partitions": moves, "throttle": 1}, status=400)
@@ -432,7 +432,7 @@ class SecuredCluster(ConsoleTest):
         for method, target, body in [("GET", target, None) for target in reads] + [
                 ("POST", "/topics", {"name": "mine"}), ("DELETE", path, None), ("DELETE", f"{path}/records", None), ("POST", f"{path}/tail", {}),
                 ("POST", f"{path}/records", {"value": "x"}), ("POST", f"{path}/partitions", {"total": 2}), ("POST", "/elections", None),
-                ("PATCH", f"{path}/config", {"config": {"retention.ms": "1"}}), ("DELETE", "/group?id=secret", None),
+                ("PATCH", f"{path}/config", {"config": {"retention.ms": "1"}}), ("DELETE", "/group?id=secret&confirm=true", None),
                 ("PUT", "/group/offsets?id=secret", offsets), ("POST", "/group/reset-preview?id=secret", {"to": "latest"}),
                 ("POST", "/reassignments", {"partitions": [{"topic": "secret", "partition": 0, "replicas": [broker]}]}),
                 ("POST", "/balance/plan", {}), ("POST", "/balance", {}), ("DELETE", "/balance", None),

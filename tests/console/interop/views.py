@@ -33,7 +33,7 @@ class Views(BrowserTest):
 
     def commit(self, group, topic, offset):
         body = {"offsets": [{"topic": topic, "partition": 0, "offset": offset}]}
-        self.assertEqual(self.console.put(f"/api/group/offsets?id={group}", body).status, 200)
+        self.assertEqual(self.console.put(f"/api/group/offsets?id={group}&confirm=true", body).status, 200)
 
     def test_a_topic_from_creation_to_deletion(self):
         self.page.goto("/topics")
@@ -56,7 +56,10 @@ class Views(BrowserTest):
         expect(self.rows.first).to_contain_text("86400000 1 d")
         self.shot("config")
         self.click("Edit", self.rows.first)
-        self.submit("Save", {"Value": "7200000"})
+        self.fill({"Value": "7200000"})
+        self.click("Save", self.dialog)
+        expect(self.dialog).to_contain_text("records older than 2 hours will be deleted")
+        self.submit("Save anyway")
         expect(self.rows.first).to_contain_text("2 h")
         self.click("Add partitions")
         self.submit("Add")

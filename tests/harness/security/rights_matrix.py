@@ -256,6 +256,7 @@ def on_topic(route, needs, body=None, query="", name="b.data", **more):
     return Call(route, needs, body, route.split()[1].replace("{name}", name) + query, **more)
 
 
+CONFIRM = "?confirm=true"
 CONSOLE = FRAME + or_not_found([
     *calls("", "GET /api/session", "GET /api/clusters", "GET /api/login", "POST /api/logout"), Call("GET /{path...}", path="/"),
     Call("POST /api/login", body={"user": "guest", "password": "secret"}),
@@ -279,7 +280,7 @@ CONSOLE = FRAME + or_not_found([
     listing("GET /api/topics", SEE), listing("GET /api/topic-sizes", SEE), listing("GET /api/partitions", SEE),
     on_topic("GET /api/topics/{name}", SEE), on_topic("GET /api/topics/{name}/config", "topic:DESCRIBE_CONFIGS"),
     on_topic("GET /api/topics/{name}/dead-letter-groups", "topic:DESCRIBE_CONFIGS"),
-    on_topic("PATCH /api/topics/{name}/config", "topic:ALTER_CONFIGS", {"config": {"retention.ms": None}}),
+    on_topic("PATCH /api/topics/{name}/config", "topic:ALTER_CONFIGS", {"config": {"retention.ms": None}}, CONFIRM),
     *(on_topic(route, READ, query="?from=oldest&partition=0&offset=0", shows="hush") for route in (
         "GET /api/topics/{name}/records", "GET /api/topics/{name}/record", "GET /api/topics/{name}/export", "POST /api/topics/{name}/search",
         "POST /api/topics/{name}/scan")),
@@ -291,14 +292,15 @@ CONSOLE = FRAME + or_not_found([
     on_topic("POST /api/topics/{name}/tail", READ, is_stream=True), on_topic("POST /api/topics/{name}/records", WRITE, {"value": "{}"}),
     Call("POST /api/topics", "topic:CREATE", {"name": "b.by-console"}),
     on_topic("POST /api/topics/{name}/partitions", "topic:ALTER", {"total": 2}, name="b.spare2"),
-    on_topic("DELETE /api/topics/{name}/records", "topic:DELETE", name="b.spare3"), on_topic("DELETE /api/topics/{name}", "topic:DELETE", name="b.spare2"),
+    on_topic("DELETE /api/topics/{name}/records", "topic:DELETE", query=CONFIRM, name="b.spare3"),
+    on_topic("DELETE /api/topics/{name}", "topic:DELETE", query=CONFIRM, name="b.spare2"),
     listing("GET /api/groups", SEE_GROUP), listing("GET /api/group-lags", SEE_GROUP),
     Call("GET /api/group", SEE_GROUP, path="/api/group?id=b.idle"),
     *(Call(f"GET /api/{kind}-group", SEE_GROUP, path=f"/api/{kind}-group?id=b.idle", status=(404,)) for kind in ("share", "streams")),
     Call("POST /api/group/reset-preview", f"{SEE_GROUP} {SEE}", {"to": "earliest", "topic": "b.data"}, "/api/group/reset-preview?id=b.idle"),
-    Call("PUT /api/group/offsets", f"group:READ {READ}", OFFSETS, "/api/group/offsets?id=b.idle"),
-    Call("DELETE /api/group/offsets", f"group:DELETE {READ}", path="/api/group/offsets?id=b.idle&topic=b.data"),
-    Call("DELETE /api/group", "group:DELETE", path="/api/group?id=b.spare"),
+    Call("PUT /api/group/offsets", f"group:READ {READ}", OFFSETS, "/api/group/offsets?id=b.idle&confirm=true"),
+    Call("DELETE /api/group/offsets", f"group:DELETE {READ}", path="/api/group/offsets?id=b.idle&topic=b.data&confirm=true"),
+    Call("DELETE /api/group", "group:DELETE", path="/api/group?id=b.spare&confirm=true"),
 ])
 
 MATRIX = {"registry": REGISTRY, "rest": REST, "connect": CONNECT, "sql-server": SQL, "console": CONSOLE}

@@ -31,7 +31,7 @@ class AdminRoutes(unittest.TestCase):
         with self.console.open("POST", f"/api{path}/tail", {}) as tail:
             self.call("POST", f"{path}/records", {"value": "first"})
             next(line for line in map(json.loads, tail) if line["records"])
-            self.call("DELETE", path)
+            self.call("DELETE", f"{path}?confirm=true")
             # The tail sends a line every 5 seconds.
             lines = [json.loads(line) for _, line in zip(range(int(PATIENCE) // 5), tail, strict=False)]
         self.assertEqual(lines[-1], {"error": "Topic 'tailed' was deleted.", "final": True})
@@ -41,7 +41,7 @@ class AdminRoutes(unittest.TestCase):
         page = self.call("POST", f"{path}/search", {})
         place = {"cursor": page["bounds"], "topic_id": page.get("topic_id")}
         self.call("POST", f"{path}/search", place)
-        self.call("DELETE", path)
+        self.call("DELETE", f"{path}?confirm=true")
         until(PATIENCE, "the deletion", lambda: self.console.get("/api" + path).status == 404)
         self.assertEqual(self.call("POST", f"{path}/tail", place, 410)["message"], "Topic 'reused' was deleted.")
         self.create("reused")
@@ -56,7 +56,7 @@ class AdminRoutes(unittest.TestCase):
         self.call("POST", "/topics", {"name": "watched"}, 409)
         self.call("POST", f"{path}/search", {})
         self.call("PUT", "/group/offsets?id=clerks", {"offsets": [{"topic": "watched", "partition": 0, "offset": 0}]})
-        self.call("DELETE", "/group?id=clerks")
+        self.call("DELETE", "/group?id=clerks&confirm=true")
         self.call("PATCH", "/quotas", {"entity": {"client-id": "report"}, "quotas": {"producer_byte_rate": 5000}})
         self.call("PUT", "/users", {"name": "ann", "mechanism": "SCRAM-SHA-256", "password": "pencil"})
         for words in (("CREATE TOPIC", "watched", "done"), ("CREATE TOPIC", "watched", "failed"), ("SET GROUP OFFSETS", "clerks"),

@@ -1,6 +1,6 @@
 // A connector's offsets. Those of a source are any JSON, and stay text so that no digit is lost.
 import { useState } from "react";
-import { api, useResource } from "../../api";
+import { api, confirmed, useResource } from "../../api";
 import { Confirm, DialogButton, FormDialog } from "../../components/dialog";
 import { Input, TextArea } from "../../components/form";
 import { Card, Empty, Loaded, Notice, Writable } from "../../components/page";
@@ -33,7 +33,7 @@ const positionOf = ({ offset }: Entry) => memberOf(offset, "kafka_offset");
 
 function change(path: string, { partition, offset }: Entry) {
   const body = `{"offsets": [{"partition": ${partition}, "offset": ${offset}}]}`;
-  return api("PATCH", path, new Blob([body], { type: "application/json" }));
+  return api("PATCH", confirmed(path), new Blob([body], { type: "application/json" }));
 }
 
 const SINK_COLUMNS: Column<Entry>[] = [
@@ -90,7 +90,7 @@ export function Offsets({ status }: { status: Status }) {
       <DialogButton dialog={(close) => <Change path={path} onClose={close} />}>Add offset</DialogButton>
       <DialogButton
         className="destructive"
-        dialog={reset("Reset all offsets?", "every partition", () => api("DELETE", path), status.name)}
+        dialog={reset("Reset all offsets?", "every partition", () => api("DELETE", confirmed(path)), status.name)}
       >
         Reset all
       </DialogButton>

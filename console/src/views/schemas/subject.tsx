@@ -1,5 +1,5 @@
 // A subject's versions. The URL names the one that is shown, and the one that it is compared with.
-import { api, useResource } from "../../api";
+import { api, confirmed, useResource } from "../../api";
 import { Code } from "../../components/code";
 import { Confirm, DialogButton } from "../../components/dialog";
 import { Diff } from "../../components/diff";
@@ -127,7 +127,10 @@ function Delete(props: { subject: string; version?: number; isPermanent: boolean
   const noun = version ? "version" : "subject";
   const action = `Delete ${noun}${isPermanent ? " permanently" : ""}`;
   const remove = async () => {
-    await api("DELETE", `${version ? versionPath(subject, version) : subjectPath(subject)}?permanent=${isPermanent}`);
+    await api(
+      "DELETE",
+      confirmed(`${version ? versionPath(subject, version) : subjectPath(subject)}?permanent=${isPermanent}`),
+    );
     if (isLast) navigate("/schemas");
     else setQuery({ version: "", compare: "" });
   };
