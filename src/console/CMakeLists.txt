@@ -16,7 +16,7 @@ highwater_module(console/records
     sql/functions sql/syntax sql/types toolkit/records)
 highwater_module(console ADMIN
   DEPS toolkit/activity toolkit/queries toolkit/records toolkit/service_client toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
-    common/http/server common/io/linux common/machines/sasl common/protocol/api connect/api console/oidc console/records serde/registry service/host sql/syntax
+    common/http/client common/http/server common/io/linux common/machines/sasl common/protocol/api connect/api console/oidc console/records serde/registry service/host sql/syntax
   GENERATED ${console_assets}
   COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader traffic.*)
 

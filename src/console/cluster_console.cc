@@ -8,13 +8,13 @@
 namespace highwater::console {
 namespace {
 
-constexpr std::size_t connect_index = 1;
+constexpr std::size_t registry_index = 0, connect_index = 1;
 
 std::vector<Upstream> read_upstreams(services::Context& context, const Mount& mount) {
   std::vector<Upstream> upstreams;
-  upstreams.emplace_back(context, mount, "registry", "Schema Registry", "schema.registry.");
-  upstreams.emplace_back(context, mount, "connect", "Connect", "connect.");
-  upstreams.emplace_back(context, mount, "sql", "The SQL server", "ksql.");
+  upstreams.emplace_back(context, mount, "registry", "Schema Registry", "schema.registry.", "/config");
+  upstreams.emplace_back(context, mount, "connect", "Connect", "connect.", "/connectors");
+  upstreams.emplace_back(context, mount, "sql", "The SQL server", "ksql.", "/status");
   return upstreams;
 }
 
@@ -25,7 +25,7 @@ ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
       balancing_(api_, context.runtime()),
       traffic_(context, api_.clients()),
       upstreams_(read_upstreams(context, api_.mount())),
-      schemas_(context),
+      schemas_(context, upstreams_[registry_index]),
       background_(context.runtime().create_task([this] { return sample_and_expire(); })) {
   add_cluster_routes(api_, upstreams_);
   add_topic_routes(api_, upstreams_);

@@ -54,6 +54,7 @@ Outcome<OptionalBytes> encode_by_subject(Registries& registries, Call& call, con
     if (!bytes) return refuse(400, fmt::format("Schema {}: {}", writer->schema.id, bytes.error().text));
     return std::move(*bytes);
   }
+  if (named) HW_TRY(registries.require_own_rights(call.caller));
   const std::string subject = named.value_or(fmt::format("{}-{}", call.request.parameter("name"), part));
   HW_ASSIGN(const serde::RegisteredSchema schema, latest_schema(registries, call, subject));
   auto bytes = decoding::encode_by_schema(schema, field["text"].text());

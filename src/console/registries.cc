@@ -9,8 +9,9 @@ constexpr std::size_t registry_clients_max = 64;
 
 }  // namespace
 
-Registries::Registries(services::Context& context)
-    : urls_(context.settings().text("schema.registry.url")),
+Registries::Registries(services::Context& context, const Upstream& upstream)
+    : upstream_(upstream),
+      urls_(context.settings().text("schema.registry.url")),
       options_(context.read_http_client_options("schema.registry.")) {
   options_.connect_timeout = Duration::from_seconds(3);
   options_.timeout = Duration::from_seconds(5);

@@ -9,17 +9,24 @@
 #include <string>
 
 #include "console/sessions.h"
+#include "console/upstream.h"
 
 namespace highwater::console {
 
 class Registries {
  public:
-  explicit Registries(services::Context& context);
+  // `upstream` is the same registry, and outlives this object.
+  Registries(services::Context& context, const Upstream& upstream);
 
   // Null if no registry is configured.
   std::shared_ptr<serde::Registry> of(const Caller& caller);
+  // Before a lookup that the caller's rights on a topic do not cover. Blocks.
+  Result<void, http::Response> require_own_rights(const Caller& caller) const {
+    return upstream_.require_own_rights(caller);
+  }
 
  private:
+  const Upstream& upstream_;
   std::string urls_;
   http::ClientOptions options_;  // its credentials are for users who have none
   std::mutex mutex_;

@@ -62,13 +62,15 @@ std::vector<std::string> read_urls(services::Settings& settings, const std::stri
 }
 
 Upstream::Upstream(services::Context& context, const Mount& mount, std::string name, std::string title,
-                   const std::string& prefix)
+                   const std::string& prefix, std::string probe_path)
     : name_(std::move(name)),
       path_(mount.api_path() + "/proxy/" + name_),
       is_read_only_(mount.is_read_only),
       title_(std::move(title)),
       url_key_(prefix + "url"),
       urls_(read_urls(context.settings(), url_key_)),
+      login_check_(
+          std::make_unique<LoginCheck>(title_, context.read_http_client_options(prefix), std::move(probe_path))),
       client_(upstream_options(context, prefix)),
       runtime_(context.runtime()),
       connect_(name_ == "connect" ? std::make_unique<ConnectProxy>() : nullptr),
@@ -99,16 +101,27 @@ Result<std::string, http::Response> Upstream::body_that_only_reads(const http::R
   return body->dump();
 }
 
-Result<http::Response, http::ClientError> Upstream::send_to_any(const std::vector<std::string>& urls,
+Result<http::Response, http::ClientError> Upstream::send_to_any(const Caller& caller,
+                                                                const std::vector<std::string>& urls,
                                                                 http::ClientRequest& request) const {
   const std::string target = request.url;
   Result<http::Response, http::ClientError> response;
   for (const std::string& url : urls) {
     request.url = url + target;
-    response = client_.send(request);
+    const auto refusal = login_check_->refusal(*caller.user, url);
+    if (refusal && *refusal) return **refusal;
+    response = refusal ? client_.send(request) : std::unexpected(refusal.error());
     if (response || response.error().kind != http::ClientError::Kind::unreachable) break;
   }
   return response;
+}
+
+Outcome<void> Upstream::require_own_rights(const Caller& caller) const {
+  for (const std::string& url : urls_) {
+    const auto refusal = login_check_->refusal(*caller.user, url);
+    if (refusal && *refusal) return std::unexpected(**refusal);
+  }
+  return {};
 }
 
 services::ConnectWorker Upstream::sender_to(const Caller& caller, const std::vector<std::string>& urls) const {
@@ -116,7 +129,7 @@ services::ConnectWorker Upstream::sender_to(const Caller& caller, const std::vec
     if (!caller.authorization.empty()) request.headers.push_back({"Authorization", caller.authorization});
     if (!request.timeout) request.timeout = Duration::from_seconds(15);
     const kafka::BlockingScope blocking;
-    return send_to_any(urls, request);
+    return send_to_any(caller, urls, request);
   };
   return {urls.front(), send};
 }
@@ -168,7 +181,7 @@ Outcome<http::Response> Upstream::call_connect(const Caller& caller, http::Clien
   SecretFilter filter(*passwords_, {sender_to(caller, route.urls)}, path_segments(request.url));
   HW_ASSIGN(const std::string body, filter.restore(request.method, request.body));
   request.body = body;
-  http::Response response = response_for_browser(send_to_any(route.urls, request));
+  http::Response response = response_for_browser(send_to_any(caller, route.urls, request));
   filter.hide(response);
   if (!response.ok() || route.members.is_null()) return response;
   Json result = Json::parse(response.body).value_or(Json());
@@ -179,7 +192,7 @@ Outcome<http::Response> Upstream::call_connect(const Caller& caller, http::Clien
 // CREATE CONNECTOR returns the configuration, DESCRIBE CONNECTOR the traces, and SET its own text.
 http::Response Upstream::run_statements(const Caller& caller, const Upstream& connect,
                                         http::ClientRequest request) const {
-  http::Response response = response_for_browser(send_to_any(urls_, request));
+  http::Response response = response_for_browser(send_to_any(caller, urls_, request));
   const bool has_connector = response.body.contains(R"("connector.class")") || response.body.contains(R"("trace")");
   auto clusters = has_connector ? connect.unfiltered_installations(caller) : std::vector<services::ConnectWorker>();
   SecretFilter(*connect.passwords_, std::move(clusters), {}).hide(response);
@@ -202,7 +215,7 @@ void Upstream::stream(const Caller& caller, http::ClientRequest request, const s
   request.on_data = [&](std::string_view bytes) {
     return query ? query->write(bytes) : exchange.wait_writable() && exchange.write(bytes);
   };
-  auto response = send_to_any(urls_, request);
+  auto response = send_to_any(caller, urls_, request);
   if (query && response) return query->finish();
   if (query) return query->fail(end_cause(caller, has_logged_out(), response.error()));
   if (has_begun) return response ? exchange.finish() : exchange.abort();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "console/connect_proxy.h"
+#include "console/login_check.h"
 #include "console/secret_filter.h"
 #include "console/sessions.h"
 
@@ -15,9 +16,9 @@ namespace highwater::console {
 
 class Upstream {
  public:
-  // Reads PREFIXurl and the HTTP client's keys under the prefix.
+  // Reads PREFIXurl and the HTTP client's keys under the prefix. LoginCheck explains `probe_path`.
   Upstream(services::Context& context, const Mount& mount, std::string name, std::string title,
-           const std::string& prefix);
+           const std::string& prefix, std::string probe_path);
 
   const std::string& name() const { return name_; }
   const std::string& path() const { return path_; }
@@ -28,6 +29,8 @@ class Upstream {
   // For the console's own requests in the caller's name: one for each Connect cluster, or else one that tries all URLs.
   // Their responses have no secrets in errors. `caller` outlives them. Blocks.
   std::vector<services::ConnectWorker> installations(const Caller& caller) const;
+  // For requests in the caller's name that do not go through this class. Blocks.
+  Result<void, http::Response> require_own_rights(const Caller& caller) const;
 
  private:
   services::ConnectWorker sender_to(const Caller& caller, const std::vector<std::string>& urls) const;
@@ -39,7 +42,7 @@ class Upstream {
               http::Exchange& exchange) const;
   http::Response response_for_browser(Result<http::Response, http::ClientError> response) const;
   // Tries the URLs in turn. While it runs, `request.url` is the whole URL.
-  Result<http::Response, http::ClientError> send_to_any(const std::vector<std::string>& urls,
+  Result<http::Response, http::ClientError> send_to_any(const Caller& caller, const std::vector<std::string>& urls,
                                                         http::ClientRequest& request) const;
   Result<http::ClientRequest, http::Response> upstream_request(const Caller& caller,
                                                                const http::Request& request) const;
@@ -51,6 +54,7 @@ class Upstream {
   std::string title_;
   std::string url_key_;
   std::vector<std::string> urls_;  // tried in turn
+  std::unique_ptr<LoginCheck> login_check_;
   http::Client client_;
   kafka::Runtime runtime_;
   // Null for the other services.

@@ -15,6 +15,7 @@ import threading
 import unittest
 
 from tests.harness.clusters import Cluster, placements_of
+from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.paths import BINARY, DOCS
 from tests.harness.servers import free_port
 from tests.harness.services import Http, Platform, write_properties
@@ -28,6 +29,9 @@ class Echo(http.server.BaseHTTPRequestHandler):
     """Stands in for another service. /stream sends its second line only after `proceed`."""
 
     proceed = threading.Event()
+
+    def do_GET(self):
+        self.send_error(401)
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
@@ -463,6 +467,23 @@ class SecuredCluster(ConsoleTest):
             self.browser.post("/api/logout", "", cookie)
             tail.read()
             self.assertRaises((http.client.IncompleteRead, ConnectionError), query.read)
+
+    def test_a_service_without_a_login_lends_no_rights(self):
+        path, cookie = self.create("salaries"), self.log_in("dee")
+        self.call("POST", f"{path}/records", {"value": "hush"})
+        no_login = {"authentication.method": "NONE"}
+        console = self.platform.start("console", {
+            "ksql.url": self.platform.start("sql-server", no_login | {"ksql.streams.state.dir": f"{self.platform.folder}/open"}).url,
+            "connect.url": self.platform.start("connect", no_login | cluster_settings("open")).url,
+            "schema.registry.url": self.platform.start("registry", no_login).url, "connect.ssl.truststore.location": self.platform.ca,
+            "ksql.ssl.truststore.location": self.platform.ca, "schema.registry.ssl.truststore.location": self.platform.ca})
+        self.assertEqual(self.browser.get(f"/api{path}/export", cookie).status, 403)
+        for method, target, body, shown in (("POST", "sql/query", {"ksql": "PRINT 'salaries' FROM BEGINNING LIMIT 1;"}, "hush"),
+                                            ("POST", "sql/ksql", {"ksql": "SHOW TOPICS;"}, "salaries"),
+                                            ("GET", "connect/connector-plugins", None, "Sink"), ("GET", "registry/config", None, "BACKWARD")):
+            refusal = console.as_user(("dee", "secret")).request(method, f"/api/proxy/{target}", body)
+            self.assertEqual((refusal.status, "has no login" in refusal.text), (403, True), refusal)
+            self.assertIn(shown, console.request(method, f"/api/proxy/{target}", body).text)
 
     def test_quotas_are_set_and_removed(self):
         quota = {"entity": {"client-id": None, "user": "bo"}, "quotas": {"producer_byte_rate": 1024}}
