@@ -129,33 +129,27 @@ Api::Api(services::Context& context, Mount mount)
   config_.emplace("client.id", "highwater-console");
 
   http::Router& router = context.router();
-  const http::RouteOptions open{.access = http::Access::open, .body_bytes = 64 << 10};
-  router.add(
-      "POST", mount_.api_path() + "/login", [this](const auto& request) { return as_data(sessions_.log_in(request)); },
-      open);
-  router.add(
-      "POST", mount_.api_path() + "/logout",
-      [this](const auto& request) { return as_data(sessions_.log_out(request)); }, open);
+  router.add("POST", mount_.api_path() + "/login",
+             [this](const auto& request) { return as_data(sessions_.log_in(request)); },
+             {.access = http::Access::open, .body_bytes = 64 << 10, .accepts = {.members = "user password token"}});
+  router.add("POST", mount_.api_path() + "/logout",
+             [this](const auto& request) { return as_data(sessions_.log_out(request)); },
+             {.access = http::Access::open, .body_bytes = 64 << 10});
 }
 
-void Api::add(std::string_view method, std::string_view pattern, Handler handler, http::Audit audit) {
-  add_route(method, pattern, std::move(handler), effect_of(method), audit);
+void Api::add(std::string_view method, std::string_view pattern, Handler handler, http::Accepts accepts,
+              http::Audit audit) {
+  add_route(method, pattern, std::move(handler), method == "GET" ? Effect::reads : Effect::changes,
+            {.audit = audit, .accepts = std::move(accepts)});
 }
 
-void Api::add_read(std::string_view method, std::string_view pattern, Handler handler) {
-  add_route(method, pattern, std::move(handler), Effect::reads, http::Audit::denials);
-}
-
-void Api::add_stream(std::string_view method, std::string_view pattern, StreamHandler handler, std::size_t body_bytes) {
-  add_stream_route(method, pattern, std::move(handler), effect_of(method), body_bytes);
-}
-
-void Api::add_read_stream(std::string_view method, std::string_view pattern, StreamHandler handler) {
-  add_stream_route(method, pattern, std::move(handler), Effect::reads, 0);
+void Api::add_read(std::string_view method, std::string_view pattern, Handler handler, http::Accepts accepts) {
+  add_route(method, pattern, std::move(handler), Effect::reads,
+            {.audit = http::Audit::denials, .accepts = std::move(accepts)});
 }
 
 void Api::add_route(std::string_view method, std::string_view pattern, Handler handler, Effect effect,
-                    http::Audit audit) {
+                    http::RouteOptions options) {
   const auto respond = [this, effect, handler = std::move(handler)](const http::Request& request) {
     auto call = begin_call(request, effect);
     if (!call) return as_data(std::move(call.error()));
@@ -164,14 +158,14 @@ void Api::add_route(std::string_view method, std::string_view pattern, Handler h
     return as_data(reply ? http::Response::json(200, *reply) : std::move(reply.error()));
   };
   // Open for the frame, which knows no cookies: begin_call() checks the login.
-  context_.router().add(method, mount_.api_path().append(pattern), respond,
-                        {.access = http::Access::open, .audit = audit});
+  options.access = http::Access::open;
+  context_.router().add(method, mount_.api_path().append(pattern), respond, std::move(options));
 }
 
-void Api::add_stream_route(std::string_view method, std::string_view pattern, StreamHandler handler, Effect effect,
-                           std::size_t body_bytes) {
-  const auto respond = [this, effect, handler = std::move(handler)](const http::ExchangePtr& exchange) {
-    auto call = begin_call(exchange->request(), effect);
+void Api::add_read_stream(std::string_view method, std::string_view pattern, StreamHandler handler,
+                          http::Accepts accepts) {
+  const auto respond = [this, handler = std::move(handler)](const http::ExchangePtr& exchange) {
+    auto call = begin_call(exchange->request(), Effect::reads);
     if (!call) return exchange->respond(as_data(std::move(call.error())));
     auto outcome = handler(*call, *exchange);
     write_audit(*call, outcome ? 200 : outcome.error().status);
@@ -180,8 +174,8 @@ void Api::add_stream_route(std::string_view method, std::string_view pattern, St
   context_.router().add_async(method, mount_.api_path().append(pattern), respond,
                               {.run = http::Run::thread,
                                .access = http::Access::open,
-                               .body_bytes = body_bytes,
-                               .audit = http::Audit::denials});
+                               .audit = http::Audit::denials,
+                               .accepts = std::move(accepts)});
 }
 
 Outcome<Call> Api::begin_call(const http::Request& request, Effect effect) {

@@ -89,13 +89,11 @@ class Api {
   Api(services::Context& context, Mount mount);
 
   // Patterns are relative to the cluster's /api. A read-only console refuses every method but GET.
-  void add(std::string_view method, std::string_view pattern, Handler handler,
+  void add(std::string_view method, std::string_view pattern, Handler handler, http::Accepts accepts = {},
            http::Audit audit = http::Audit::changes);
-  // `body_bytes` replaces the server's limit.
-  void add_stream(std::string_view method, std::string_view pattern, StreamHandler handler, std::size_t body_bytes = 0);
   // For routes that change nothing, whatever their method.
-  void add_read(std::string_view method, std::string_view pattern, Handler handler);
-  void add_read_stream(std::string_view method, std::string_view pattern, StreamHandler handler);
+  void add_read(std::string_view method, std::string_view pattern, Handler handler, http::Accepts accepts);
+  void add_read_stream(std::string_view method, std::string_view pattern, StreamHandler handler, http::Accepts accepts);
 
   const Mount& mount() const { return mount_; }
   Sessions& sessions() { return sessions_; }
@@ -104,10 +102,8 @@ class Api {
  private:
   enum class Effect : std::uint8_t { reads, changes };
 
-  static Effect effect_of(std::string_view method) { return method == "GET" ? Effect::reads : Effect::changes; }
-  void add_route(std::string_view method, std::string_view pattern, Handler handler, Effect effect, http::Audit audit);
-  void add_stream_route(std::string_view method, std::string_view pattern, StreamHandler handler, Effect effect,
-                        std::size_t body_bytes);
+  void add_route(std::string_view method, std::string_view pattern, Handler handler, Effect effect,
+                 http::RouteOptions options);
   Outcome<Call> begin_call(const http::Request& request, Effect effect);
   void write_audit(const Call& call, int status);
 

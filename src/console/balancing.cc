@@ -111,11 +111,14 @@ Balancing::Operator::Operator(const Call& call)
     : admin(call.admin()), caller(call.caller), renewal(keep_renewing(caller, call.runtime)) {}
 
 Balancing::Balancing(Api& api, const kafka::Runtime& runtime) : task_(runtime.create_task([this] { return step(); })) {
-  api.add_read("POST", "/balance/plan", preview_plan);
-  api.add("POST", "/balance", std::bind_front(&Balancing::post_plan, this));
+  api.add_read("POST", "/balance/plan", preview_plan, {.members = "drain sample_seconds max_disk_percent"});
+  api.add("POST", "/balance", std::bind_front(&Balancing::post_plan, this),
+          {.members = "drain sample_seconds max_disk_percent throttle"});
   api.add("DELETE", "/balance", std::bind_front(&Balancing::stop_plan, this));
   api.add("GET", "/balance", std::bind_front(&Balancing::get_progress, this));
-  api.add("POST", "/reassignments", std::bind_front(&Balancing::post_reassignments, this));
+  // It takes a plan as it was returned.
+  api.add("POST", "/reassignments", std::bind_front(&Balancing::post_reassignments, this),
+          {.members = "version throttle partitions{topic partition replicas current}"});
 }
 
 kafka::Milliseconds Balancing::step() {

@@ -21,7 +21,10 @@ struct Boundary {
 
 Boundary read_boundary(Input& input, std::string_view kind, std::string_view kind_name, std::string_view place_name) {
   const auto place = input.query_integer(place_name, {0, INT64_MAX - 1});
-  if (!place && (kind == "offset" || kind == "time"))
+  const bool needs_place = kind == "offset" || kind == "time";
+  if (place && !needs_place)
+    input.reject(fmt::format(R"("{}" needs "{}" to be offset or time.)", place_name, kind_name));
+  if (!place && needs_place)
     input.reject(fmt::format(R"("{}" is required with this value of "{}".)", place_name, kind_name));
   return {kind, place.value_or(0)};
 }
@@ -101,8 +104,6 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   const Boundary from =
       read_boundary(input, input.query_choice("from", {"newest", "oldest", "offset", "time"}), "from", "at");
   const Boundary to = read_boundary(input, input.query_choice("to", {"newest", "offset", "time"}), "to", "until");
-  if (purpose == BrowsePurpose::tail && to.kind != "newest")
-    input.reject("An end position cannot be set when following new records live.");
   const auto only = input.query_integer("partition");
   const auto format = [&](std::string_view key) {
     return input.query_choice(key, {"auto", "text", "hex", "integer", "double", "msgpack", "protobuf"});

@@ -35,15 +35,16 @@ ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
   add_security_routes(api_);
   add_record_routes(api_, schemas_);
   api_.add("GET", "/session", std::bind_front(&ClusterConsole::get_session, this));
-  api_.add("GET", "/traffic", std::bind_front(&ClusterConsole::get_traffic, this));
+  api_.add("GET", "/traffic", std::bind_front(&ClusterConsole::get_traffic, this), {.parameters = "after"});
   api_.add("GET", "/topics/{name}/traffic", std::bind_front(&ClusterConsole::get_topic_traffic, this));
-  api_.add("GET", "/group/lag-history", std::bind_front(&LagHistory::get, &traffic_.lags()));
+  api_.add("GET", "/group/lag-history", std::bind_front(&LagHistory::get, &traffic_.lags()), {.parameters = "id"});
+  // Each service checks its own parameters and members.
   for (const Upstream& upstream : upstreams_)
     context.router().add_async("*", upstream.path() + "/{path...}",
                                [this, &upstream](const http::ExchangePtr& exchange) {
                                  upstream.forward(api_.sessions(), upstreams_[connect_index], *exchange);
                                },
-                               {.run = http::Run::thread, .access = http::Access::open});
+                               {.run = http::Run::thread, .access = http::Access::open, .accepts = {"*", "*"}});
 }
 
 void ClusterConsole::stop() {

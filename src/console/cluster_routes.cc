@@ -192,10 +192,11 @@ void add_cluster_routes(Api& api, const std::vector<Upstream>& upstreams) {
   api.add("GET", "/quorum", get_quorum);
   api.add("GET", "/brokers/{name}/directories", get_directories);
   api.add("GET", "/brokers/{name}/config", std::bind_front(get_config, kafka::Owner::broker));
-  api.add("PATCH", "/brokers/{name}/config",
-          std::bind_front(change_config, std::cref(upstreams), kafka::Owner::broker));
+  api.add("PATCH", "/brokers/{name}/config", std::bind_front(change_config, std::cref(upstreams), kafka::Owner::broker),
+          {.parameters = "confirm:bool", .members = "config"});
   api.add("GET", "/topics/{name}/config", std::bind_front(get_config, kafka::Owner::topic));
-  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, std::cref(upstreams), kafka::Owner::topic));
+  api.add("PATCH", "/topics/{name}/config", std::bind_front(change_config, std::cref(upstreams), kafka::Owner::topic),
+          {.parameters = "confirm:bool", .members = "config"});
 }
 
 }  // namespace highwater::console

@@ -195,12 +195,16 @@ Reply remove_group(Call& call) {
 
 void add_group_routes(Api& api) {
   api.add("GET", "/groups", get_groups);
-  api.add("GET", "/group-lags", get_group_lags);
-  api.add("GET", "/group", get_group);
-  api.add("DELETE", "/group", remove_group);
-  api.add_read("POST", "/group/reset-preview", preview_reset);
-  api.add("PUT", "/group/offsets", put_offsets);
-  api.add("DELETE", "/group/offsets", remove_offsets);
+  api.add("GET", "/group-lags", get_group_lags, {.parameters = "search"});
+  api.add("GET", "/group", get_group, {.parameters = "id"});
+  api.add("DELETE", "/group", remove_group, {.parameters = "id confirm:bool"});
+  api.add_read("POST", "/group/reset-preview", preview_reset,
+               {.parameters = "id", .members = "to value topic partition"});
+  // It takes a preview as it was returned.
+  api.add("PUT", "/group/offsets", put_offsets,
+          {.parameters = "id confirm:bool",
+           .members = "offsets{topic partition offset committed high_watermark} left_out"});
+  api.add("DELETE", "/group/offsets", remove_offsets, {.parameters = "id topic confirm:bool"});
 }
 
 }  // namespace highwater::console

@@ -196,9 +196,10 @@ Reply elect_preferred_leaders(Call& call) {
 }  // namespace
 
 void add_partition_routes(Api& api) {
-  api.add("GET", "/partitions", get_partition_map);
+  api.add("GET", "/partitions", get_partition_map,
+          {.parameters = "topic search skip limit problems:bool internal:bool"});
   api.add("GET", "/reassignments", get_reassignments);
-  api.add_read("POST", "/reassignments/plan", plan_reassignment);
+  api.add_read("POST", "/reassignments/plan", plan_reassignment, {.members = "topics brokers replicas"});
   api.add("POST", "/elections", elect_preferred_leaders);
 }
 

@@ -221,17 +221,31 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
 
 void add_record_routes(Api& api, Registries& registries) {
   const auto shared = std::ref(registries);
-  api.add("GET", "/topics/{name}/records", std::bind_front(get_records, shared));
-  api.add("POST", "/topics/{name}/records", std::bind_front(produce_record, shared), http::Audit::denials);
-  api.add_read("POST", "/topics/{name}/search", std::bind_front(get_records, shared));
-  api.add_read_stream("POST", "/topics/{name}/scan", std::bind_front(scan_records, std::ref(api.sessions()), shared));
-  api.add("POST", "/topics/{name}/copy", std::bind_front(copy_records, shared), http::Audit::denials);
-  api.add("POST", "/topics/{name}/import", std::bind_front(import_records, shared), http::Audit::denials);
-  api.add("GET", "/topics/{name}/record", std::bind_front(get_record, shared));
-  api.add("POST", "/topics/{name}/record", std::bind_front(produce_again, shared), http::Audit::denials);
-  api.add("GET", "/topics/{name}/sample", std::bind_front(get_sample, shared));
-  api.add_read_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, std::ref(api.sessions()), shared));
-  api.add_stream("GET", "/topics/{name}/export", std::bind_front(export_records, std::ref(api.sessions()), shared));
+  const auto sessions = std::ref(api.sessions());
+  const std::string one = "partition offset committed:bool ", formats = "key_format value_format columns ";
+  const std::string matching = formats + "partition committed:bool filter where ";
+  const std::string range = matching + "from at to until ", placement = "partitions timestamps ";
+  const std::string place = "cursor topic_id ";
+  const std::string record =
+      "partition key{format text subject} value{format text subject} headers{key value{format text subject} original} ";
+  constexpr http::Audit own_audit = http::Audit::denials;
+  api.add("GET", "/topics/{name}/records", std::bind_front(get_records, shared), {range + "limit"});
+  api.add("POST", "/topics/{name}/records", std::bind_front(produce_record, shared), {.members = record}, own_audit);
+  api.add_read("POST", "/topics/{name}/search", std::bind_front(get_records, shared), {range + "limit", place});
+  api.add_read_stream("POST", "/topics/{name}/scan", std::bind_front(scan_records, sessions, shared),
+                      {range + "limit", place});
+  api.add("POST", "/topics/{name}/copy", std::bind_front(copy_records, shared),
+          {range + placement + "limit", place + "target target_id"}, own_audit);
+  api.add("POST", "/topics/{name}/import", std::bind_front(import_records, shared),
+          {placement + "format schemas check", "*"}, own_audit);
+  api.add("GET", "/topics/{name}/record", std::bind_front(get_record, shared), {one + formats});
+  api.add("POST", "/topics/{name}/record", std::bind_front(produce_again, shared), {one, record + "topic_id"},
+          own_audit);
+  api.add("GET", "/topics/{name}/sample", std::bind_front(get_sample, shared), {"part"});
+  api.add_read_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, sessions, shared),
+                      {matching, place});
+  api.add_read_stream("GET", "/topics/{name}/export", std::bind_front(export_records, sessions, shared),
+                      {range + "format unevaluated check:bool"});
 }
 
 }  // namespace highwater::console

@@ -186,16 +186,17 @@ Reply patch_quotas(Call& call) {
 }  // namespace
 
 void add_security_routes(Api& api) {
+  const http::Accepts acls{.members = "acls{resource name pattern principal host operation permission}"};
   api.add("GET", "/acls", get_acls);
-  api.add("GET", "/acls/explanation", get_explanation);
+  api.add("GET", "/acls/explanation", get_explanation, {.parameters = "resource name operation user groups host"});
   api.add("GET", "/acls/warnings", get_warnings);
-  api.add("POST", "/acls", std::bind_front(change_acls, &kafka::Admin::create_acls, "CREATE ACL"));
-  api.add("DELETE", "/acls", std::bind_front(change_acls, &kafka::Admin::delete_acls, "DELETE ACL"));
+  api.add("POST", "/acls", std::bind_front(change_acls, &kafka::Admin::create_acls, "CREATE ACL"), acls);
+  api.add("DELETE", "/acls", std::bind_front(change_acls, &kafka::Admin::delete_acls, "DELETE ACL"), acls);
   api.add("GET", "/users", get_users);
-  api.add("PUT", "/users", put_user);
-  api.add("DELETE", "/users", remove_user);
+  api.add("PUT", "/users", put_user, {.members = "name mechanism password"});
+  api.add("DELETE", "/users", remove_user, {.members = "name mechanism"});
   api.add("GET", "/quotas", get_quotas);
-  api.add("PATCH", "/quotas", patch_quotas);
+  api.add("PATCH", "/quotas", patch_quotas, {.members = "entity quotas"});
 }
 
 }  // namespace highwater::console

@@ -33,10 +33,11 @@ class Console final : public services::Service {
       further.report_settings();
     }
     context.set_session_lookup([this](const http::Request& request) { return session_principal(request); });
-    const http::RouteOptions open{.run = http::Run::loop, .access = http::Access::open};
-    context.router().add(
-        "GET", first.base + "/api/clusters", [this](const http::Request&) { return list_clusters(); }, open);
-    context.router().add("GET", "/{path...}", std::bind_front(serve_asset, first.base), open);
+    context.router().add("GET", first.base + "/api/clusters", [this](const http::Request&) { return list_clusters(); },
+                         {.run = http::Run::loop, .access = http::Access::open});
+    // The query is the page's own state.
+    context.router().add("GET", "/{path...}", std::bind_front(serve_asset, first.base),
+                         {.run = http::Run::loop, .access = http::Access::open, .accepts = {"*"}});
   }
 
   Result<void> start() override {

@@ -79,11 +79,11 @@ Sessions::Sessions(services::Context& context, Mount mount)
   auto settings = OidcSettings::read(context, mount_);
   if (!settings) return;
   oidc_ = std::make_unique<OidcLogin>(std::move(*settings), context.log());
-  const http::RouteOptions waits_for_provider{.run = http::Run::thread, .access = http::Access::open};
   router.add("GET", mount_.path + std::string(OidcLogin::begin_path), std::bind_front(&Sessions::begin_oidc, this),
-             waits_for_provider);
+             {.run = http::Run::thread, .access = http::Access::open, .accepts = {"return"}});
+  // A client must ignore the parameters of a provider's response that it does not know (RFC 6749, 4.1.2).
   router.add("GET", mount_.path + std::string(OidcLogin::callback_path), std::bind_front(&Sessions::finish_oidc, this),
-             waits_for_provider);
+             {.run = http::Run::thread, .access = http::Access::open, .accepts = {"*"}});
 }
 
 Sessions::~Sessions() = default;

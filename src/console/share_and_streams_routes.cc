@@ -120,9 +120,9 @@ Reply get_streams_group(Call& call) {
 }  // namespace
 
 void add_share_and_streams_routes(Api& api) {
-  api.add("GET", "/share-group", get_share_group);
+  api.add("GET", "/share-group", get_share_group, {.parameters = "id"});
   api.add("GET", "/topics/{name}/dead-letter-groups", get_dead_letter_groups);
-  api.add("GET", "/streams-group", get_streams_group);
+  api.add("GET", "/streams-group", get_streams_group, {.parameters = "id"});
 }
 
 }  // namespace highwater::console

@@ -176,12 +176,14 @@ Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
 void add_topic_routes(Api& api, const std::vector<Upstream>& upstreams) {
   api.add("GET", "/topics", list_topics);
   api.add("GET", "/topic-sizes", list_topic_sizes);
-  api.add("POST", "/topics", post_topic);
+  api.add("POST", "/topics", post_topic, {.members = "name partitions replicas config"});
   api.add("GET", "/topics/{name}", get_topic);
   api.add("GET", "/topics/{name}/uses", std::bind_front(get_topic_uses, std::cref(upstreams)));
-  api.add("DELETE", "/topics/{name}", std::bind_front(remove_topic, std::cref(upstreams)));
-  api.add("POST", "/topics/{name}/partitions", add_partitions);
-  api.add("DELETE", "/topics/{name}/records", std::bind_front(remove_records, std::cref(upstreams)));
+  api.add("DELETE", "/topics/{name}", std::bind_front(remove_topic, std::cref(upstreams)),
+          {.parameters = "confirm:bool if_unused:bool"});
+  api.add("POST", "/topics/{name}/partitions", add_partitions, {.members = "total"});
+  api.add("DELETE", "/topics/{name}/records", std::bind_front(remove_records, std::cref(upstreams)),
+          {.parameters = "partition confirm:bool if_unused:bool"});
 }
 
 }  // namespace highwater::console

@@ -27,7 +27,8 @@ export function ThrottleInput(props: { value: string; onChange: (value: string) 
   return <Input label="Throttle" type="number" min={1} placeholder="50" hint={hint} {...props} />;
 }
 
-async function reassign(partitions: Move[], throttle: string) {
+async function reassign(moves: Move[], throttle: string) {
+  const partitions = moves.map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
   const request = { partitions, throttle: throttleOf(throttle) };
   const { warning } = await api<{ warning?: string }>("POST", "/api/reassignments", request);
   if (warning) toast(warning);
@@ -104,7 +105,8 @@ export function Reassignments() {
 }
 
 function Cancel({ move, onClose }: { move: Move; onClose: () => void }) {
-  const cancel = () => api("POST", "/api/reassignments", { partitions: [{ ...move, replicas: null }] });
+  const { topic, partition } = move;
+  const cancel = () => api("POST", "/api/reassignments", { partitions: [{ topic, partition, replicas: null }] });
   return (
     <Confirm
       title="Cancel the reassignment?"

@@ -85,7 +85,7 @@ function Delete({ user, onClose }: { user: Credential; onClose: () => void }) {
       title="Delete this credential?"
       action="Delete credential"
       done="Credential deleted"
-      onSubmit={() => api("DELETE", "/api/users", user)}
+      onSubmit={() => api("DELETE", "/api/users", { name: user.name, mechanism: user.mechanism })}
       onClose={onClose}
     >
       <b>{user.name}</b> can no longer log in with {user.mechanism}. Open connections and the user's ACLs stay.

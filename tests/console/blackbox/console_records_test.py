@@ -34,6 +34,10 @@ def hex_field(content: bytes) -> dict[str, str]:
     return {"format": "hex", "text": content.hex()}
 
 
+def continuation(step: dict[str, Any], target: str) -> dict[str, Any]:
+    return {key: step[key] for key in ("cursor", "topic_id", "target_id")} | {"target": target}
+
+
 class Records(unittest.TestCase):
     platform: Platform
     registry: Service
@@ -171,14 +175,14 @@ class Records(unittest.TestCase):
         steps = [self.post("/long/copy", {"target": "short"}, **options)]
         self.write("long", 0, [b"99"])
         while steps[-1]["cursor"]:
-            steps.append(self.post("/long/copy", steps[-1] | {"target": "short"}, **options))
+            steps.append(self.post("/long/copy", continuation(steps[-1], "short"), **options))
         self.assertEqual([step["remaining"] for step in steps], [23, 16, 9, 2, 0])
         self.assertEqual(sum(step["written"] for step in steps), 29)
         self.assertEqual(sorted(map(int, self.values("short"))), [n for n in range(30) if n != 4])
         self.assertGreater(self.records("short")[0]["timestamp"], START)
-        self.post("/long/copy", steps[0] | {"target": "short", "target_id": "other"}, 410, **options)
+        self.post("/long/copy", continuation(steps[0], "short") | {"target_id": "other"}, 410, **options)
         self.assertEqual(self.console.delete("/api/topics/long/records?confirm=true").status, 200)
-        self.assertRegex(self.post("/long/copy", steps[0] | {"target": "short"}, 400, **options)["message"], "^Wrote 0 records. .* were removed")
+        self.assertRegex(self.post("/long/copy", continuation(steps[0], "short"), 400, **options)["message"], "^Wrote 0 records. .* were removed")
 
     def test_a_copy_and_an_import_that_fail_midway_say_how_many_they_wrote(self) -> None:
         values = [b"a" * 1000] * 1500 + [b"b" * 200_000] + [b"c" * 1000] * 1500

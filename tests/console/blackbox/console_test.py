@@ -288,6 +288,9 @@ class OpenCluster(ConsoleTest):
                 ("POST", f"{path}/records", {"value": {"format": "hex", "text": "0"}}),
                 ("POST", "/reassignments/plan", {"topics": ["target"], "brokers": [77]}),
                 ("POST", "/reassignments", {"partitions": [{"topic": "target", "partition": 0, "replicas": [77]}]}),
+                ("DELETE", f"{path}/records?partitions=0", None), ("DELETE", f"{path}/records", {"partition": 0}),
+                ("DELETE", f"{path}?confirm=yes", None), ("POST", "/topics", {"name": "a", "replication_factor": 1}),
+                ("POST", f"{path}/records", {"value": "x", "headers": [{"key": "a", "values": "b"}]}), ("GET", f"{path}/records?at=5", None),
                 ("DELETE", "/acls", {"acls": [{"resource": "ANY"}]})]:
             self.assertTrue(self.call(method, target, body, 400)["message"])
         self.assertEqual(self.console.post("/api/topics", "", {"Content-Length": "99000000"}).status, 413)

@@ -248,7 +248,7 @@ SQL = [
 ]
 
 ACL = {"acls": [{"resource": "TOPIC", "name": "c", "pattern": "LITERAL", "principal": "User:c", "host": "*", "operation": "READ", "permission": "ALLOW"}]}
-USER = {"name": "c", "password": "c", "mechanism": "SCRAM-SHA-256"}
+USER = {"name": "c", "mechanism": "SCRAM-SHA-256"}
 BALANCE = {"drain": [], "sample_seconds": 0}
 
 
@@ -271,7 +271,8 @@ CONSOLE = FRAME + or_not_found([
     on_topic("PATCH /api/brokers/{name}/config", "cluster:ALTER_CONFIGS", {"config": {"log.retention.bytes": None}}, name="{broker}"),
     Call("GET /api/quotas", "cluster:DESCRIBE_CONFIGS"),
     Call("PATCH /api/quotas", "cluster:ALTER_CONFIGS", {"entity": {"user": "c"}, "quotas": {"producer_byte_rate": 1000}}),
-    *calls(ALTER_CLUSTER, "POST /api/acls", "DELETE /api/acls", body=ACL), *calls(ALTER_CLUSTER, "PUT /api/users", "DELETE /api/users", body=USER),
+    *calls(ALTER_CLUSTER, "POST /api/acls", "DELETE /api/acls", body=ACL),
+    Call("PUT /api/users", ALTER_CLUSTER, USER | {"password": "c"}), Call("DELETE /api/users", ALTER_CLUSTER, USER),
     *calls(ALTER_CLUSTER, "POST /api/elections", "DELETE /api/balance"),
     Call("POST /api/balance/plan", SEE_CLUSTER, BALANCE),
     Call("POST /api/balance", f"{SEE_CLUSTER} cluster:DESCRIBE_CONFIGS", BALANCE),  # one broker: nothing moves
@@ -281,9 +282,9 @@ CONSOLE = FRAME + or_not_found([
     on_topic("GET /api/topics/{name}", SEE), on_topic("GET /api/topics/{name}/config", "topic:DESCRIBE_CONFIGS"),
     on_topic("GET /api/topics/{name}/dead-letter-groups", "topic:DESCRIBE_CONFIGS"),
     on_topic("PATCH /api/topics/{name}/config", "topic:ALTER_CONFIGS", {"config": {"retention.ms": None}}, CONFIRM),
-    *(on_topic(route, READ, query="?from=oldest&partition=0&offset=0", shows="hush") for route in (
-        "GET /api/topics/{name}/records", "GET /api/topics/{name}/record", "GET /api/topics/{name}/export", "POST /api/topics/{name}/search",
-        "POST /api/topics/{name}/scan")),
+    *(on_topic(route, READ, query="?from=oldest&partition=0", shows="hush") for route in (
+        "GET /api/topics/{name}/records", "GET /api/topics/{name}/export", "POST /api/topics/{name}/search", "POST /api/topics/{name}/scan")),
+    on_topic("GET /api/topics/{name}/record", READ, query="?partition=0&offset=0", shows="hush"),
     on_topic("GET /api/topics/{name}/traffic", SEE), on_topic("GET /api/topics/{name}/sample", SEE, status=(400,)),  # b.data has no subject
     on_topic("GET /api/topics/{name}/uses", SEE), Call("GET /api/group/lag-history", SEE_GROUP, path="/api/group/lag-history?id=b.idle"),
     on_topic("POST /api/topics/{name}/record", f"{READ} {WRITE}", {}, "?partition=0&offset=0"),
