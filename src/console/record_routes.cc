@@ -20,6 +20,7 @@ constexpr Duration search_time = Duration::from_seconds(5);
 constexpr Duration progress_interval = Duration::from_ms(250);
 constexpr Duration export_stall_time = Duration::from_seconds(30);
 constexpr Duration tail_tick = Duration::from_ms(250);
+constexpr Duration tail_lookup_interval = Duration::from_seconds(2);
 constexpr std::size_t tail_records_per_tick = 50;
 
 std::function<bool()> stop_after(Duration duration) {
@@ -103,13 +104,37 @@ Reply get_record(Registries& registries, Call& call) {
   return found;
 }
 
+// The partitions that a tail has yet to read, and that have a leader by now. One that was added is read from its start,
+// and one that was offline from the time at which the tail began.
+OffsetRanges find_late_partitions(AdminPool& clients, Call& call, Browse& browse, std::int64_t began_ms) {
+  call.client = clients.acquire(call.caller.client_key(), call.config).value_or(nullptr);
+  if (!call.client) return {};
+  OffsetRanges late;
+  const auto topic = call.admin_without_retries().describe_topic(call.request.parameter("name"));
+  for (const auto& facts : topic.value_or(kafka::TopicFacts()).partitions) {
+    const bool was_offline = std::ranges::count(browse.unavailable, facts.index) > 0;
+    const bool is_wanted = was_offline || call.input.query("partition").empty();
+    if (!is_wanted || facts.leader == no_node || browse.ranges.contains(facts.index)) continue;
+    const kafka::Partition partition{topic->name, facts.index};
+    // The end comes first, so that no record falls between the two requests.
+    const auto ends = call.offsets({partition}, kafka::latest);
+    const auto starts = call.offsets({partition}, was_offline ? began_ms : kafka::earliest);
+    if (ends.empty() || starts.empty()) continue;
+    late[facts.index] = {(starts.at(partition) == no_offset ? ends : starts).at(partition), INT64_MAX};
+    std::erase(browse.unavailable, facts.index);
+  }
+  call.client.reset();
+  return late;
+}
+
 // One line of JSON per tick, with the newest matches and the number of those left out. A cursor continues at its ends.
-Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& call, http::Exchange& exchange) {
+Outcome<void> tail_records(Api& api, Registries& registries, Call& call, http::Exchange& exchange) {
   const OffsetRanges cursor = read_cursor(call).value_or(OffsetRanges());
   auto browse = begin_browse(registries, call, BrowsePurpose::tail);
   if (!browse) return std::unexpected(browse.error());
   for (const std::int32_t index : browse->unavailable)
     if (cursor.contains(index)) browse->ranges[index] = cursor.at(index);
+  std::erase_if(browse->unavailable, [&](std::int32_t index) { return cursor.contains(index); });
   if (browse->ranges.empty()) return refuse(503, "No partition has a leader.");
   for (auto& [index, range] : browse->ranges)
     range = {cursor.contains(index) ? std::min(cursor.at(index).end, range.end) : range.end, INT64_MAX};
@@ -124,14 +149,22 @@ Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& cal
     }
     return true;
   };
-  Instant sent_at = io::read_monotonic();
-  const auto has_logged_out = sessions.watch(call.request);
+  Instant sent_at = io::read_monotonic(), looked_at = sent_at;
+  const std::int64_t began_ms = io::read_wall().ms;
+  OffsetRanges late;
+  const auto has_logged_out = api.sessions().watch(call.request);
   const auto send = [&] {
     if (has_logged_out()) return true;
+    if (io::read_monotonic() - looked_at >= tail_lookup_interval) {
+      late = find_late_partitions(api.clients(), call, *browse, began_ms);
+      looked_at = io::read_monotonic();
+    }
+    if (!late.empty()) return true;
     const Duration silence = io::read_monotonic() - sent_at;
     if (silence < (newest.empty() ? tail_tick * 20 : tail_tick)) return exchange.is_closed();
     sent_at = sent_at + silence;
     Json line = Json::object({{"skipped", std::exchange(skipped, 0)}, {"filter", browse->filter.report()}});
+    line.add("unavailable", json_array(browse->unavailable));
     Json& records = line.add("records", Json::array());
     for (const decoding::RecordText& record : std::exchange(newest, {})) records.push(record.to_json(preview_bytes));
     OffsetRanges positions;
@@ -141,6 +174,10 @@ Outcome<void> tail_records(Sessions& sessions, Registries& registries, Call& cal
   };
   exchange.begin(as_data({200, "application/x-ndjson"}));
   auto status = browse->reader.read(browse->ranges, keep, send);
+  while (status && !late.empty()) {
+    browse->ranges.merge(std::exchange(late, {}));
+    status = browse->reader.read(browse->ranges, keep, send);
+  }
   if (has_logged_out()) status = std::unexpected(kafka::Error{.text = session_end_message(call.caller)});
   if (!status)
     exchange.write(Json::object({{"error", status.error().text}, {"final", is_topic_gone(status.error())}}).dump() +
@@ -242,7 +279,7 @@ void add_record_routes(Api& api, Registries& registries) {
   api.add("POST", "/topics/{name}/record", std::bind_front(produce_again, shared), {one, record + "topic_id"},
           own_audit);
   api.add("GET", "/topics/{name}/sample", std::bind_front(get_sample, shared), {"part"});
-  api.add_read_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, sessions, shared),
+  api.add_read_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, std::ref(api), shared),
                       {matching, place});
   api.add_read_stream("GET", "/topics/{name}/export", std::bind_front(export_records, sessions, shared),
                       {range + "format unevaluated check:bool"});

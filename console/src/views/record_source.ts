@@ -72,6 +72,7 @@ interface TailLine {
   skipped: number;
   filter: FilterReport;
   cursor: Cursor;
+  unavailable: number[];
   error?: string;
   final?: boolean;
 }
@@ -151,6 +152,7 @@ async function follow(path: string, start: Place, signal: AbortSignal, update: U
           update((last) => ({
             records: [...fresh, ...last.records].slice(0, RECORDS_MAX),
             skipped: last.skipped + line.skipped,
+            unavailable: line.unavailable,
             // Most lines of a tail have seen too few records to tell that a field is absent.
             report: line.filter.unevaluated > 0 ? { ...line.filter, absent: [] } : last.report,
             hasMore: false,

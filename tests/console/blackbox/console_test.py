@@ -5,6 +5,7 @@ import gzip
 import http.client
 import http.server
 import io
+import itertools
 import json
 import random
 import re
@@ -391,6 +392,22 @@ class BrokenCluster(ConsoleTest):
         self.assertEqual([(cause["code"], cause["examples"], cause["remedy"]) for cause in offline["causes"]],
                          [("broker_down", ["away-0 on broker 2"], "Start the broker.")])
         self.assertIn("kafka-cluster unregister", down["remedy"])
+
+    def test_a_tail_reads_a_partition_that_returns_and_one_that_is_added(self):
+        cluster = self.enterContext(Cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, None, {1: "highwater", 2: "highwater"}))
+        cluster.create_topic("late", [[1], [2]])
+        cluster.end(2)
+        self.start(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap), {})
+        with self.console.open("POST", "/api/topics/late/tail", {}) as tail:
+            cluster.start([2])
+            self.call("POST", "/topics/late/partitions", {"total": 3})
+            self.eventually("/topics/late", lambda topic: (topic["partitions"], topic["offline"]) == (3, 0))
+            for partition in 1, 2:
+                self.call("POST", "/topics/late/records", {"value": str(partition), "partition": partition})
+                # The tail sends a line every 5 seconds.
+                lines = itertools.islice(map(json.loads, tail), int(PATIENCE) // 5)
+                line = next(line for line in lines if line["records"])
+                self.assertEqual((texts(line["records"]), line["unavailable"]), ([str(partition)], []))
 
 
 def acl(user, operation, name):
