@@ -88,7 +88,8 @@ function Delete({ user, onClose }: { user: Credential; onClose: () => void }) {
       onSubmit={() => api("DELETE", "/api/users", { name: user.name, mechanism: user.mechanism })}
       onClose={onClose}
     >
-      <b>{user.name}</b> can no longer log in with {user.mechanism}. Open connections and the user's ACLs stay.
+      <b>{user.name}</b> can no longer log in with {user.mechanism}. Such connections and sessions end within a minute.
+      The user's ACLs stay.
     </Confirm>
   );
 }

@@ -488,6 +488,26 @@ class SecuredCluster(ConsoleTest):
             tail.read()
             self.assertRaises((http.client.IncompleteRead, ConnectionError), query.read)
 
+    def test_the_session_and_the_streams_of_a_deleted_user_end(self):
+        sql = self.platform.start("sql-server", {"ksql.streams.state.dir": f"{self.platform.folder}/state", "ksql.service.id": "leaving"})
+        path = self.create("watched")
+        self.assertEqual(sql.post("/ksql", {"ksql": "CREATE STREAM watched (v INT) WITH (KAFKA_TOPIC='watched', VALUE_FORMAT='JSON');"}).status, 200)
+        console = self.platform.start("console", {"ksql.url": sql.url, "ksql.ssl.truststore.location": self.platform.ca}).as_user(None)
+        self.log_in("eve")
+        self.call("POST", "/acls", {"acls": [acl("eve", "READ", "watched")]})
+        self.addCleanup(self.call, "DELETE", "/acls", {"acls": [acl("eve", "READ", "watched")]})
+        cookie = {"Cookie": console.post("/api/login", {"user": "eve", "password": "secret"}).headers["Set-Cookie"].split(";")[0]}
+        until(PATIENCE, "the ACL", lambda: console.get(f"/api{path}/records", cookie).status == 200)
+        push = {"ksql": "SELECT * FROM watched EMIT CHANGES;"}
+        with (console.open("POST", f"/api{path}/tail", {}, cookie) as tail,
+              console.open("POST", "/api/proxy/sql/query", push, cookie | {"Accept": "application/vnd.ksqlapi.delimited.v1"}) as query):
+            self.assertEqual((tail.status, query.status), (200, 200))
+            self.call("DELETE", "/users", {"name": "eve", "mechanism": "SCRAM-SHA-512"})
+            # A tail sends a line every 5 seconds, so these take at most a minute.
+            self.assertIn("error", [json.loads(line) for line in itertools.islice(tail, 12)][-1])
+            self.assertIn("errorMessage", json.loads(query.read().split(b"\n")[-2]))
+        until(PATIENCE, "the end of the session", lambda: console.get("/api/session", cookie).status == 401)
+
     def test_a_service_without_a_login_lends_no_rights(self):
         path, cookie = self.create("salaries"), self.log_in("dee")
         self.call("POST", f"{path}/records", {"value": "hush"})
