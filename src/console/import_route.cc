@@ -11,6 +11,7 @@
 #include "console/record_routes.h"
 #include "console/record_search.h"
 #include "console/record_writer.h"
+#include "toolkit/records/record_export.h"
 #include "toolkit/records/record_import.h"
 
 namespace highwater::console {
@@ -63,16 +64,42 @@ kafka::Record view_of(const decoding::ImportedRecord& imported, std::vector<kafk
           imported.timestamp};
 }
 
+kafka::Received as_received(const decoding::ImportedRecord& imported, std::string_view topic,
+                            std::vector<kafka::Header>& headers) {
+  const kafka::Record record = view_of(imported, headers);
+  return {topic, record.partition.value_or(-1), -1, record.timestamp.value_or(-1), record.key, record.value, headers};
+}
+
+// The bytes of an export name their schemas by id, and another registry may use that id for another schema.
+Outcome<void> check_schema_ids(std::span<const decoding::ImportedRecord> records, std::string_view topic,
+                               decoding::RecordDecoder decoder) {
+  std::vector<kafka::Header> headers;
+  for (const decoding::ImportedRecord& imported : records) {
+    for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
+      const auto& field = part == serde::RecordPart::key ? imported.key : imported.value;
+      if (!field || field->decoded_checksum.empty()) continue;
+      const auto decoded = decoder.decode(as_received(imported, topic, headers), part);
+      if (decoded && decoding::text_checksum(decoded->text) == field->decoded_checksum) continue;
+      if (const std::string& cause = decoder.registry_failure(); !cause.empty())
+        return refuse(502, "The file's schema ids cannot be checked: " + cause);
+      return refuse(
+          400,
+          fmt::format(
+              "Line {}: the record's schema id is unknown to this cluster's registry, or has another schema there. "
+              "To encode the text with the topic's schemas, delete \"base64\". To write the bytes as they are, import "
+              "without schemas.",
+              imported.line));
+    }
+  }
+  return {};
+}
+
 Json preview_of(std::span<const decoding::ImportedRecord> records, std::string_view topic,
                 decoding::RecordDecoder decoder) {
   Json preview = Json::array();
   std::vector<kafka::Header> headers;
-  for (const decoding::ImportedRecord& imported : records.first(std::min(records.size(), previewed_records))) {
-    const kafka::Record record = view_of(imported, headers);
-    const kafka::Received received{
-        topic, record.partition.value_or(-1), -1, record.timestamp.value_or(-1), record.key, record.value, headers};
-    preview.push(decoder.decode(received).to_json(preview_bytes));
-  }
+  for (const decoding::ImportedRecord& imported : records.first(std::min(records.size(), previewed_records)))
+    preview.push(decoder.decode(as_received(imported, topic, headers)).to_json(preview_bytes));
   return preview;
 }
 
@@ -136,6 +163,7 @@ Reply import_records(Registries& registries, Call& call) {
 
   const auto registry = registries.of(call.caller);
   serde::Registry* const schemas = uses_schemas ? registry.get() : nullptr;
+  if (schemas != nullptr) HW_TRY(check_schema_ids(records, name, {registry, "auto", "auto"}));
   HW_ASSIGN(const std::size_t keys, apply_schema(schemas, name + "-key", &decoding::ImportedRecord::key, records));
   HW_ASSIGN(const std::size_t values,
             apply_schema(schemas, name + "-value", &decoding::ImportedRecord::value, records));

@@ -72,7 +72,8 @@ Result<ImportedField> read_formatted_field(const Json& field, std::string_view n
   if (field.contains("base64")) {
     HW_TRY(check_unedited(field, text, name));
     HW_ASSIGN(std::string bytes, from_base64(field["base64"]));
-    return ImportedField{Kind::bytes, std::move(bytes)};
+    const bool has_schema = format == "AVRO" || format == "PROTOBUF" || format == "JSON";
+    return ImportedField{Kind::bytes, std::move(bytes), false, has_schema ? text_checksum(text) : ""};
   }
   if (format == "schema" || format == "AVRO" || format == "PROTOBUF" || format == "JSON")
     return ImportedField{Kind::needs_schema, text};
@@ -258,7 +259,9 @@ class CsvColumns {
     if (!exact.is_null()) {
       HW_TRY(check_unedited(exact, text, name));
       HW_ASSIGN(std::string bytes, from_base64(exact["base64"]));
-      return ImportedField{Kind::bytes, std::move(bytes)};
+      // CSV has no format, but only a schema turns the registry's magic byte into JSON.
+      const bool has_schema = bytes.starts_with('\0') && text.find_first_of("{[\"") == 0;
+      return ImportedField{Kind::bytes, std::move(bytes), false, has_schema ? text_checksum(text) : ""};
     }
     if (text.empty()) return std::nullopt;
     if (indexes_.contains("exact")) return ImportedField{Kind::bytes, std::string(text)};

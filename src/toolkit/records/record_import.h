@@ -26,7 +26,8 @@ struct ImportedField {
 
   Kind kind = Kind::bytes;
   std::string content;
-  bool is_nested = false;  // it was a JSON value other than a string
+  bool is_nested = false;             // it was a JSON value other than a string
+  std::string decoded_checksum = {};  // with bytes that a schema had decoded: text_checksum() of the result
 };
 
 struct ImportedRecord {

@@ -1,5 +1,6 @@
 """The console's routes that filter, decode, copy, export and import records."""
 
+import base64
 import http.client
 import json
 import re
@@ -11,6 +12,7 @@ from typing import Any
 from urllib.parse import urlencode
 
 from tests.harness.paths import BINARY, DOCS
+from tests.harness.schema_registry import register
 from tests.harness.services import Platform, Service
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, txn_client
@@ -222,6 +224,21 @@ class Records(unittest.TestCase):
         self.assertEqual({(record["key"]["text"], record["partition"]) for record in self.records("users")}, set(homes.items()))
         self.post("/users/records", {"key": "u1", "value": "stray", "partition": (homes["u1"] + 1) % 6})
         self.assertIn("specify their partition", self.post("/users/records", {"key": "u1", "value": None})["warning"])
+
+    def test_an_export_is_refused_where_its_schema_id_means_another_schema(self) -> None:
+        self.create("priced")
+        ids = [register(self.registry, subject, json.dumps({"type": "record", "name": "Price", "fields": [{"name": unit, "type": "int"}]})).json()["id"]
+               for subject, unit in (("priced-value", "cents"), ("other-value", "euros"))]
+        self.post("/priced/import", {"value": {"cents": 5}})
+        exported = json.loads(self.export("priced"))
+        sheet, own = self.export("priced", format="csv"), exported["value"]["base64"]
+        self.post("/priced/import", exported)
+        for other in ids[1], 8999:
+            foreign = exported["value"]["base64"] = base64.b64encode(struct.pack(">bib", 0, other, 10)).decode()
+            self.assertIn("schema id", self.post("/priced/import", sheet.replace(own.encode(), foreign.encode()), 400, format="csv")["message"])
+            self.assertIn("schema id", self.post("/priced/import", exported, 400)["message"])
+        self.post("/priced/import", exported, schemas="false")
+        self.assertEqual(len(self.values("priced")), 3)
 
     def test_an_import_uses_the_topics_schemas_and_writes_nothing_from_a_bad_file(self) -> None:
         self.create("parcels")
