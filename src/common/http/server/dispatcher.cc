@@ -31,7 +31,6 @@ bool is_set_by_server(std::string_view name) {
 bool status_has_body(int status) { return status != 204 && status != 304; }
 
 std::optional<Rejection> check_input(const Route& route, const Request& request) {
-  if (route.options.accepts.parameters.empty() && route.options.accepts.members.empty()) return std::nullopt;
   if (auto known = route.parameter_rules.check(request.query_parameters); !known)
     return Rejection{400, std::move(known.error().text)};
   if (auto known = route.member_rules.check(request.body); !known)
