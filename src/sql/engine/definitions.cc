@@ -278,8 +278,8 @@ class SourceBuilder {
     if (existing) return use_topic(*existing);
     if (!inherited && !with_.has("PARTITIONS")) {
       const char* remedy = source_.has_envelope
-                               ? "A source connector creates the topic when it sends the table's first row or, with "
-                                 "highwater.copy=true, during its snapshot. To declare the table before then, list the "
+                               ? "A source connector creates the topic when it sends the table's first row or, in "
+                                 "copy mode, during its snapshot. To declare the table before then, list the "
                                  "table's columns and set PARTITIONS."
                                : "To create it, set PARTITIONS.";
       return invalid(fmt::format("Topic '{}' does not exist. {}", source_.topic, remedy),

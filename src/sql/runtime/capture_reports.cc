@@ -55,6 +55,7 @@ std::string CaptureTrouble::predicate(std::string_view table) const {
   if (cause == Cause::skipping) text = "has left out changes because of skipped.operations";
   text += fmt::format(" since {}Z", datetime::format_iso_timestamp(since_ms).substr(0, 19));
   if (cause == Cause::uncaptured) text += ". The table was dropped, renamed or excluded, or has another topic";
+  if (cause == Cause::gap) text += ". To correct that, stop the connector, reset its offsets and resume it";
   if (cause == Cause::skipping)
     text += ". Replace that setting by highwater.copy=true, then stop the connector, reset its offsets and resume it";
   return text;

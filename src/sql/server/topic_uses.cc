@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "common/foundation/base/text.h"
 #include "serde/cdc/capture_status.h"
 #include "service/host/own_rights.h"
@@ -156,14 +158,23 @@ SqlResult<void> check_topic_unused(const Session& session, const std::string& to
   };
   usage::Services known;
   if (!backend.settings.connect_url.empty()) known.addresses.push_back({usage::Service::connect, ask_connect});
+  // The engine has checked the queries, whose groups may outlast them. A recent write is usually a query's, or an
+  // INSERT.
+  const auto is_removed = [&](const usage::Dependent& dependent) {
+    return dependent.kind == usage::Kind::producer || dependent.name.starts_with(backend.settings.prefix());
+  };
   const auto map = usage::survey(session.clients->admin(), known, topic);
   if (!map) return cluster_error("Cannot find out whether topic " + topic + " is in use", map.error());
-  // The engine has checked the queries, and the one that wrote the topic ends with the statement. A recent
-  // write is usually that query's, or an INSERT.
-  const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
-    return dependent.kind == usage::Kind::producer || dependent.name.starts_with(backend.settings.prefix());
-  });
+  const usage::Verdict verdict = map->verdict_on(topic, is_removed);
   if (verdict.state != usage::Verdict::State::in_use) return {};
+  // Groups that are hidden from the user may be the server's own, which only the server can tell.
+  const bool has_no_visible_use = std::ranges::all_of(map->uses_of(topic), [&](const usage::Use& use) {
+    return use.dependent->is_hidden || use.dependent->kind == usage::Kind::schema || is_removed(*use.dependent);
+  });
+  if (has_no_visible_use) {
+    const auto own = usage::survey(backend.own_clients->admin(), known, topic);
+    if (own && own->verdict_on(topic, is_removed).state != usage::Verdict::State::in_use) return {};
+  }
   return invalid(
       fmt::format("Topic '{0}' is in use: {1}. To delete it anyway, leave out DELETE TOPIC, and then run: highwater "
                   "topic delete {0} --yes",

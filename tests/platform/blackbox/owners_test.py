@@ -190,7 +190,8 @@ class Owners(unittest.TestCase):
             self.assertEqual("pepper" in json.dumps(ok(self.sql.as_user(user).get("/highwater/definitions"))), sees)
         self.ksql(stream("pay", "b.pay", "(v STRING)") + """SET 'auto.offset.reset' = 'earliest';
                   CREATE STREAM paid WITH (KAFKA_TOPIC='b.paid') AS SELECT CAST(v AS INT) AS n FROM pay;""", self.b)
-        self.addCleanup(self.ksql, "DROP STREAM paid;", self.b)
+        # The query's group, which the team cannot see, does not keep the topic.
+        self.addCleanup(self.ksql, "DROP STREAM paid; DROP STREAM pay DELETE TOPIC;", self.b)
         self.write("b.pay", '{"v": "confidential"}')
         eventually("the cause", lambda: "confidential" in self.ksql("SHOW QUERIES EXTENDED;", self.b).text)
         logged = eventually("the entry", lambda: [line for line in self.read("mainksql_processing_log") if "PAID" in line])
