@@ -53,6 +53,8 @@ class Secrets(unittest.TestCase):
         cls.platform = cls.enterClassContext(Platform(BINARY, {
             "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
             "ssl.keystore.password": MARK, "sasl.oauthbearer.token.endpoint.url": cls.url}))
+        # A worker creates it only with its first connector, and a test writes to it.
+        cls.platform.tool("topics", "--create", "--topic", "connect-config", "--partitions", "1", "--config", "cleanup.policy=compact")
         cls.worker = cls.platform.start("connect", cluster_settings("connect"))
         cls.sql = cls.platform.start("sql-server", {"ksql.connect.url": cls.worker.url, "ksql.connect.basic.auth.user.info": f"ann:{MARK}",
                                                      "ksql.streams.state.dir": f"{cls.platform.folder}/state"})
@@ -104,8 +106,7 @@ class Secrets(unittest.TestCase):
         sources = "".join(path.read_text() for folder in ("connect", "mirror") for path in (ROOT / "src" / folder).rglob("*.cc"))
         shared = {f"{prefix}account": f"{MARK}6" for prefix in PREFIX_DECLARATION.findall(sources)}
         self.assertIn("iceberg.catalog.adls.sas-token.account", shared)
-        for prefix in "producer.override.", "consumer.override.", "admin.override.", "source.cluster.", "target.cluster.":
-            shared |= self.client_secrets(prefix)
+        clients = ["producer.override.", "consumer.override.", "admin.override.", "source.cluster.", "target.cluster."]
         converters = []
         for index, plugin in enumerate(plugins):
             if plugin["type"] in ("transformation", "predicate"):
@@ -119,10 +120,14 @@ class Secrets(unittest.TestCase):
         self.assertGreater(len(converters), 2)
         for index, connector in enumerate(connectors):
             config = shared | self.declared_secrets(connector)
+            if "Mirror" in connector:
+                config |= self.client_secrets("source.cluster.")
+            elif clients:
+                config |= self.client_secrets(clients.pop(0))
             config |= {older: config[current] for older, current in OLDER_DECLARATION.findall(sources) if current in config}
-            for role in "key.converter", "value.converter":
-                converter = converters[index % len(converters)]
-                config |= self.declared_secrets(converter, f"{role}.") | {role: converter}
+            if index < len(converters):
+                role = ("key.converter", "value.converter")[index % 2]
+                config |= self.declared_secrets(converters[index], f"{role}.") | {role: converters[index]}
             yield config | {"name": f"c{index}", "connector.class": connector, "tasks.max": "none"}
 
     def read_connector_routes(self, name, console=None):
