@@ -256,7 +256,10 @@ std::vector<Operation> schema_operations() {
        .shortcut = get_by_id_at_once},
       {"GET", "/schemas/ids/{id}/schema", get_text_by_id, by_id, Operation::Reply::text},
       // franz-go calls this after a registration, with the same parameters.
-      {"GET", "/schemas/ids/{id}/versions", list_versions_of_id, {of_uses + " normalize:bool format"}},
+      {"GET",
+       "/schemas/ids/{id}/versions",
+       list_versions_of_id,
+       {of_uses + " normalize:bool force:bool verbose:bool format"}},
       {"GET", "/schemas/ids/{id}/subjects", list_subjects_of_id, {of_uses}},
       {"GET", "/schemas/guids/{guid}", get_by_guid, {"format findTags:list"}},
       {"GET", "/schemas/guids/{guid}/ids", list_ids_of_guid},

@@ -250,9 +250,10 @@ std::vector<Operation> subject_operations() {
   const std::string schema = schema_members();
   // Confluent's Python client sends deleted_only, and `subject` for the prefix.
   const std::string listing = "deleted:bool deletedOnly:bool deleted_only:bool offset limit";
-  // franz-go repeats the parameters of a registration or a lookup by id in the reads that follow it.
+  // franz-go repeats the parameters of a registration or a listing in the reads that follow it.
   const http::Accepts of_version{
-      "deleted:bool deletedOnly:bool format referenceFormat findTags:list normalize:bool subject"};
+      "deleted:bool deletedOnly:bool format referenceFormat findTags:list "
+      "normalize:bool force:bool verbose:bool subject offset limit"};
   const http::Accepts of_test{"normalize:bool verbose:bool", schema}, of_deletion{"permanent:bool"};
   return {
       {"GET", "/subjects", list_subjects, {"subjectPrefix subject " + listing}},

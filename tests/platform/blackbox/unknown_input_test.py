@@ -149,8 +149,8 @@ class UnknownInput(unittest.TestCase):
                 ("Confluent's Python client", "registry", "GET /subjects?deleted=false&deleted_only=false&offset=0&limit=-1&subject=a", None),
                 ("Confluent's Python client", "registry", "GET /schemas/ids/1?subject=a&reference_format=qualified", None),
                 ("Confluent's JavaScript client", "registry", "GET /subjects/a/versions/1?deleted=false&format=resolved", None),
-                ("franz-go", "registry", "GET /schemas/ids/1/versions?normalize=true", None),
-                ("franz-go", "registry", "GET /subjects/a/versions/1?normalize=true", None),
+                ("franz-go", "registry", "GET /schemas/ids/1/versions?normalize=true&force=true", None),
+                ("franz-go", "registry", "GET /subjects/a/versions/1?normalize=true&force=true&limit=5", None),
                 ("Kafka UI", "connect", "GET /connectors?search=a&expand=status&expand=info", None),
                 ("Strimzi", "connect", "PUT /admin/loggers/root?scope=cluster", {"level": "DEBUG"}),
                 ("ksqlDB's CLI", "sql-server", "POST /ksql", statement | {"ksql": "SHOW STREAMS;"})):
