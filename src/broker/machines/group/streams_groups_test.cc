@@ -150,6 +150,36 @@ TEST_CASE("a shutdown request reaches all streams members and ends with the last
   CHECK(status_codes(c.beat(node)).empty());
 }
 
+TEST_CASE("the offsets of a consumer or streams group are kept for the retention after its last member has gone") {
+  constexpr Duration day = Duration::from_seconds(86'400);
+  Coordinator node(without_delays());
+  create_counting_topics(node, 1);
+  REQUIRE(commit_input(node, "", -1, 0) == ErrorCode::none);
+  node.pass(day * 6);
+  StreamsClient a{"a"};
+  SUBCASE("a consumer leaves") {
+    node.beat(test::joining("m1", {"in"}));
+    node.beat({.member = "m1", .epoch = -1});
+  }
+  SUBCASE("a consumer times out") { node.beat(test::joining("m1", {"in"})); }
+  SUBCASE("a streams member leaves") {
+    a.beat(node);
+    a.epoch = -1;
+    a.beat(node);
+  }
+  SUBCASE("a streams member times out") { a.beat(node); }
+  node.pass(Duration::from_seconds(100));
+  const std::int64_t emptied_ms = node.now.wall.ms;
+  node.pass(day);
+  const auto successor = node.reloaded(emptied_ms);
+  for (Coordinator* one : {&node, successor.get()}) {
+    one->pass(day * 5);
+    CHECK(one->machine.offsets().count("g") == 1);
+    one->pass(day + Duration::from_seconds(601));
+    CHECK(one->machine.offsets().count("g") == 0);
+  }
+}
+
 TEST_CASE("empty classic and streams groups replace each other and keep the offsets") {
   Coordinator node(without_delays());
   create_counting_topics(node, 1);

@@ -165,15 +165,16 @@ class Coordinator {
     return types;
   }
   // Another machine that has read the whole log.
-  std::unique_ptr<Coordinator> reloaded() {
+  std::unique_ptr<Coordinator> reloaded(std::int64_t timestamp = -1) {
     written();
-    return reloaded_from(log);
+    return reloaded_from(log, timestamp);
   }
   // The same, of what is left of the log.
-  std::unique_ptr<Coordinator> reloaded_from(const std::vector<StateRecord>& left) {
+  std::unique_ptr<Coordinator> reloaded_from(const std::vector<StateRecord>& left, std::int64_t timestamp = -1) {
     auto other = std::make_unique<Coordinator>();
     for (const StateRecord& record : left) {
       coordination::StoredRecord stored;
+      stored.timestamp = timestamp;
       stored.key = record.key;
       if (record.value) stored.value = *record.value;
       other->machine.replay(stored);

@@ -16,6 +16,16 @@ IncomingAppend append() { return {.size_bytes = 100, .max_timestamp = 10'100, .l
 
 TEST_CASE("an append that fits stays") { CHECK(decide_roll(segment(), append(), limits, now) == RollReason::stay); }
 
+TEST_CASE("an idle segment is closed when its first batch is older than the compaction lag") {
+  ActiveSegment active{.size_bytes = 400, .first_batch_timestamp = 95'000, .created = {0}};
+  CHECK_FALSE(is_overdue_for_compaction(active, 5'000, now));
+  CHECK(is_overdue_for_compaction(active, 4'999, now));
+  CHECK_FALSE(is_overdue_for_compaction(active, INT64_MAX, now));
+  active.created = {99'000};  // old records in a new segment
+  CHECK_FALSE(is_overdue_for_compaction(active, 4'999, now));
+  CHECK_FALSE(is_overdue_for_compaction({.created = {0}}, 1, now));
+}
+
 TEST_CASE("a segment is filled exactly to its size and not beyond") {
   ActiveSegment active = segment();
   active.size_bytes = 900;
