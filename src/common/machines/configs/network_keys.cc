@@ -26,8 +26,7 @@ constexpr ConfigKey network_rows[] = {
      "Java class of the policy that validates new topics."},
     {"default.replication.factor", int32, "1", "", medium, read_only, built,
      "Default replication factor of a new topic. If no node sets it, a cluster that Highwater has formatted gives a "
-     "topic "
-     "up to three replicas, and with three, `min.insync.replicas=2`."},
+     "topic up to three replicas, and with three, `min.insync.replicas=2`."},
     {"delete.records.purgatory.purge.interval.requests", int32, "1", "", medium, read_only, without_effect,
      "Purge interval of Kafka's DeleteRecords purgatory, in requests."},
     {"fetch.max.bytes", int32, "57671680", "1024..", medium, read_only, built,
