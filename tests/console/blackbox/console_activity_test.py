@@ -22,7 +22,8 @@ def create_topic(console: Http, name: str, records: int = 0) -> None:
 
 
 def commit(console: Http, group: str, **offsets: int) -> None:
-    ok(console.put(f"/api/group/offsets?id={group}&confirm=true", {"offsets": [{"topic": topic, "partition": 0, "offset": at} for topic, at in offsets.items()]}))
+    entries = [{"topic": topic, "partition": 0, "offset": at} for topic, at in offsets.items()]
+    ok(console.put(f"/api/group/offsets?id={group}&confirm=true", {"offsets": entries}))
 
 
 def lags(console: Http, group: str) -> dict[str, list[Any]]:

@@ -3,6 +3,7 @@
 The settings come from the product's declarations. Every host is a port of this test on the loopback interface.
 """
 
+import http.client
 import http.server
 import json
 import re
@@ -172,6 +173,9 @@ class Secrets(unittest.TestCase):
         self.read_all_routes("connect-config")
         self.read_all_routes("connect-status")
         self.assertEqual(self.call("GET", "/api/topics/connect-config/export?where=value%20IS%20NOT%20NULL").status, 403)
+        with self.assertRaises((http.client.IncompleteRead, ConnectionError)) as aborted:
+            self.console.get("/api/topics/connect-config/export")
+        self.assert_clean(str(getattr(aborted.exception, "partial", "")), "the aborted export")
         self.assertEqual(self.call("POST", "/api/topics/connect-config/copy", {"target": "orders"}).status, 403)
         self.assertEqual(self.call("GET", "/api/topics/connect-status/export").status, 200)
         self.assertIn("passwords", self.call("POST", "/api/proxy/sql/query", {"ksql": "PRINT 'connect-config' FROM BEGINNING LIMIT 5;"}).text)
