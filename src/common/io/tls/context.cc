@@ -9,6 +9,7 @@
 
 #include "common/foundation/base/bytes.h"
 #include "common/foundation/base/system_files.h"
+#include "common/io/tls/client_keys.h"
 #include "common/io/tls/stores.h"
 
 namespace highwater::io::tls {
@@ -103,8 +104,9 @@ Result<void> Context::set_keys(const Settings& settings, const std::vector<KeyEn
   for (const KeyEntry& entry : keys) {
     CertificateInfo info = certificate_info(*entry.chain.front());
     if (!types.insert(EVP_PKEY_get_base_id(entry.key.get())).second) {
-      warnings_.push_back(
-          fmt::format("{}: only the first key of each type is used; the key of {} is ignored", source, info.subject));
+      if (role_ == Role::server)
+        warnings_.push_back(
+            fmt::format("{}: only the first key of each type is used; the key of {} is ignored", source, info.subject));
       continue;
     }
     const auto issuers = owned(sk_X509_new_null(), [](auto* stack) { sk_X509_free(stack); });
@@ -113,6 +115,8 @@ Result<void> Context::set_keys(const Settings& settings, const std::vector<KeyEn
       return failure(fmt::format("{}: cannot use the certificate of {}: {}", source, info.subject, take_error()));
     certificates_.push_back(std::move(info));
   }
+  if (role_ == Role::client && keys.size() > 1 && !choose_keys_by_issuer(native(), keys))
+    return failure(fmt::format("{}: cannot use its keys: {}", source, take_error()));
   return {};
 }
 

@@ -4,11 +4,13 @@
 #include <openssl/ssl.h>
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "common/io/linux/sent_file.h"
 #include "common/io/linux/test_support.h"
 #include "common/io/tls/certificate_authority.h"
+#include "common/io/tls/stores.h"
 
 namespace highwater::io::tls {
 namespace {
@@ -22,6 +24,7 @@ struct TlsPair {
   PemIdentity authority = create_authority({"ca", {}, {}, year_2100}).value();
   Properties server_config = identity(authority, {"node", {"*.example.test", "127.0.0.1", "::1"}, {}, year_2100});
   Properties client_config = identity(authority, {"alice", {}, {}, year_2100});
+  std::vector<Properties> further_client_keys;  // they follow that of client_config in its store
   std::unique_ptr<TlsSocket> server, client;
   Socket* client_transport = nullptr;
   std::string server_error, client_error;
@@ -34,13 +37,18 @@ struct TlsPair {
             {"ssl.truststore.certificates", authority.certificate},
             {"ssl.client.auth", "required"}};
   }
+  ContextHandle client_context() const {
+    Store store = load_stores(Settings(client_config)).value();
+    for (const Properties& config : further_client_keys)
+      store.keys.push_back(std::move(load_stores(Settings(config)).value().keys.front()));
+    return Context::create(Role::client, Settings(client_config), store).value();
+  }
   Task<void> open(std::string host) {
     const auto listener = reactor->network().listen({"127.0.0.1", 0}, {4, 64 << 10, -1}).value();
     auto outgoing = co_await reactor->network().connect(listener->local(), patience);
     auto incoming = co_await listener->accept();
     client_transport = outgoing->get();
-    client = std::make_unique<TlsSocket>(*reactor, std::move(*outgoing),
-                                         *Context::load(Role::client, Settings(client_config)).value(), host);
+    client = std::make_unique<TlsSocket>(*reactor, std::move(*outgoing), *client_context(), host);
     server = std::make_unique<TlsSocket>(*reactor, std::move(*incoming),
                                          *Context::load(Role::server, Settings(server_config)).value());
   }
@@ -178,6 +186,18 @@ TEST_CASE_FIXTURE(TlsPair, "the server accepts only valid client certificates") 
     client_config = identity(create_authority({"ca", {}, {}, year_2100}).value(), {"alice", {}, {}, year_2100});
     CHECK(connect() == (mode == "none"));
     CHECK_FALSE(server->peer_subject());
+  }
+}
+
+TEST_CASE_FIXTURE(TlsPair, "a client presents the key whose authority the server names") {
+  const PemIdentity other = create_authority({"other", {}, {}, year_2100}).value();
+  const Properties trusted = std::exchange(client_config, identity(other, {"stranger", {}, {}, year_2100}));
+  for (const char* version : {"TLSv1.2", "TLSv1.3"}) {
+    client_config["ssl.enabled.protocols"] = version;
+    further_client_keys = {identity(other, {"second stranger", {}, {}, year_2100})};
+    CHECK_FALSE(connect());
+    further_client_keys.push_back(trusted);
+    CHECK_MESSAGE(connect(), server_error);
   }
 }
 
