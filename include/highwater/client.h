@@ -290,7 +290,7 @@ using OnTopicEvent = std::function<Result<void>(const TopicEvent&)>;
 //   max.poll.records        records of one poll() (500)
 //   max.poll.interval.ms    a member that does not call poll() for so long loses its partitions (300000)
 //   session.timeout.ms (45000), heartbeat.interval.ms (3000)
-//   isolation.level         read_committed leaves out what transactions did not commit (read_uncommitted)
+//   isolation.level         read_uncommitted also returns aborted and open transactions (read_committed)
 //   client.rack             brokers may then name a replica nearby to read from
 //   fetch.min.bytes (1), fetch.max.bytes (52428800), max.partition.fetch.bytes (1048576)
 //   fetch.max.wait.ms       500. If it is not set and fetch.min.bytes is 1: 100, growing while no records come

@@ -19,7 +19,7 @@
 //   highwater.window.idle.close.ms   final windows and outer joins close after this time without records (0: never)
 //
 // Other settings go to the clients; the prefixes consumer., producer. and admin. select one, and topic. sets a setting
-// of the internal topics. auto.offset.reset defaults to earliest.
+// of the internal topics. auto.offset.reset defaults to earliest, and isolation.level to read_committed.
 #pragma once
 
 #include <highwater/runtime.h>

@@ -153,6 +153,9 @@ Result<ConsumerSettings> read_consumer_settings(const Config& config, const clie
   ConsumerSettings settings{.cluster = read_cluster(reader)};
   for (const std::string& warning : client::read_consumer(reader, settings.consumer, assignors))
     std::fprintf(stderr, "highwater client: %s\n", warning.c_str());
+  // Java's defaults, which Kafka's tools keep, deliver aborted records and bring deleted topics back.
+  if (!reader.has("isolation.level")) settings.consumer.fetch.isolation = client::Isolation::read_committed;
+  if (!reader.has("allow.auto.create.topics")) settings.consumer.allow_auto_create = false;
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }
@@ -160,6 +163,7 @@ Result<ConsumerSettings> read_consumer_settings(const Config& config, const clie
 Result<ShareSettings> read_share_settings(const Config& config) {
   Reader reader(config);
   ShareSettings settings{.cluster = read_cluster(reader), .consumer = client::read_share_consumer(reader)};
+  if (!reader.has("allow.auto.create.topics")) settings.consumer.allow_auto_create = false;
   if (reader.wrong()) return std::unexpected(*reader.wrong());
   return settings;
 }

@@ -116,9 +116,6 @@ Result<Application> Application::start(const Graph& graph, const Config& config,
                                         static_cast<std::size_t>(settings.block_cache_bytes));
   for (const auto& [partition, offset] : options.start_offsets)
     options.start_positions.insert({partition, {"", offset}});
-  // A writer's aborted results are no progress.
-  if (!settings.writers.empty() || !options.writers.empty())
-    settings.consumer.emplace("isolation.level", "read_committed");
   // Readers take the high watermark for the end of what a commit covers.
   const bool raises_acks = settings.producer.contains("acks") && settings.producer.at("acks") == "1";
   if (raises_acks) settings.producer["acks"] = "all";

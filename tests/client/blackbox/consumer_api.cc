@@ -58,6 +58,21 @@ TEST_CASE("asynchronous commits complete in order on the caller's thread, at the
   CHECK(consumer.commit_async().error().kind == Error::Kind::closed);
 }
 
+TEST_CASE("by default, a consumer reads no aborted record and creates no topic") {
+  create("aborted", 1, 0);
+  Producer producer = Producer::open(config({{"transactional.id", "aborted"}})).value();
+  REQUIRE(producer.init_transactions().has_value());
+  for (const std::string value : {"aborted", "committed"}) {
+    REQUIRE(producer.begin_transaction().has_value());
+    REQUIRE(producer.deliver({.topic = "aborted", .value = value}).has_value());
+    REQUIRE((value == "aborted" ? producer.abort_transaction() : producer.commit_transaction()).has_value());
+  }
+  Consumer consumer = Consumer::open(config({{"group.id", "aborted"}})).value();
+  REQUIRE(consumer.subscribe({"aborted", "misspelled"}).has_value());
+  CHECK(std::string(next_records(consumer).begin()->value.value_or("")) == "committed");
+  CHECK(std::ranges::count(Admin::open(config()).value().list_topics().value(), "misspelled") == 0);
+}
+
 TEST_CASE("a pattern follows topics as they are created and deleted") {
   Consumer consumer = Consumer::open(config({{"group.id", "pattern"}, {"metadata.max.age.ms", "100"}})).value();
   CHECK(consumer.subscribe_pattern("(").error().kind == Error::Kind::config);
