@@ -301,6 +301,36 @@ Outcome<void> check_brokers_are_up(Session& session, const balance::Plan& plan) 
   return {};
 }
 
+Outcome<void> check_balanced(Session& session, const balance::Plan& plan, const balance::Cluster& before) {
+  HW_TRY(check_brokers_are_up(session, plan));
+  const std::string shortfall = balance::shortfall_of(plan, before);
+  if (shortfall.empty()) return {};
+  return terse(fmt::format("The cluster is not balanced, because {}.", shortfall));
+}
+
+// Empty if the brokers have no replica.
+std::string replica_left_on(const std::set<NodeId>& brokers, const admin::Metadata& metadata) {
+  for (const auto& [name, topic] : metadata.topics) {
+    if (!topic) continue;
+    for (const admin::PartitionDescription& partition : topic->partitions)
+      for (const NodeId id : partition.replicas)
+        if (brokers.contains(id))
+          return fmt::format("Broker {} still has a replica of {}-{}", id, name, partition.index);
+  }
+  return {};
+}
+
+// A topic may have been created after the survey, on a broker that was not cordoned yet or cannot be.
+Outcome<void> check_drained(Session& session, const std::set<NodeId>& drained) {
+  for (Attempts attempts(session.reactor(), balance::metadata_delay_max);;) {
+    HW_ASSIGN(const admin::Metadata metadata,
+              session.call("describeTopics", admin::fetch_metadata(session.admin(), std::nullopt)));
+    const std::string left = replica_left_on(drained, metadata);
+    if (left.empty()) return {};
+    if (!attempts.again()) return terse(left + ", which it got during the drain. Run this command again.");
+  }
+}
+
 Outcome<void> balance_cluster(const Target& target, const BalanceOptions& options) {
   Session& session = *target.session;
   std::set<NodeId> former_destinations;
@@ -317,7 +347,7 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
   for (const NodeId id : former_destinations)
     if (std::ranges::count(cluster->brokers, id, &balance::Broker::id) == 0)
       cluster->brokers.push_back({.id = id, .rack = {}, .is_up = false});
-  const auto plan = balance::plan_with_drain(std::move(*cluster), options.drained, options.disk_percent_max);
+  const auto plan = balance::plan_with_drain(*cluster, options.drained, options.disk_percent_max);
   if (!plan) return terse(plan.error().text);
   if (target.output == Output::json) {
     write_out(balance::to_json(*plan).dump() + '\n');
@@ -328,7 +358,8 @@ Outcome<void> balance_cluster(const Target& target, const BalanceOptions& option
     flush_out();
     if (const Outcome<void> done = execute(session, *plan, options); !done) return done;
     // A drain is complete without the others.
-    if (options.drained.empty()) HW_TRY(check_brokers_are_up(session, *plan));
+    HW_TRY(options.drained.empty() ? check_balanced(session, *plan, *cluster)
+                                   : check_drained(session, options.drained));
   }
   if (target.output == Output::table && !plan->is_empty())
     write_out(options.executes ? "Done.\n" : "Nothing has changed. Add --execute to apply this plan.\n");

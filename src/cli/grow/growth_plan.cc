@@ -145,6 +145,11 @@ void warn_of_files(const GrowthEvidence& evidence, const GrowthGoal& goal, Growt
 
 GrowthPlan plan_growth(const GrowthEvidence& evidence, const GrowthGoal& goal) {
   GrowthPlan plan;
+  if (evidence.cluster.hidden_topics > 0) {
+    plan.obstacle = fmt::format("Topics that would get no replicas, because you lack DESCRIBE on them: {}.",
+                                evidence.cluster.hidden_topics);
+    return plan;
+  }
   plan.obstacle = plan_copies(evidence.cluster, goal, plan.copies);
   if (!plan.obstacle.empty()) return plan;
   plan_voters(evidence, plan);
@@ -153,9 +158,6 @@ GrowthPlan plan_growth(const GrowthEvidence& evidence, const GrowthGoal& goal) {
   if (const auto moving =
           std::ranges::count(evidence.cluster.partitions, balance::Mobility::moving, &balance::Partition::mobility))
     plan.warnings.push_back(fmt::format("Partitions that are still being reassigned: {}.", moving));
-  if (evidence.cluster.hidden_topics > 0)
-    plan.warnings.push_back(fmt::format("Topics that are left out, because you may not describe them: {}.",
-                                        evidence.cluster.hidden_topics));
   return plan;
 }
 

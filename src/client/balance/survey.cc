@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "client/admin/call.h"
@@ -71,12 +72,39 @@ std::size_t revert_moves_onto(Cluster& cluster, const std::set<NodeId>& brokers)
 }
 
 // ACLs may hide topics from Metadata, but not their logs from DescribeLogDirs.
-std::size_t count_hidden_topics(const admin::Metadata& metadata, const DiskReports& reports) {
+void find_hidden_logs(const admin::Metadata& metadata, const DiskReports& reports, Survey& cluster) {
   std::set<std::string_view> hidden;
-  for (const auto& [broker, report] : reports)
-    for (const auto& [topic, logs] : report.logs)
-      if (!logs.empty() && !metadata.topics.contains(topic)) hidden.insert(topic);
-  return hidden.size();
+  for (const auto& [broker, report] : reports) {
+    for (const auto& [topic, logs] : report.logs) {
+      if (logs.empty() || metadata.topics.contains(topic)) continue;
+      hidden.insert(topic);
+      cluster.brokers_with_hidden_logs.insert(broker);
+    }
+  }
+  cluster.hidden_topics = hidden.size();
+}
+
+void apply_moves(const Plan& plan, Cluster& cluster) {
+  std::map<PartitionName, const Move*> moves;
+  for (const Move& move : plan.moves) moves[move.partition] = &move;
+  for (Partition& partition : cluster.partitions) {
+    const auto found = moves.find(partition.name);
+    if (found == moves.end()) continue;
+    partition.replicas = partition.isr = found->second->to;
+    partition.leader = partition.replicas.front();
+    std::erase_if(partition.offline,
+                  [&](const OfflineReplica& each) { return !names(partition.replicas, each.broker); });
+  }
+}
+
+bool lacks_space(const Plan& plan, NodeId broker, std::int64_t bytes) {
+  std::int64_t arriving = bytes;
+  for (const Move& move : plan.moves)
+    if (names(move.added(), broker)) arriving += move.bytes;
+  const auto found = std::ranges::find(plan.brokers, broker, [](const BrokerPlan& each) { return each.broker.id; });
+  return std::ranges::any_of(found->broker.disks, [&](const Disk& disk) {
+    return !disk.is_cordoned && disk.room(plan.disk_percent_max) - disk.reserve() < arriving;
+  });
 }
 
 Json load_json(const Load& load) {
@@ -140,7 +168,7 @@ io::Task<admin::Result<DiskReport>> report_disks(admin::Client client, NodeId br
                                                                     std::move(request), parse);
 }
 
-io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample) {
+io::Task<admin::Result<Survey>> survey(admin::Client client, Duration sample) {
   io::Reactor& reactor = client.cluster->reactor();
   admin::Result<DiskReports> earlier;
   if (sample.nanoseconds > 0) {
@@ -156,19 +184,26 @@ io::Task<admin::Result<Cluster>> survey(admin::Client client, Duration sample) {
   if (!metadata) co_return std::unexpected(metadata.error());
   const auto latest = co_await report_all(client, metadata->brokers);
   if (!latest) co_return std::unexpected(latest.error());
-  Cluster cluster = cluster_of(*metadata, *running);
-  cluster.hidden_topics = count_hidden_topics(*metadata, *latest);
+  Survey cluster{cluster_of(*metadata, *running), {}};
+  find_hidden_logs(*metadata, *latest, cluster);
   apply_reports(cluster, *latest, *earlier);
   give_up_offline_replicas(cluster, *latest);
   co_return cluster;
 }
 
-Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, std::int32_t disk_percent_max) {
+Result<Plan> plan_with_drain(Survey cluster, const std::set<NodeId>& drained, std::int32_t disk_percent_max) {
   for (const NodeId id : drained) {
     const auto found = std::ranges::find(cluster.brokers, id, &Broker::id);
     const auto has_replica = [id](const Partition& partition) {
       return std::ranges::count(partition.replicas, id) > 0;
     };
+    // A broker that is down does not list its logs.
+    const bool is_up = found != cluster.brokers.end() && found->is_up;
+    if (is_up ? cluster.brokers_with_hidden_logs.contains(id) : cluster.hidden_topics > 0)
+      return failure(
+          fmt::format("Broker {} cannot be drained: it {} replicas of topics on which you lack DESCRIBE. Get that "
+                      "right on all topics. Nothing was moved.",
+                      id, is_up ? "has" : "may have"));
     if (found != cluster.brokers.end()) {
       found->is_leaving = true;
     } else if (std::ranges::any_of(cluster.partitions, has_replica)) {
@@ -183,6 +218,28 @@ Result<Plan> plan_with_drain(Cluster cluster, const std::set<NodeId>& drained, s
   if (!plan || plan->obstacle.empty()) return plan;
   return failure(fmt::format("Broker{} {} cannot be drained: {}. Nothing was moved.", drained.size() == 1 ? "" : "s",
                              fmt::join(drained, ", "), plan->obstacle));
+}
+
+std::string shortfall_of(const Plan& plan, Cluster cluster) {
+  if (cluster.hidden_topics > 0)
+    return fmt::format("you lack DESCRIBE on {} of its topics, which were not moved", cluster.hidden_topics);
+  apply_moves(plan, cluster);
+  for (const Partition& partition : cluster.partitions) {
+    if (std::ranges::any_of(partition.offline, &OfflineReplica::is_given_up))
+      return fmt::format("an offline replica of {} cannot be replaced. Add a broker or disk space",
+                         partition.name.text());
+  }
+  // What a next plan would copy if space were no limit.
+  for (Broker& broker : cluster.brokers)
+    for (Disk& disk : broker.disks) disk.total_bytes = disk.usable_bytes = -1;
+  const Plan rest = make_plan(cluster).value_or(Plan());
+  for (const Move& move : rest.moves)
+    for (const NodeId id : move.added())
+      if (lacks_space(plan, id, move.bytes))
+        return fmt::format(
+            "broker {} has no space for its share. Free some, raise --max-disk-percent, or cordon the broker", id);
+  const bool copies = std::ranges::any_of(rest.moves, [](const Move& move) { return !move.added().empty(); });
+  return copies ? "the search for one plan is bounded. Run this command again" : "";
 }
 
 Json to_json(const Plan& plan, std::size_t moves_max) {

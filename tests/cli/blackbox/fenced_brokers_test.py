@@ -74,6 +74,13 @@ class FencedBrokers(NodeTest):
         done = run(*balance, "--execute")
         self.assertEqual((done.returncode, done.stdout.endswith("Done.\n")), (0, True), done.stdout + done.stderr)
 
+    def test_balance_fails_if_a_broker_has_no_space_for_its_share(self) -> None:
+        self.cluster.create_topic("t", [[1]] * 6)
+        self.wait_for_isr(1)
+        done = run("balance", *self.server, "--sample-seconds", "0", "--max-disk-percent", "0", "--execute")
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertIn("not balanced, because broker 2 has no space", done.stderr)
+
 
 if __name__ == "__main__":
     unittest.main()

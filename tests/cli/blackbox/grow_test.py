@@ -74,7 +74,7 @@ class Grow(DocTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         plan = json.loads(done.stdout)
         self.assertEqual((plan["new_voters"], plan["partitions"], plan["min_insync_replicas"]), ([], [], [{"topic": None, "current": 1, "value": 2}]))
-        self.assertIn("default.replication.factor=3", done.stderr)
+        self.assertNotIn("default.replication.factor", done.stderr)
         self.assertEqual(sorted(placement_of(cluster, "orders").in_sync), [1, 2, 3])
         self.assertEqual(len(json.loads(cluster.describe()["CurrentVoters"])), 3)
         self.assertNotIn("throttled", self.shell(f"highwater configs --bootstrap-server {first.bootstrap} --describe --topic orders"))
