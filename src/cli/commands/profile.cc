@@ -117,8 +117,9 @@ Outcome<void> show_profile(const std::optional<std::string>& given, Output outpu
   return {};
 }
 
-Outcome<void> check_profile(const Properties& written) {
+Outcome<void> check_profile(const std::string& name, const Properties& written) {
   HW_ASSIGN(const Properties settings, resolve_settings(written));
+  HW_TRY(check_profile_keys(name, settings));
   for (const std::string& warning : client::setting_warnings(without_service_keys(settings)))
     complain("{}\n", shown(warning));
   const ClientFile profile{written, settings};
@@ -155,7 +156,7 @@ Outcome<void> create_profile(const Arguments& arguments, const std::string& name
     std::error_code problem;
     if (const auto path = std::filesystem::absolute(reader.word(key, ""), problem); !problem) value = path.string();
   }
-  HW_TRY(check_profile(settings));
+  HW_TRY(check_profile(name, settings));
   return save_profile(name, settings);
 }
 

@@ -9,6 +9,8 @@
 #include <map>
 #include <utility>
 
+#include "client/cluster/librdkafka_keys.h"
+#include "client/cluster/setting_keys.h"
 #include "common/foundation/base/setting_reader.h"
 #include "common/foundation/base/text.h"
 #include "common/foundation/base/try.h"
@@ -131,11 +133,19 @@ const Properties& ClusterChoice::settings_for(std::string_view url) const {
   return client.has_url(url) ? client.settings : file.settings;
 }
 
+Outcome<void> check_profile_keys(const std::string& name, const Properties& settings) {
+  for (const auto& [key, value] : without_service_keys(without_source(settings)))
+    if (const auto unknown = client::unknown_setting(key); unknown && !client::librdkafka_advice(key))
+      return terse(fmt::format("Profile '{}' has an unknown key. {}", shown(name), shown(*unknown)));
+  return {};
+}
+
 Outcome<ClusterChoice> choose_cluster(const ClusterRequest& request) {
   ClusterChoice choice;
   if (request.file) choice.client = choice.file = *request.file;
   HW_ASSIGN(const bool applies, profile_applies(request));
   if (applies) {
+    HW_TRY(check_profile_keys(request.profile_name, request.profile.settings));
     choice.profile = request.profile_name;
     choice.is_profile_explicit = request.is_profile_explicit;
     choice.client.written.insert(request.profile.written.begin(), request.profile.written.end());

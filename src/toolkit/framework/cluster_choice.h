@@ -68,6 +68,9 @@ struct ClusterChoice {
   const Properties& settings_for(std::string_view url) const;
 };
 
+// Refuses a key that is neither ours, Java's nor librdkafka's. A misspelled one could leave out TLS or a service.
+Outcome<void> check_profile_keys(const std::string& name, const Properties& settings);
+
 // Without I/O.
 Outcome<ClusterChoice> choose_cluster(const ClusterRequest& request);
 // Reads the files. Call it only from the main thread.

@@ -1,8 +1,10 @@
 #include "toolkit/framework/json_file.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <sstream>
@@ -15,6 +17,8 @@
 namespace highwater::tools {
 
 namespace {
+
+bool is_called_by_kafka_name() { return std::string_view(program_invocation_short_name).starts_with("kafka-"); }
 
 constexpr std::string_view json_error_type = "org.apache.kafka.tools.AdminOperationException";
 
@@ -185,6 +189,20 @@ Number JsonFile::number(const JsonValue& value) {
 std::int32_t JsonFile::int32(const JsonValue& value) { return number<std::int32_t>(value); }
 
 std::int64_t JsonFile::int64(const JsonValue& value) { return number<std::int64_t>(value); }
+
+void JsonFile::check_members(const JsonValue& object, std::initializer_list<std::string_view> known) {
+  if (object.type != JsonValue::Type::object || has_warned_of_member_) return;
+  const auto unknown = std::ranges::find_if(
+      object.children, [&](const JsonValue& member) { return std::ranges::count(known, member.key) == 0; });
+  if (unknown == object.children.end()) return;
+  const std::string cause = fmt::format(R"(the field "{}" is none of {})", unknown->key, fmt::join(known, ", "));
+  has_warned_of_member_ = is_called_by_kafka_name();
+  if (has_warned_of_member_) {
+    write_log(Weight::warning, place(unknown->position) + ": " + printable(cause), "highwater");
+  } else {
+    refuse(unknown->position, cause);
+  }
+}
 
 void JsonFile::check_version() {
   const JsonValue* given = root_.find("version");

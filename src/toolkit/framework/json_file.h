@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -43,6 +44,8 @@ class JsonFile {
   std::int64_t int64(const JsonValue& value);
   // The optional "version" of the files that Kafka's tools read must be 1.
   void check_version();
+  // Refuses any other member. Under a kafka-* name it only warns, once, because Apache's tools ignore such members.
+  void check_members(const JsonValue& object, std::initializer_list<std::string_view> known);
 
   const Outcome<void>& status() const { return status_; }
 
@@ -58,6 +61,7 @@ class JsonFile {
   JsonValue root_;
   JsonValue missing_;
   Outcome<void> status_;
+  bool has_warned_of_member_ = false;
 };
 
 }  // namespace highwater::tools

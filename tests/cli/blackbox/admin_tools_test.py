@@ -68,10 +68,15 @@ class OneNode(ToolTest):
         self.assertIn("parcels", self.tool("topics", "--list").stdout.split())
 
     def test_every_tool_names_the_place_of_a_json_error(self):
-        good = '{"topics": [{"topic": "parcels"}],\n"partitions": [{"topic": "parcels", "partition": 0, "offset": 2, "replicas": [1]}]\n}'
-        for words in (["reassign-partitions", "--execute", "--reassignment-json-file"], ["reassign-partitions", "--verify", "--reassignment-json-file"],
-                      ["reassign-partitions", "--generate", "--broker-list", "1", "--topics-to-move-json-file"],
-                      ["delete-records", "--offset-json-file"], ["leader-election", "--election-type", "preferred", "--path-to-json-file"]):
+        plan = '"partitions": [{"topic": "parcels", "partition": 0, "replicas": [1]}]'
+        for words, member in ((["reassign-partitions", "--execute", "--reassignment-json-file"], plan),
+                              (["reassign-partitions", "--verify", "--reassignment-json-file"], plan),
+                              (["reassign-partitions", "--generate", "--broker-list", "1", "--topics-to-move-json-file"], '"topics": [{"topic": "parcels"}]'),
+                              (["delete-records", "--offset-json-file"], plan.replace('"replicas": [1]', '"offset": 2')),
+                              (["leader-election", "--election-type", "preferred", "--path-to-json-file"], plan)):
+            good = f'{{"version": 1,\n{member}\n}}'
+            done = self.tool(*words, self.file("plan.json", good.replace('{"topic"', '{"dry_run": 1, "topic"')), status=1)
+            self.assertRegex(done.stdout + done.stderr, r'line 2, column \d+: the field "dry_run" is none of')
             done = self.tool(*words, self.file("plan.json", good.replace("]\n}", "],\n}")), status=1)
             self.assertIn("plan.json, line 3, column 1: not valid JSON: unexpected '}'", done.stdout + done.stderr)
             done = self.tool(*words, self.file("plan.json", f"\ufeff{good}\nKeep this for the rollback\n".replace("\n", "\r\n")))

@@ -33,9 +33,11 @@ class Profiles(DocTest):
 
     def test_secrets_are_private_and_references_stay(self):
         output = self.shell("""export WORD=planted; highwater profile create a -b 127.0.0.1:1 --registry http://u:planted,x@127.0.0.1:2 \
-            --set sasl.jaas.config=planted --set pasword=planted --set ssl.truststore.location=ca.pem --set 'ssl.key.password=${env:WORD}' \
+            --set sasl.jaas.config=planted --set ssl.truststore.location=ca.pem --set 'ssl.key.password=${env:WORD}' \
             --set config.providers=env --set config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
-            highwater profile show a; highwater profile show a --json""")
+            echo pasword=planted >> highwater/profiles/a.properties
+            highwater profile show a; highwater profile show a --json; ! highwater topic --profile a""")
+        self.assertIn("Profile 'a' has an unknown key", output)
         self.assertNotIn("planted", output)
         self.assertIn(f"location={os.path.realpath(self.folder)}/ca.pem", output)
         self.assertEqual((self.profiles / "a.properties").stat().st_mode & 0o777, 0o600)
@@ -59,6 +61,7 @@ class Profiles(DocTest):
         for words, error in (("../a -b 127.0.0.1:1", "Invalid profile name"), ("none -b 127.0.0.1:1", "reserved"), ("a", "needs brokers"),
                              ("a -b localhost", "HOST:PORT"), ("a --from missing", "cannot be read"),
                              ("a --set bootstrap.server=127.0.0.1:1", "Did you mean bootstrap.servers?"),
+                             ("a -b 127.0.0.1:1 --set security.protocl=SSL", "Did you mean security.protocol?"),
                              ("a -b 127.0.0.1:1 --sql ftp://localhost", "highwater.sql.url")):
             self.assertIn(error, self.shell(f"highwater profile create {words}", 1))
         self.assertEqual(self.listed(), {})

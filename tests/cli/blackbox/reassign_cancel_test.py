@@ -2,7 +2,9 @@
 
 import json
 import os
+import subprocess
 import unittest
+from pathlib import Path
 
 from tests.cli.support.tools import ToolTest
 from tests.harness.clusters import Cluster, placement_of
@@ -35,10 +37,16 @@ class Cancel(ToolTest):
         self.assertNotIn("Clearing", self.reassign("--verify", jobs))
 
         # The file of --generate, which is easily mistaken for the plan, has no partitions.
-        for content in '{"partitions": []}', '{"version": 1, "topics": [{"topic": "jobs"}]}':
-            done = self.tool("reassign-partitions", "--cancel", "--preserve-throttles", "--reassignment-json-file", self.file("topics.json", content))
-            self.assertIn("None of the specified partition reassignments are active", done.stdout)
-            self.assertEqual(self.running(), both)
+        cancel = ("reassign-partitions", "--cancel", "--preserve-throttles", "--reassignment-json-file")
+        self.assertIn("None of the specified partition reassignments are active", self.tool(*cancel, self.file("empty.json", '{"partitions": []}')).stdout)
+        done = self.tool(*cancel, self.file("topics.json", '{"version": 1, "topics": [{"topic": "jobs"}]}'), status=1)
+        self.assertIn('the field "topics" is none of', done.stdout + done.stderr)
+        self.assertEqual(self.running(), both)
+        # Under Apache's name, the opposite mistake keeps Apache's result.
+        done = subprocess.run([Path(BINARY).with_name("kafka-reassign-partitions"), "--bootstrap-server", f"127.0.0.1:{self.port}", "--generate",
+                               "--broker-list", "1", "--topics-to-move-json-file", self.file("empty.json", '{"partitions": []}')],
+                              capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual((done.returncode, 'the field "partitions" is none of' in done.stderr), (0, True), done.stderr)
 
         self.assertIn("Successfully cancelled partition reassignment for: jobs-0\n", self.reassign("--cancel", jobs))
         self.assertEqual(self.running(), both[1:])

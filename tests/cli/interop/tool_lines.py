@@ -423,5 +423,6 @@ FILES = {
     "reassign.json": '{"version": 1, "partitions": [{"topic": "first", "partition": 0, "replicas": [1], "log_dirs": ["any"]}]}',
     "reassign_unknown_broker.json": '{"version": 1, "partitions": [{"topic": "first", "partition": 0, "replicas": [7]}]}',
     "reassign_unknown_topic.json": '{"version": 1, "partitions": [{"topic": "nowhere", "partition": 0, "replicas": [1]}]}',
+    "elect_twice.json": '{"partitions": [{"topic": "first", "partition": 0}, {"topic": "first", "partition": 0}]}',
     "elect.json": '{"partitions": [{"topic": "first", "partition": 0}, {"topic": "rolled", "partition": 0}]}',
 }

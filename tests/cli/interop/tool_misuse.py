@@ -122,7 +122,7 @@ kafka-leader-election --bootstrap-server {b} --election-type preferred --partiti
 kafka-leader-election --bootstrap-server {b} --election-type preferred --topic a --partition x
 kafka-leader-election --bootstrap-server {b} --election-type preferred --path-to-json-file /nothing
 kafka-leader-election --bootstrap-server {b} --election-type preferred --path-to-json-file {files}/not_json.json
-kafka-leader-election --bootstrap-server {b} --election-type preferred --path-to-json-file {files}/delete_twice.json
+kafka-leader-election --bootstrap-server {b} --election-type preferred --path-to-json-file {files}/elect_twice.json
 kafka-leader-election --bootstrap-server {b} --election-type PREFERRED --admin.config /nothing --all-topic-partitions
 kafka-configs
 kafka-configs --no

@@ -33,9 +33,11 @@ Outcome<Wanted> parse_offsets(const std::string& text, const std::string& path) 
   Outcome<JsonFile> json = JsonFile::parse(text, path);
   if (!json) return std::unexpected(json.error());
   json->check_version();
+  json->check_members(json->root(), {"version", "partitions"});
   Wanted wanted;
   std::vector<std::string> twice;
   for (const JsonValue& one : json->list(json->field(json->root(), "partitions"))) {
+    json->check_members(one, {"topic", "partition", "offset"});
     const PartitionName name{json->text(json->field(one, "topic")), json->int32(json->field(one, "partition"))};
     if (!wanted.emplace(name, json->int64(json->field(one, "offset"))).second) twice.push_back(name.text());
   }

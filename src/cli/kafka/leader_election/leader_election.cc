@@ -74,9 +74,12 @@ Outcome<PartitionNames> read_file(const std::string& path) {
   if (!text) return std::unexpected(at_run_time(text.error()));
   Outcome<JsonFile> json = JsonFile::parse(*text, path);
   if (!json) return std::unexpected(json.error());
+  json->check_members(json->root(), {"version", "partitions"});
   PartitionNames partitions;
   std::vector<std::string> twice;
   for (const JsonValue& one : json->list(json->field(json->root(), "partitions"))) {
+    // The file of a reassignment often serves for the elections after it.
+    json->check_members(one, {"topic", "partition", "replicas", "log_dirs"});
     const PartitionName name{json->text(json->field(one, "topic")), json->int32(json->field(one, "partition"))};
     if (!partitions.insert(name).second && !holds(twice, name.text())) twice.push_back(name.text());
   }

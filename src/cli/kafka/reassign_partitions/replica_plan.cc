@@ -36,6 +36,7 @@ std::vector<T> twice(const std::vector<T>& values) {
 }
 
 Outcome<void> read_partition(JsonFile& json, const JsonValue& one, PlanFile& file) {
+  json.check_members(one, {"topic", "partition", "replicas", "log_dirs", "current", "bytes_to_copy"});
   const PartitionName partition{json.text(json.field(one, "topic")), json.int32(json.field(one, "partition"))};
   Replicas brokers;
   for (const JsonValue& broker : json.list(json.field(one, "replicas"))) brokers.push_back(json.int32(broker));
@@ -59,6 +60,9 @@ Outcome<void> read_partition(JsonFile& json, const JsonValue& one, PlanFile& fil
 Outcome<PlanFile> parse_plan(std::string_view text, std::string_view path) {
   Outcome<JsonFile> json = JsonFile::parse(text, path);
   if (!json) return std::unexpected(json.error());
+  // `highwater balance --json` prints a plan with further members.
+  json->check_members(json->root(),
+                      {"version", "partitions", "moves", "elections", "bytes_to_copy", "notes", "brokers"});
   PlanFile file;
   for (const JsonValue& one : entries_of(*json, "partitions"))
     if (const Outcome<void> read = read_partition(*json, one, file); !read) return std::unexpected(read.error());
@@ -103,7 +107,11 @@ Outcome<std::vector<std::string>> parse_topics(std::string_view text, std::strin
   Outcome<JsonFile> json = JsonFile::parse(text, path);
   if (!json) return std::unexpected(json.error());
   std::vector<std::string> topics;
-  for (const JsonValue& one : entries_of(*json, "topics")) topics.push_back(json->text(json->field(one, "topic")));
+  json->check_members(json->root(), {"version", "topics"});
+  for (const JsonValue& one : entries_of(*json, "topics")) {
+    json->check_members(one, {"topic"});
+    topics.push_back(json->text(json->field(one, "topic")));
+  }
   if (!json->status()) return std::unexpected(json->status().error());
   if (const auto again = twice(topics); !again.empty())
     return refused(fmt::format("List of topics to reassign contains duplicate entries: [{}]", fmt::join(again, ", ")));
