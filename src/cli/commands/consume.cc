@@ -8,13 +8,17 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
+#include "cli/commands/held_records.h"
 #include "cli/commands/key_separator.h"
 #include "cli/commands/record_codec.h"
 #include "cli/commands/start_offsets.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/tool_consumer.h"
+#include "client/admin/call.h"
 #include "client/consumer/topic_event.h"
+#include "client/lag/lag_report.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
@@ -49,7 +53,10 @@ constexpr std::array option_rules = {
     ArgumentRule{"--group", "-g", Takes::text, Need::none,
                  "Join this consumer group and resume from its committed offsets."},
     ArgumentRule{"--committed", "", Takes::nothing, Need::none,
-                 "Leave out aborted records, and stop before an open transaction."},
+                 "Leave out aborted records, and stop before an open transaction (default, unless the client's file "
+                 "sets isolation.level)."},
+    ArgumentRule{"--uncommitted", "", Takes::nothing, Need::none,
+                 "Also print the records of aborted and open transactions."},
     ArgumentRule{"--schema", "-s", Takes::nothing, Need::none, "Print records that have a registered schema as JSON."},
     ArgumentRule{
         "--decode", "-d", Takes::nothing, Need::none,
@@ -84,6 +91,10 @@ std::string bytes_member(std::string_view name, const records::Nullable& data) {
 constexpr Duration leaderless_max = Duration::from_seconds(3);
 constexpr Duration group_check_interval = Duration::from_ms(500);
 
+std::string partitions_text(const PartitionNames& partitions) {
+  return client::lag::partitions_text({partitions.begin(), partitions.end()});
+}
+
 struct Plan {
   client::ConsumerOptions consumer;
   client::TopicSelection topics;
@@ -93,6 +104,7 @@ struct Plan {
   bool subscribes = true;              // or else it assigns `partitions`
   client::GroupPartitions partitions;  // with --end: those whose end has yet to be found
   Offsets starts;                      // empty without --offset, --since or --last
+  PartitionNames held_back;            // with --end: those with committed records behind an open transaction
   Output output = Output::table;
   OutputCodec* codec = nullptr;  // with --schema, --decode or --find
   bool decodes = false;
@@ -140,9 +152,14 @@ class Reader final : private client::RecordSink {
     if (!left_out_.empty())
       co_return terse(fmt::format("The output is incomplete: no leader for {}", fmt::join(left_out_, ", ")));
     if (has_missed_records_) co_return terse("The output is incomplete: records were removed before they were read");
+    if (!plan_.held_back.empty() && !has_count())
+      co_return terse(
+          fmt::format("The output is incomplete: committed records may follow an open transaction in {}. Run the "
+                      "command again when it has ended.",
+                      partitions_text(plan_.held_back)));
     co_return plan_.codec == nullptr ? Outcome<void>{} : plan_.codec->check_complete();
   }
-  void finish() { consumer_.close(); }
+  bool finish() { return consumer_.close(); }
 
  private:
   struct Unfinished {
@@ -324,6 +341,21 @@ Outcome<PartitionNames> choose_partitions(const Arguments& arguments, const std:
   return chosen;
 }
 
+// Says where the output will stop or wait. A group reads the held records in its next run, so they are not awaited.
+Outcome<void> check_open_transactions(Session& session, const PartitionNames& partitions, Plan& plan) {
+  if (plan.consumer.fetch.isolation != client::Isolation::read_committed) return {};
+  const Offsets high_watermarks = find_held_partitions(session, partitions);
+  HeldRecords held{.open = admin::keys_of(high_watermarks), .incomplete = {}};
+  if (!held.open.empty() && plan.stops_at_end && !plan.consumer.group) {
+    HW_ASSIGN(held, await_held_records(session, high_watermarks, plan.consumer));
+  }
+  if (!held.open.empty() && plan.stops_at_end)
+    complain("The output ends before an open transaction in {}.\n", partitions_text(held.open));
+  warn_of_open_transactions(session, held.open);
+  plan.held_back = std::move(held.incomplete);
+  return {};
+}
+
 Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   const std::string topic = *arguments.text("topic");
   const Outcome<Catalog> catalog = ask_catalog(*target.session);
@@ -333,7 +365,11 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
   if (const Outcome<void> reached = reach_leaders(*target.session, topic); !reached)
     return std::unexpected(reached.error());
   if (const auto group = arguments.text("--group")) target.properties["group.id"] = *group;
-  if (arguments.has("--committed")) target.properties["isolation.level"] = "read_committed";
+  if (arguments.has("--committed") && arguments.has("--uncommitted"))
+    return terse("--committed contradicts --uncommitted");
+  if (arguments.has("--committed") || !target.properties.contains("isolation.level"))
+    target.properties["isolation.level"] = "read_committed";
+  if (arguments.has("--uncommitted")) target.properties["isolation.level"] = "read_uncommitted";
   const std::string reset = arguments.has("--new") ? "latest" : "earliest";
   if (const std::string given = std::exchange(target.properties["auto.offset.reset"], reset);
       !given.empty() && given != reset)
@@ -355,8 +391,10 @@ Outcome<Plan> read_plan(const Arguments& arguments, Target& target) {
         "A group reads from its committed offsets, so --partition, --offset, --since and --last do not apply. To "
         "change its offsets, use highwater group reset.");
   plan.subscribes = plan.consumer.group || (!chooses_records && !plan.stops_at_end);
+  HW_ASSIGN(PartitionNames partitions, choose_partitions(arguments, topic, found->second.leaders.size()));
+  HW_TRY(check_open_transactions(*target.session, partitions, plan));
   if (plan.subscribes && !plan.stops_at_end) return plan;
-  HW_ASSIGN(plan.partitions, choose_partitions(arguments, topic, found->second.leaders.size()));
+  plan.partitions = std::move(partitions);
   HW_ASSIGN(plan.starts, find_start_offsets(*target.session, arguments, plan.partitions, plan.consumer));
   return plan;
 }
@@ -387,9 +425,10 @@ Outcome<int> work(const Arguments& arguments, OpenCodec<OutputCodec> open_codec)
   Interruption interruption(session.reactor());
   Reader reader(session, std::move(*plan));
   const auto done = session.wait_unless_stopped(reader.run());
-  reader.finish();
+  const bool is_committed = reader.finish();
   if (done && !*done) return std::unexpected(done->error());
-  return done ? success : interruption.status();
+  if (!done) return interruption.status();
+  return is_committed ? success : failed;
 }
 
 }  // namespace

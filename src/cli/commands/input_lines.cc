@@ -10,7 +10,6 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/json/json.h"
 #include "toolkit/command/target.h"
-#include "toolkit/framework/console.h"
 #include "toolkit/framework/shown.h"
 
 namespace highwater::tools {
@@ -42,16 +41,24 @@ Outcome<LineFormat> read_line_format(const Arguments& arguments) {
         "--input json takes keys and nulls from each line, and cannot be combined with --keys and --tombstones");
   if (format.separator == "") return terse("--keys/-k is empty: it takes the text between key and value, such as ':'");
   if (format.has_tombstones && !format.separator) return terse("--tombstones needs --keys: a tombstone deletes a key");
+  const bool is_plain_on_purpose = kind == LineFormat::Kind::text || kind == LineFormat::Kind::bytes;
+  format.checks_schema = !arguments.has("--schema") && (!is_plain_on_purpose || arguments.has("--registry"));
   for (const std::string& header : arguments.values("--header")) {
     const auto pair = split_setting(header);
     if (!pair) return terse(fmt::format("A header must be NAME=VALUE, not '{}'.", shown(header)));
     format.headers.push_back({pair->first, pair->second});
   }
   for (const std::string& member : arguments.values("--ignore")) {
-    if (kind != LineFormat::Kind::json) return terse("--ignore needs --input json");
+    if (member == "schema") {
+      if (arguments.has("--schema") || arguments.has("--registry"))
+        return terse("--ignore schema cannot be combined with --schema and --registry");
+      format.checks_schema = false;
+      continue;
+    }
     if (member != "partition" && member != "timestamp")
-      return terse(
-          fmt::format("--ignore must be partition or timestamp, not '{}'. For both, repeat it.", shown(member)));
+      return terse(fmt::format("--ignore must be schema, partition or timestamp, not '{}'. For several, repeat it.",
+                               shown(member)));
+    if (kind != LineFormat::Kind::json) return terse(fmt::format("--ignore {} needs --input json", member));
     (member == "partition" ? format.keeps_partitions : format.keeps_timestamps) = false;
   }
   return format;
@@ -59,13 +66,14 @@ Outcome<LineFormat> read_line_format(const Arguments& arguments) {
 
 Outcome<std::optional<InputRecord>> InputLines::read(std::string line) {
   if (++number_ == 1 && format_.kind == LineFormat::Kind::unspecified && is_whole_record(line))
-    complain(
-        "Warning: the input looks like the output of `consume --json`, but each whole line becomes a value. To copy "
-        "the "
-        "records, add --input json; to keep the lines, --input text.\n");
-  if (format_.has_tombstones && !line.contains(*format_.separator))
-    return terse(fmt::format("Line {} has no '{}' after its key.", number_, shown(*format_.separator)));
+    return terse(
+        "The input looks like the output of `consume --json`. To copy the records, add --input json; to write each "
+        "whole line as a value, --input text.");
   if (codec_ != nullptr && line.find_first_not_of(" \t") == std::string::npos) return std::nullopt;
+  if (format_.separator && !line.contains(*format_.separator))
+    return terse(
+        fmt::format("Line {} has no '{}' after its key. Records without a key need --input json, or no --keys.",
+                    number_, shown(*format_.separator)));
   Outcome<InputRecord> record = format_.kind == LineFormat::Kind::json ? read_json(line) : read_text(std::move(line));
   if (!record) return terse(fmt::format("Line {}{}", number_, record.error().text));
   record->message.headers.insert(record->message.headers.end(), format_.headers.begin(), format_.headers.end());
@@ -77,9 +85,6 @@ Outcome<InputRecord> InputLines::read_text(std::string line) {
   client::Message& message = record.message;
   const std::size_t end = format_.separator ? line.find(*format_.separator) : std::string::npos;
   if (end == std::string::npos) {
-    if (format_.separator && !std::exchange(has_warned_of_separator_, true))
-      complain("Warning: line {} has no '{}'. Such lines are written without a key.\n", number_,
-               shown(*format_.separator));
     message.value = std::move(line);
   } else {
     message.key = line.substr(0, end);

@@ -12,7 +12,7 @@
 namespace highwater::tools {
 
 struct LineFormat {
-  // Of --input. Without it, the lines are text, with a warning if they seem to be meant otherwise.
+  // Of --input. Without it, the lines are text, and are refused if they seem to be meant otherwise.
   enum class Kind : std::uint8_t { unspecified, text, bytes, json };
 
   Kind kind = Kind::unspecified;
@@ -21,6 +21,7 @@ struct LineFormat {
   std::vector<client::MessageHeader> headers = {};
   bool keeps_partitions = true;
   bool keeps_timestamps = true;
+  bool checks_schema = false;  // whether plain text is refused if the topic has a schema
 };
 
 Outcome<LineFormat> read_line_format(const Arguments& arguments);
@@ -42,7 +43,6 @@ class InputLines {
   LineFormat format_;
   InputCodec* codec_;
   std::uint64_t number_ = 0;
-  bool has_warned_of_separator_ = false;
 };
 
 }  // namespace highwater::tools

@@ -1,13 +1,14 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/cli.h"
 #include "cli/commands/input_lines.h"
 #include "cli/commands/record_codec.h"
-#include "cli/commands/schema_notice.h"
+#include "cli/commands/schema_check.h"
 #include "cli/commands/segment_messages.h"
 #include "cli/record_io/input_text.h"
 #include "cli/record_io/interruption.h"
@@ -15,6 +16,8 @@
 #include "cli/record_io/standard_input.h"
 #include "client/admin/key_placement.h"
 #include "common/foundation/base/try.h"
+#include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
 #include "common/program/launcher/service_verbs.h"
 #include "common/protocol/api/internal_topics.h"
 #include "toolkit/command/progress.h"
@@ -23,6 +26,7 @@
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/endings.h"
 #include "toolkit/framework/shown.h"
+#include "toolkit/queries/resource_configs.h"
 
 namespace highwater::tools {
 namespace {
@@ -33,9 +37,10 @@ constexpr std::array option_rules = {
         "--input", "", Takes::text, Need::none,
         "What a line is: text, a value in UTF-8 or UTF-16; json, a whole record as `consume --json` prints it; "
         "or bytes, a value that is never converted (default: text)."},
-    ArgumentRule{"--ignore", "", Takes::text, Need::none,
-                 "With --input json: partition places the records by their keys, and timestamp gives them the current "
-                 "time. May be repeated."},
+    ArgumentRule{
+        "--ignore", "", Takes::text, Need::none,
+        "schema writes plain text to a topic that has a schema. With --input json, partition places the records by "
+        "their keys, and timestamp gives them the current time. May be repeated."},
     ArgumentRule{"--keys", "-k", Takes::text, Need::none,
                  "Separator between key and value, such as ':' in 'key:value'; '\\t' is a tab."},
     ArgumentRule{"--header", "-H", Takes::text, Need::none,
@@ -106,10 +111,11 @@ class Placement {
 class Writer final : private Outbox::Listener {
  public:
   Writer(Session& session, std::string topic, const ProducerSettings& settings, InputLines reader, Placement placement,
-         SchemaNotice notice)
+         SchemaCheck schemas, std::int64_t retained_since)
       : reader_(std::move(reader)),
         placement_(std::move(placement)),
-        notice_(std::move(notice)),
+        schemas_(std::move(schemas)),
+        retained_since_(retained_since),
         uncommitted_(!settings.transactions.id.empty()),
         input_(session.reactor()),
         progress_(session.reactor(), "written", STDIN_FILENO),
@@ -183,11 +189,19 @@ class Writer final : private Outbox::Listener {
     HW_ASSIGN(std::optional<InputRecord> record, reader_.read(std::move(line)));
     if (!record) return std::nullopt;
     const Outcome<std::int32_t> partition = placement_.partition_of(*record);
-    if (!partition) return terse(fmt::format("Line {}: {}", reader_.number(), partition.error().text));
+    if (!partition) return at_line(partition.error());
+    if (record->timestamp && *record->timestamp < retained_since_)
+      return terse(
+          fmt::format("Line {}: the record is older than the topic's retention.ms, so it would be deleted again. "
+                      "Raise that setting, or add --ignore timestamp.",
+                      reader_.number()));
     record->partition = *partition;
     record->message.timestamp = record->timestamp.value_or(0);
-    notice_.check(record->message);
+    if (const Outcome<void> checked = schemas_.check(record->message); !checked) return at_line(checked.error());
     return record;
+  }
+  std::unexpected<Refusal> at_line(const Refusal& refusal) const {
+    return terse(fmt::format("Line {}: {}", reader_.number(), refusal.text));
   }
   void ended(const Outbox::Sent& /*sent*/, const Outcome<Offset>& offset) override {
     if (offset) {
@@ -199,7 +213,8 @@ class Writer final : private Outbox::Listener {
 
   InputLines reader_;
   Placement placement_;
-  SchemaNotice notice_;
+  SchemaCheck schemas_;
+  std::int64_t retained_since_;
   bool uncommitted_;
   StandardInput input_;
   InputText text_;
@@ -258,6 +273,18 @@ Outcome<Placement> find_placement(const Arguments& arguments, const Target& targ
   return Placement(topic, partitions, partition, session.wait(admin::sample_key_placement(session.admin(), topic)));
 }
 
+// The earliest timestamp that the topic's retention keeps. It is 0 if all are kept, or if the settings are hidden.
+std::int64_t find_retained_since(Session& session, const std::string& topic) {
+  Properties settings;
+  for (const ConfigEntry& entry :
+       describe_resource(session, {ConfigKind::topic, topic}).value_or(std::vector<ConfigEntry>()))
+    settings[entry.name] = entry.value.value_or("");
+  const std::int64_t retention_ms = whole_number<std::int64_t>(settings["retention.ms"]).value_or(-1);
+  const bool expires = retention_ms >= 0 && settings["cleanup.policy"].contains("delete") &&
+                       settings["message.timestamp.type"] != "LogAppendTime";
+  return expires ? std::max<std::int64_t>(io::read_wall().ms - retention_ms, 0) : 0;
+}
+
 bool needs_input_codec(const Arguments& arguments) {
   return arguments.has("--schema") || arguments.text("--input") == "json";
 }
@@ -279,19 +306,20 @@ Outcome<int> work(const Arguments& arguments, OpenCodec<InputCodec> open_codec, 
   const std::string topic = *arguments.text("topic");
   if (api::is_internal_topic(topic))
     return terse(fmt::format("'{}' is an internal topic: only brokers write to it", topic));
-  const bool is_plain_on_purpose = format.kind == LineFormat::Kind::text || format.kind == LineFormat::Kind::bytes;
-  SchemaNotice notice;
-  if (!arguments.has("--schema") && (!is_plain_on_purpose || arguments.has("--registry"))) {
-    HW_ASSIGN(notice, SchemaNotice::open(arguments, target->servers));
+  SchemaCheck schemas;
+  if (format.checks_schema) {
+    HW_ASSIGN(schemas, SchemaCheck::open(arguments, target->servers));
   }
   if (const Outcome<void> found = find_topic(*target->session, topic); !found) return std::unexpected(found.error());
   HW_ASSIGN(Placement placement, find_placement(arguments, *target, topic));
   if (segment == nullptr && isatty(STDIN_FILENO) == 1)
     complain("Each line becomes a record of '{}'; press ^D to finish.\n", shown(topic));
   Session& session = *target->session;
+  const bool keeps_timestamps = format.kind == LineFormat::Kind::json && format.keeps_timestamps;
+  const std::int64_t retained_since = keeps_timestamps ? find_retained_since(session, topic) : 0;
   Interruption interruption(session.reactor());
   Writer writer(session, topic, *settings, InputLines(std::move(format), codec.get()), std::move(placement),
-                std::move(notice));
+                std::move(schemas), retained_since);
   const bool done = session.wait_unless_stopped(writer.run(segment)).has_value();
   if (!done) session.wait(writer.finish());
   if (target->output == Output::json)

@@ -171,8 +171,10 @@ bool has_start_option(const Arguments& arguments) {
 Outcome<Offsets> find_start_offsets(Session& session, const Arguments& arguments, const PartitionNames& partitions,
                                     const client::ConsumerOptions& options) {
   if (!has_start_option(arguments)) return Offsets();
+  // An offset behind an open transaction exists, although it cannot be read yet.
+  const auto isolation = arguments.has("--offset") ? client::Isolation::read_uncommitted : options.fetch.isolation;
   // Before the lookup by time, so that a record that arrives in between is not skipped.
-  HW_ASSIGN(const LogRanges ranges, ask_log_ranges(session, partitions, options.fetch.isolation));
+  HW_ASSIGN(const LogRanges ranges, ask_log_ranges(session, partitions, isolation));
   if (const auto offset = arguments.long_integer("--offset")) return start_at_offset(ranges, *offset);
   if (const auto count = arguments.long_integer("--last")) {
     if (*count < 0 || *count > last_records_max)

@@ -92,15 +92,16 @@ void ToolConsumer::warn_if_stuck() {
   write_log(Weight::warning, message, "highwater");
 }
 
-void ToolConsumer::close(Duration limit) {
+bool ToolConsumer::close(Duration limit) {
   std::optional<client::ConsumerResult<void>> committed;
   io::TaskGroup closing(session_->reactor().ready());
   closing.spawn(close_consumer(consumer_, committed));
   session_->reactor().run_until([&closing] { return closing.size() == 0; }, limit);
-  if (committed && *committed) return;
+  if (committed && *committed) return true;
   const std::string why = committed ? session_->explain(consumer_refusal(committed->error()), "offsetCommit").text
                                     : "the coordinator did not respond";
   write_log(Weight::warning, "The last offsets may not be committed: " + why, "highwater");
+  return false;
 }
 
 }  // namespace highwater::tools

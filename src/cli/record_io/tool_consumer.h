@@ -28,7 +28,8 @@ class ToolConsumer {
   // Waits for a fraction of a second at most.
   io::Task<Outcome<client::ConsumerEvent>> poll(client::RecordSink& sink);
   // Commits and leaves the group, or gives up with a warning after `limit`. Runs the reactor.
-  void close(Duration limit = Duration::from_seconds(10));
+  // Returns whether the offsets are known to be committed.
+  bool close(Duration limit = Duration::from_seconds(10));
 
  private:
   void warn_if_stuck();

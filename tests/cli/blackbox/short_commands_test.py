@@ -31,8 +31,9 @@ class ShortCommands(NodeTest):
         self.assertEqual(self.said("topic"), "There are no topics yet: highwater topic create NAME\n")
         self.said("topic", "create", "orders", "-p", "1", "-c", "retention.ms=-1")
         written = self.command("produce", "orders", "-k", ":", data="a:1\nb:2\nplain\n")
-        self.assertEqual((written.returncode, written.stderr),
-                         (0, "Warning: line 3 has no ':'. Such lines are written without a key.\n3 records written to 'orders'\n"))
+        self.assertEqual(written.returncode, 1)
+        self.assertIn("2 records written to 'orders'\nLine 3 has no ':'", written.stderr)
+        self.assertEqual(self.command("produce", "orders", data="plain\n").returncode, 0)
         self.assertEqual(self.said("consume", "orders", "-e", "-k", ":"), "a:1\nb:2\nnull:plain\n")
         self.assertEqual(self.said("consume", "orders", "-g", "readers", "-c", "2"), "1\n2\n")
         self.assertEqual(self.said("consume", "orders", "-g", "readers", "-c", "1"), "plain\n")

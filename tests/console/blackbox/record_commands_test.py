@@ -52,7 +52,7 @@ class RecordCommands(unittest.TestCase):
         return output
 
     def create(self, topic: str, partitions: int = 1, records: list[Any] | None = None, **schemas: Any) -> None:
-        self.run_tool(f"topic create {topic} -p {partitions}")
+        self.run_tool(f"topic create {topic} -p {partitions} -c retention.ms=-1")
         until(PATIENCE, topic, lambda: self.console.get(f"/api/topics/{topic}").json().get("records") == 0)
         for part, schema in schemas.items():
             self.assertEqual(self.registry.post(f"/subjects/{topic}-{part}/versions", {"schema": json.dumps(schema)}).status, 200)
@@ -103,15 +103,15 @@ class RecordCommands(unittest.TestCase):
             self.assertTrue(self.exported(topic) == original, topic)
             self.assertTrue(self.stored(topic, 3) == self.stored("original", 3), topic)
 
-    def test_whole_records_stay_values_without_the_option_but_with_a_warning(self) -> None:
+    def test_whole_records_become_values_only_on_request(self) -> None:
         self.create("events", records=[{"key": "k", "value": "v"}])
         self.create("archive")
         line = self.consume("events --json")
-        output, warning = self.run_tool("produce archive --json", line)
-        self.assertEqual(json.loads(output), {"topic": "archive", "written": 1})
-        self.assertIn("add --input json", warning)
+        output, error = self.run_tool("produce archive --json", line, 1)
+        self.assertEqual(json.loads(output), {"topic": "archive", "written": 0})
+        self.assertIn("add --input json", error)
         self.assertNotIn("Warning", self.produce("archive --input text", line))
-        self.assertEqual(self.consume("archive"), line * 2)
+        self.assertEqual(self.consume("archive"), line)
 
     def test_partitions_and_times_are_kept_or_ignored(self) -> None:
         lines = "".join(json.dumps({"partition": partition, "timestamp": 5, "key": "k", "value": "v"}) + "\n" for partition in (1, 0, 2))
@@ -120,6 +120,9 @@ class RecordCommands(unittest.TestCase):
         self.assertRegex(self.produce("one --input json", lines), r"\AWarning: topic 'one' has one partition.*\n3 records written")
         self.assertRegex(self.produce("two --input json", lines, 1), r"2 records written.*\nLine 3: .*no partition 2.*--ignore partition")
         self.assertIn("without a timestamp", self.produce("one --input json", '{"offset": 0, "timestamp": -1, "value": "v"}'))
+        self.run_tool("topic create expiring")
+        self.assertRegex(self.produce("expiring --input json", lines, 1), r"0 records written.*\nLine 1: .*retention.ms.*--ignore timestamp")
+        self.produce("expiring --input json --ignore timestamp", lines)
         self.produce("keyed --input json --ignore partition --ignore timestamp -H source=copy", lines)
         self.produce("keyed -k : -H source=copy", "k:v")
         records = [json.loads(line) for line in self.consume("keyed --json").splitlines()]
@@ -151,16 +154,17 @@ class RecordCommands(unittest.TestCase):
         self.produce("retyped --input json --schema", self.consume("plain -c 1 --json") + self.consume("typed -c 1 --json"))
         self.assertEqual(self.consume("retyped --last 2 --schema -k |"), '"\\"a\\""|{"city":"Köln","day":20513}\n' * 2)
 
-    def test_produce_warns_of_a_schema_that_it_does_not_use(self) -> None:
+    def test_produce_refuses_plain_text_for_a_topic_with_a_schema(self) -> None:
         self.create("forgotten", key="long", value=VISIT)
-        self.assertRegex(self.produce("forgotten", VISITS), r"\AWarning: the subject 'forgotten-value' .* add --schema.\n2 records written")
-        self.assertIn("'forgotten-key'", self.produce("forgotten -k : -Z", "1:"))
+        self.assertRegex(self.produce("forgotten", VISITS, 1), r"0 records written.*\nLine 1: the subject 'forgotten-value' .* add --schema")
+        self.assertIn("2 records", self.produce("forgotten --ignore schema", VISITS))
+        self.assertIn("'forgotten-key'", self.produce("forgotten -k : -Z", "1:", 1))
         self.assertNotIn("Warning", self.produce("forgotten --input text", VISITS) + self.produce("forgotten --schema", VISITS))
         self.assertNotIn("Warning", self.produce("forgotten --input json", self.consume("forgotten --last 2 --json")))
         self.create("schemaless")
         self.assertNotIn("Warning", self.produce("schemaless", VISITS))
         self.assertNotIn("Warning", self.run_tool("produce forgotten", VISITS, registry=self.closed_port())[1])
-        self.assertIn("cannot tell", self.produce(f"forgotten --registry {self.closed_port()}", VISITS))
+        self.assertIn("cannot tell", self.produce(f"forgotten --registry {self.closed_port()}", VISITS, 1))
 
     def test_produce_takes_text_as_editors_save_it(self) -> None:
         self.create("saved", value=VISIT)

@@ -60,7 +60,7 @@ class Services(DocTest):
     def test_a_key_without_its_schema_and_an_unlisted_sql_file_are_named(self) -> None:
         self.assertIn("the key in t-0 at offset 0 has no schema", self.command("""
             echo '"string"' > schema; highwater schema register t-key schema
-            echo k:v | highwater produce t -k : $b; highwater consume t --schema -k : -e $b"""))
+            echo k:v | highwater produce t -k : --ignore schema $b; highwater consume t --schema -k : -e $b"""))
         self.assertIn("views.sql: this SQL file is skipped", self.command("""
             mkdir files; echo 'topics: {u: {}}' > files/topics.yaml; echo 'SHOW STREAMS;' > files/views.sql; highwater apply files $b"""))
 

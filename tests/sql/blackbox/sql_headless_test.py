@@ -121,7 +121,7 @@ class Headless(SqlTest):
         with subprocess.Popen([BINARY, "produce", topic, "--bootstrap-server", self.platform.bootstrap, *options], text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as writer:
             print(json.dumps({"format": 1, "statement": "CREATE TYPE t AS INT;", "queryId": "", "properties": {}}), file=writer.stdin, flush=True)
-            eventually("the uncommitted command", lambda: self.platform.tool("consume", topic, "--end"))
+            eventually("the uncommitted command", lambda: self.platform.tool("consume", topic, "--end", "--uncommitted"))
             self.platform.tool("produce", topic, *options, input="")
         self.run_file("CREATE TYPE t AS STRING;" + stream("g") + COUNT.format("g"))
         self.assertEqual([command["statement"] for command in self.commands()], ["CREATE TYPE t AS STRING;", stream("g"), COUNT.format("g")])

@@ -106,7 +106,7 @@ class LeastRights(SharedInstallation):
         stream, view = (line.strip().rstrip('"').replace("${team}", "sales").replace("$team", "sales") for line in self.teams.splitlines() if "CREATE" in line)
         self.achieve("sql-server", f'highwater sql -e "{stream}"; highwater sql -e "SHOW STREAMS;"', r"(?m)^\W*SALES_PAGES\b.*sales\.pages")
         self.achieve("sql-server", f'highwater sql -e "{view}"; highwater sql -e "SELECT SUM(pages) FROM sales_visits;"', r"(?m)^\W*[1-9]\d*\W*$")
-        self.achieve("sql-server", "echo bad | highwater produce sales.pages; highwater consume default_ksql_processing_log -e --profile admin", '"level"')
+        self.achieve("sql-server", "echo bad | highwater produce sales.pages --ignore schema; highwater consume default_ksql_processing_log -e --profile admin", '"level"')
         self.achieve("sql-server", """highwater sql -e 'DROP MATERIALIZED VIEW sales_visits;'
             echo left: $( (highwater topic list --profile admin; highwater group list --profile admin) | grep -c query_)""", "left: 0")
         self.assertEqual(self.shipped - self.granted, set())

@@ -1,4 +1,4 @@
-#include "cli/commands/schema_notice.h"
+#include "cli/commands/schema_check.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cli/commands/record_codec.h"
+#include "common/foundation/base/try.h"
 #include "common/http/url.h"
-#include "toolkit/framework/console.h"
 #include "toolkit/framework/shown.h"
 #include "toolkit/service_client/served_cluster.h"
 
@@ -23,54 +23,54 @@ bool is_plain(const client::Message& message, const std::optional<std::string>& 
 
 }  // namespace
 
-Outcome<SchemaNotice> SchemaNotice::open(const Arguments& arguments, std::string_view servers) {
-  SchemaNotice notice;
-  notice.topic_ = *arguments.text("topic");
-  notice.is_explicit_ = arguments.has("--registry");
+Outcome<SchemaCheck> SchemaCheck::open(const Arguments& arguments, std::string_view servers) {
+  SchemaCheck schemas;
+  schemas.topic_ = *arguments.text("topic");
+  schemas.is_explicit_ = arguments.has("--registry");
   const auto urls = services::named_urls(arguments, registry_service, "--registry");
-  if (notice.is_explicit_ && (!urls || urls->empty()))
+  if (schemas.is_explicit_ && (!urls || urls->empty()))
     return terse(urls ? "--registry is empty: it takes the URL of the registry." : urls.error().text);
-  if (!urls) return notice;
+  if (!urls) return schemas;
   if (urls->empty()) {
     // Any program of this machine may listen there, so it gets no credentials.
-    if (servers == local_servers) notice.registry_ = services::anonymous_local_endpoint(registry_service);
-    return notice;
+    if (servers == local_servers) schemas.registry_ = services::anonymous_local_endpoint(registry_service);
+    return schemas;
   }
   auto registry = services::Endpoint::open_at(arguments, urls->front(), "--registry");
-  if (!registry && notice.is_explicit_) return terse(registry.error().text);
-  if (registry) notice.registry_ = std::move(*registry);
-  return notice;
+  if (!registry && schemas.is_explicit_) return terse(registry.error().text);
+  if (registry) schemas.registry_ = std::move(*registry);
+  return schemas;
 }
 
-void SchemaNotice::check(const client::Message& message) {
+Outcome<void> SchemaCheck::check(const client::Message& message) {
   if (registry_ && !has_asked_for_values_ && is_plain(message, message.value, "__value_schema_id")) {
     has_asked_for_values_ = true;
-    ask("value");
+    HW_TRY(ask("value"));
   }
   if (registry_ && !has_asked_for_keys_ && is_plain(message, message.key, "__key_schema_id")) {
     has_asked_for_keys_ = true;
-    ask("key");
+    HW_TRY(ask("key"));
   }
+  return {};
 }
 
-void SchemaNotice::ask(std::string_view part) {
+Outcome<void> SchemaCheck::ask(std::string_view part) {
   const std::string subject = fmt::format("{}-{}", topic_, part);
   const auto response = registry_->client.send(
       {.url = fmt::format("{}/subjects/{}/versions", registry_->url, http::escape(subject)), .timeout = lookup_max});
-  if (response && response->status == 404) return;
+  if (response && response->status == 404) return {};
   if (response && response->ok()) {
-    if (highwater::Json::parse(response->body).value_or(highwater::Json()).items().empty()) return;
-    complain(
-        "Warning: the subject '{0}' has a schema, but the {1}s are written without it, so readers that expect it "
-        "cannot "
-        "decode them. To encode them, add --schema.\n",
-        shown(subject), part);
-    return;
+    if (highwater::Json::parse(response->body).value_or(highwater::Json()).items().empty()) return {};
+    return terse(
+        fmt::format("the subject '{0}' has a schema, so the topic's readers could not decode a plain {1}. To "
+                    "encode the {1}s, add --schema; to write them as they are, --ignore schema.",
+                    shown(subject), part));
   }
   if (is_explicit_)
-    complain("Warning: cannot tell whether '{}' has a schema: {}\n", shown(topic_),
-             shown(response ? services::error_message(*response) : response.error().text));
+    return terse(fmt::format("cannot tell whether '{}' has a schema: {}", shown(topic_),
+                             shown(response ? services::error_message(*response) : response.error().text)));
   registry_.reset();
+  return {};
 }
 
 }  // namespace highwater::tools

@@ -1,4 +1,4 @@
-// Warns when `produce` writes plain keys or values to a topic that has a schema for them. Its readers could not decode
+// Keeps `produce` from writing plain keys or values to a topic that has a schema for them. Its readers could not decode
 // them.
 #pragma once
 
@@ -13,20 +13,20 @@
 
 namespace highwater::tools {
 
-class SchemaNotice {
+class SchemaCheck {
  public:
   // Asks no registry.
-  SchemaNotice() = default;
+  SchemaCheck() = default;
   // The registry is the one that is named, or the local one for the local cluster. Sends nothing yet. Fails only for
   // a wrong --registry.
-  static Outcome<SchemaNotice> open(const Arguments& arguments, std::string_view servers);
+  static Outcome<SchemaCheck> open(const Arguments& arguments, std::string_view servers);
 
   // Asks once for keys and once for values, and blocks for at most 2 seconds each. Writing needs no registry, so only
-  // one that --registry names is reported if it does not answer.
-  void check(const client::Message& message);
+  // one that --registry names is an error if it does not answer.
+  Outcome<void> check(const client::Message& message);
 
  private:
-  void ask(std::string_view part);
+  Outcome<void> ask(std::string_view part);
 
   std::optional<services::Endpoint> registry_;
   std::string topic_;
