@@ -88,11 +88,11 @@ CauseText text_of(Cause cause) {
               "its log messages before you remove the broker."};
     case Cause::second_writer:
       return {
-          "second_writer",
-          "The remote store has objects that are not in the cluster's metadata, so deletions have stopped",
+          "second_writer", "Another cluster may need the objects in the remote store, so deletions have stopped",
           "If a clone of this cluster also writes to the store, stop the clone. Then remove its segments and the "
           "objects with which it marked the store as in use; the broker's log messages name them. If instead this "
-          "cluster has lost metadata or was restored from a backup, declare it the only user of the store: highwater "
+          "cluster has lost metadata, was restored from a backup, or was moved to other directories, declare it the "
+          "only user of the store: highwater "
           "tiered restore --take-over (after a restore from a backup, add --all to include all topics in the store)"};
     case Cause::store_failing:
       return {"store_failing",
