@@ -1,7 +1,6 @@
 // The command lines of `highwater apply` and `highwater export`.
 #include <fmt/format.h>
 #include <highwater/maintenance.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -15,7 +14,6 @@
 #include "common/foundation/base/utf8.h"
 #include "common/http/message.h"
 #include "toolkit/command/remedy.h"
-#include "toolkit/framework/question.h"
 #include "toolkit/service_client/confirmation.h"
 #include "toolkit/service_client/output_format.h"
 
@@ -168,14 +166,16 @@ Result<void> confirm_losses(const tools::Arguments& arguments, const declared::P
                                                                     fmt::join(planner.endangered, ", "));
   if (!planner.removals.empty())
     return confirm(arguments, risk + (risk.empty() ? "" : " ") + "This deletes the objects marked with '-'.");
-  if (risk.empty()) return {};
-  if (const auto agreed = tools::ask_or_warn(arguments, risk); !agreed) return failure(agreed.error().text);
-  return {};
+  return risk.empty() ? Result<void>() : confirm(arguments, risk);
+}
+
+Result<void> check_pruned(const declared::Planner& planner) {
+  if (!planner.has_undecided_removal) return {};
+  return failure("--prune is incomplete, because the use of a topic is unknown. The notes above name the cause.");
 }
 
 Result<void> apply_file(const tools::Arguments& arguments) {
-  HW_ASSIGN(declared::PlanOptions options, read_options(arguments));
-  options.can_confirm = arguments.has("--yes") || arguments.has("--dry-run") || isatty(STDIN_FILENO) == 1;
+  HW_ASSIGN(const declared::PlanOptions options, read_options(arguments));
   HW_ASSIGN(const declared::Scope limit, read_scope(arguments));
   Findings findings;
   const declared::State wanted = declared::read_state(arguments.values("file"), limit, findings);
@@ -194,13 +194,13 @@ Result<void> apply_file(const tools::Arguments& arguments) {
   if (changes.empty() || arguments.has("--dry-run")) {
     fmt::print(summary, "{}\n",
                changes.empty() ? text_without_changes(planner) : "Nothing was changed, because of --dry-run.");
-    return {};
+    return arguments.has("--dry-run") ? Result<void>() : check_pruned(planner);
   }
   HW_TRY(confirm_losses(arguments, planner));
   HW_TRY(execute(targets.admin, changes));
   HW_TRY(await_effect(planner));
   fmt::print(summary, "Made {} change{}.\n", changes.size(), changes.size() == 1 ? "" : "s");
-  return {};
+  return check_pruned(planner);
 }
 
 // A service that the user did not name need not run.

@@ -85,17 +85,12 @@ void plan_revocations(Planner& planner, const Acls& current) {
   for (const auto& [name, user] : wanted.users) named.insert("User:" + name);
   std::map<std::string, std::vector<std::string>> undeclared;
   std::map<std::string, std::vector<std::string>> outside;
-  std::map<std::string, std::vector<std::string>> unconfirmed;
-  // Such a script may be older than exact rights, and must not fail for lack of an answer.
-  const bool spares = !planner.options.can_confirm && !wanted.scope.is_given() && !planner.prunes("acls");
   for (const Acl::Permission permission : {Acl::Permission::deny, Acl::Permission::allow}) {
     for (const auto& [acl, place] : current) {
       if (acl.permission != permission || wanted.acls.contains(acl)) continue;
       const bool is_exact = has_exact_rights(wanted, acl.principal);
       if (!manages(wanted, acl)) {
         if (is_exact) outside[acl.principal].push_back(text_of(acl));
-      } else if (is_exact && spares) {
-        unconfirmed[acl.principal].push_back(text_of(acl));
       } else if (is_exact || planner.prunes("acls")) {
         planner.removals.push_back({Change::Kind::remove, "ACL " + text_of(acl), {}, {}, {}, acl});
       } else if (named.contains(acl.principal) || (wanted.scope.is_given() && wanted.has_own_acls)) {
@@ -109,7 +104,6 @@ void plan_revocations(Planner& planner, const Acls& current) {
     if (removal.acl) remaining.erase(*removal.acl);
   for (const auto& [acl, place] : remaining) planner.effects.remaining_acls.push_back(acl);
   note_kept(planner, undeclared, "that only --prune acls removes");
-  note_kept(planner, unconfirmed, "that its KafkaUser does not list; --yes revokes them");
   note_kept(planner, outside, "outside the scope");
 }
 

@@ -26,6 +26,7 @@ struct Current {
   std::string owner;
   Json problem;
   std::string deletion_note;
+  Json kept_settings;  // former defaults, which the worker keeps in force even if a configuration omits them
 };
 
 using services::ConnectCluster;
@@ -61,8 +62,12 @@ Result<std::map<std::string, Current>> read_connectors(const Service& connect) {
     const std::string state = http::to_lower(status["state"].text());
     // With a trace, the worker has paused it for its owner's rights.
     const bool is_wanted = state == "stopped" || (state == "paused" && !status.contains("trace"));
-    connectors[name] = {entry["info"]["config"], is_wanted ? state : "running", entry["status"]["owner"].text(),
-                        services::connector_problem(entry["status"]), entry["status"]["deletion_note"].text()};
+    connectors[name] = {entry["info"]["config"],
+                        is_wanted ? state : "running",
+                        entry["status"]["owner"].text(),
+                        services::connector_problem(entry["status"]),
+                        entry["status"]["deletion_note"].text(),
+                        entry["status"]["kept_settings"]};
   }
   return connectors;
 }
@@ -255,7 +260,9 @@ void plan_connector(Planner& planner, const Site& site, const std::string& name,
   }
   std::vector<std::string> others;
   for (const auto& [key, value] : config.members())
-    if (key != "name" && key != restricted_key && !connector.config.contains(key)) others.push_back(key);
+    if (key != "name" && key != restricted_key && !connector.config.contains(key) &&
+        (current == nullptr || !current->kept_settings.contains(key)))
+      others.push_back(key);
   // In the same request, because the new keys may conflict with the old ones.
   const bool drops_keys = planner.drops_keys(connector.place, object, others);
   for (const std::string& key : drops_keys ? others : std::vector<std::string>()) {
@@ -324,6 +331,7 @@ Connector exported_connector(const Site& site, const std::string& name, const Cu
     const bool is_public = (is_plain || (is_known && !may_be_secret(key, value))) && !has_secret_reference(value);
     connector.config[key] = {is_public ? value : secret_reference(name + "/" + key)};
   }
+  for (const auto& [key, json] : current.kept_settings.members()) connector.config.try_emplace(key, Value{json.text()});
   return connector;
 }
 
@@ -344,18 +352,10 @@ Result<void> plan_connectors(Planner& planner) {
     if (name.empty() || connect::trim(name) != name)
       planner.findings.error(connector.place, "a connector's name cannot be empty, or begin or end with a space");
     auto placed = place_connector(planner, clusters, name, connector);
-    if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) &&
-        connector.state != "stopped") {
-      const std::string doubt =
-          "this connector may already run on the Connect cluster that did not answer. If not, add 'cluster: " +
-          (*placed)->name + "'";
-      // Scripts that list further workers for the map of use rely on the first URL alone.
-      if (&endpoints.of(**placed) == &endpoints.first()) {
-        planner.findings.note(connector.place, doubt);
-      } else {
-        placed = failure(doubt);
-      }
-    }
+    if (placed && is_incomplete && connector.cluster.empty() && !(*placed)->runs(name) && connector.state != "stopped")
+      placed =
+          failure("this connector may already run on the Connect cluster that did not answer. If not, add 'cluster: " +
+                  (*placed)->name + "'");
     if (!placed) {
       planner.findings.error(connector.place, placed.error().text);
       continue;

@@ -44,7 +44,6 @@ struct PlanOptions {
   std::set<std::string> prune = {};  // the sections whose undeclared objects are deleted
   bool resets_secrets = false;       // also sets those that cannot be compared
   std::int64_t throttle = 0;         // for new replicas, in bytes per second and broker
-  bool can_confirm = true;           // false in a script without --yes
 };
 
 // What the plan will do, for later steps that ask the cluster as it is now.
@@ -73,6 +72,7 @@ struct Planner {
   std::set<std::string> endangered = {};  // objects whose change expires records or lowers durability
   Effects effects = {};
   std::optional<usage::UseMap> surveyed = {};
+  bool has_undecided_removal = false;  // a topic or subject stays only because its use is unknown
 
   bool prunes(const std::string& section) const { return options.prune.contains(section); }
   void remove(std::string object, std::function<Result<void>()> run);

@@ -44,6 +44,12 @@ void warn_of_risks(Planner& planner, const SettingsOwner& owner, const kafka::Se
     if (const std::string risk = tools::risk_of(key, *value, present); !risk.empty()) warn(risk);
 }
 
+// A cluster with eligible leader replicas always has a default min.insync.replicas, and a topic that gets three
+// replicas by default gets the value 2.
+bool is_set_by_controller(const SettingsOwner& owner, const std::string& key, const std::optional<std::string>& value) {
+  return key == "min.insync.replicas" && (owner.kind != kafka::Owner::topic || value == "2");
+}
+
 }  // namespace
 
 bool is_set_by_command(std::string_view key) {
@@ -105,10 +111,8 @@ void plan_settings(Planner& planner, const SettingsOwner& owner, const Values& w
   }
   warn_of_risks(planner, owner, changes, details);
   std::vector<std::string> others;
-  // With eligible leader replicas, a cluster always has a default min.insync.replicas.
   for (const auto& [key, setting] : own_settings(current))
-    if (!wanted.contains(key) && (owner.kind == kafka::Owner::topic || key != "min.insync.replicas"))
-      others.push_back(key);
+    if (!wanted.contains(key) && !is_set_by_controller(owner, key, setting.value)) others.push_back(key);
   if (is_mirrored(current)) others.clear();
   kafka::Admin& admin = planner.targets.admin;
   const auto run = [&admin, owner](const kafka::SettingChanges& all) {

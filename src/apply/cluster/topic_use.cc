@@ -97,7 +97,6 @@ Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
     if (will_use(topic)) return fmt::format("{}, which the files declare, uses it", object);
   HW_ASSIGN(const usage::UseMap* map, planner.uses());
   const usage::Verdict verdict = map->verdict_on(topic, [&](const usage::Dependent& dependent) {
-    if (dependent.kind == usage::Kind::producer) return true;  // the plan only warns of it
     const Effects& effects = planner.effects;
     // The map does not tell which of several Connect clusters or SQL services has it.
     const auto is_namesake = [&](const usage::Dependent& other) {
@@ -109,8 +108,10 @@ Result<std::string> remaining_use(Planner& planner, const std::string& topic) {
             effects.ends_use.at(dependent.name)(topic));
   });
   if (verdict.is_unused()) return "";
-  if (verdict.state == usage::Verdict::State::unknown)
+  if (verdict.state == usage::Verdict::State::unknown) {
+    planner.has_undecided_removal = true;
     return "it is unknown whether the topic is in use: " + verdict.reason;
+  }
   return verdict.remedy.empty() ? verdict.reason : verdict.reason + ". " + verdict.remedy;
 }
 
@@ -158,10 +159,6 @@ Result<void> prune_topics(Planner& planner) {
     if (reason.empty()) {
       planner.removals.push_back(
           {Change::Kind::remove, fmt::format("topic {} and its records", name), {}, {}, {}, {}, kafka::NewTopic{name}});
-      HW_ASSIGN(const usage::UseMap* map, planner.uses());
-      for (const usage::Use& use : map->uses_of(name))
-        if (use.dependent->kind == usage::Kind::producer)
-          planner.removals.back().details.push_back("warning: " + text_of(use));
     } else {
       planner.findings.note("", fmt::format("topic {} stays, because {}", name, reason));
     }

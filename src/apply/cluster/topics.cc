@@ -230,7 +230,9 @@ Result<void> export_topics(Exporter& exporter) {
       continue;
     }
     names.insert(name);
-    state.topics[name] = shape_of(*topic, moves);
+    Topic& shape = state.topics[name] = shape_of(*topic, moves);
+    // A lone broker has no choice, and a larger cluster would take the number for one.
+    if (metadata.brokers.size() == 1 && shape.replicas == 1) shape.replicas.reset();
   }
   std::vector<std::string> copies;
   std::vector<std::string> denied;

@@ -175,7 +175,7 @@ Outcome<void> delete_acl_rules(const Arguments& arguments) {
         "delete Deny ACLs, add --deny.");
   print_acl_rows(found, target.output);
   if (arguments.has("--dry-run")) return {};
-  HW_TRY(ask_or_warn(arguments, "This deletes the listed ACLs."));
+  HW_TRY(require_consent(arguments, "This deletes the listed ACLs."));
   return session.call("deleteAcls", admin::delete_acl_bindings(session.admin(), found));
 }
 

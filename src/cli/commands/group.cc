@@ -14,6 +14,7 @@
 #include "toolkit/command/target.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/endings.h"
+#include "toolkit/framework/question.h"
 #include "toolkit/framework/shown.h"
 #include "toolkit/queries/groups.h"
 
@@ -24,8 +25,9 @@ namespace lag = client::lag;
 using Json = nlohmann::ordered_json;
 
 constexpr std::array list_rules = {server_rule, config_rule, output_rule};
-constexpr std::array one_rules = {ArgumentRule{"group", "", Takes::text, Need::required, "The group ID."}, server_rule,
-                                  config_rule, output_rule};
+constexpr ArgumentRule group_id_rule{"group", "", Takes::text, Need::required, "The group ID."};
+constexpr std::array one_rules = {group_id_rule, server_rule, config_rule, output_rule};
+constexpr std::array group_delete_rules = {group_id_rule, no_question_rule, server_rule, config_rule, output_rule};
 constexpr std::array subcommands = {
     CommandRule{"list",
                 "List all groups.\n"
@@ -45,8 +47,8 @@ constexpr std::array subcommands = {
                 group_reset_rules},
     CommandRule{"delete",
                 "Delete an empty group and its offsets.\n"
-                "highwater group delete readers",
-                one_rules},
+                "highwater group delete readers --yes",
+                group_delete_rules},
 };
 constexpr ProgramRule program_rule{
     "highwater group", "Lists, shows, resets and deletes consumer, share and streams groups.", {}, subcommands};
@@ -177,6 +179,20 @@ Outcome<void> show(const Target& target, const ListedGroup& listed) {
   return {};
 }
 
+Outcome<void> remove_group(const Target& target, const Arguments& arguments, const ListedGroup& group) {
+  // With --yes, the coordinator decides: a listing may be older than the departure of the last member.
+  if (!arguments.has("--yes") && has_members(group)) return active_group(group.id);
+  HW_TRY(require_consent(
+      arguments,
+      fmt::format("Group '{}' will lose its offsets, so its consumers will skip or repeat records if they start again.",
+                  group.id)));
+  const Outcome<void> deleted = delete_group(*target.session, group.id);
+  if (!deleted && deleted.error().code == api::ErrorCode::non_empty_group) return active_group(group.id);
+  HW_TRY(deleted);
+  tell_done(target, "Deleted", "group", group.id);
+  return {};
+}
+
 Outcome<void> work(const Arguments& arguments) {
   const Outcome<Target> target = open_target(arguments);
   if (!target) return std::unexpected(target.error());
@@ -188,14 +204,7 @@ Outcome<void> work(const Arguments& arguments) {
   }
   HW_ASSIGN(const ListedGroup group, find(*target, name, main_call(arguments)));
   if (arguments.command() == "reset") return reset_group(*target, arguments, group);
-  if (arguments.command() != "delete") return show(*target, group);
-  const Outcome<void> deleted = delete_group(*target->session, name);
-  if (!deleted && deleted.error().code == api::ErrorCode::non_empty_group)
-    return terse(
-        fmt::format("Group '{0}' has active members: stop them first (highwater group show {0})", shown(name)));
-  if (!deleted) return deleted;
-  tell_done(*target, "Deleted", "group", name);
-  return {};
+  return arguments.command() == "delete" ? remove_group(*target, arguments, group) : show(*target, group);
 }
 
 }  // namespace

@@ -42,9 +42,9 @@ Outcome<lag::ResetScope> reset_scope(Session& session, const Arguments& argument
   return scope;
 }
 
-// Empty if the reset changes nothing that the user should confirm.
+// Empty if the reset changes no position of an existing group.
 std::string consequence_of(const ListedGroup& group, const lag::GroupLag& current, const ResetPlan& plan) {
-  if (group.state.empty()) return fmt::format("There is no group '{}' yet; this creates a consumer group.", group.id);
+  if (group.state.empty()) return {};
   std::int64_t skipped = 0, repeated = 0;
   std::vector<PartitionName> first;
   for (const auto& [partition, offset] : plan) {
@@ -93,12 +93,18 @@ Outcome<void> store_offsets(Session& session, const ListedGroup& group, const Re
 
 }  // namespace
 
+bool has_members(const ListedGroup& group) {
+  return !group.state.empty() && group.state != "Empty" && group.state != "Dead";
+}
+
+std::unexpected<Refusal> active_group(const std::string& group) {
+  return terse(fmt::format("Group '{0}' has active members: stop them first (highwater group show {0})", shown(group)));
+}
+
 Outcome<void> reset_group(const Target& target, const Arguments& arguments, const ListedGroup& group) {
   Session& session = *target.session;
   const bool executes = !arguments.has("--dry-run");
-  if (executes && !group.state.empty() && group.state != "Empty" && group.state != "Dead")
-    return terse(
-        fmt::format("Group '{0}' has active members: stop them first (highwater group show {0})", shown(group.id)));
+  if (executes && has_members(group)) return active_group(group.id);
   const lag::LagOptions options{.depth = lag::LagOptions::Depth::positions};
   HW_ASSIGN(const auto current,
             session.call("listConsumerGroupOffsets", lag::read_lag(session.admin(), group, options)));
@@ -117,7 +123,9 @@ Outcome<void> reset_group(const Target& target, const Arguments& arguments, cons
     complain("The reset leaves out {}, where the group has no offset. --topic with --to or --since sets one.\n",
              lag::partitions_text(scope.left_out));
   if (const std::string consequence = consequence_of(group, current, plan); executes && !consequence.empty())
-    HW_TRY(ask_or_warn(arguments, consequence));
+    HW_TRY(require_consent(arguments, consequence));
+  if (executes && group.state.empty())
+    complain("There is no group '{}' yet; this creates a consumer group.\n", shown(group.id));
   if (executes) HW_TRY(store_offsets(session, group, plan));
   if (target.output == Output::json) {
     write_out(json_line(Json{{"group", group.id}, {"reset", executes}, {"partitions", rows}}) + '\n');

@@ -27,6 +27,10 @@ inline constexpr std::array group_reset_rules = {
     output_rule,
 };
 
+bool has_members(const ListedGroup& group);
+// The refusal to change a group that has members.
+std::unexpected<Refusal> active_group(const std::string& group);
+
 // A group that does not exist yet has no state.
 Outcome<void> reset_group(const Target& target, const Arguments& arguments, const ListedGroup& group);
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iostream>
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/blocked_readers.h"
@@ -46,7 +45,7 @@ constexpr std::array delete_rules = {
     ArgumentRule{"--yes", "-y", Takes::nothing, Need::none,
                  "Delete an internal topic or a topic in use without asking for confirmation."},
     ArgumentRule{"--if-unused", "", Takes::nothing, Need::none,
-                 "Fail if the topic is in use or its use cannot be determined."},
+                 "Fail instead of asking if the topic is in use or its use cannot be determined."},
     usage::connect_rule,
     usage::sql_rule,
     usage::registry_rule,
@@ -59,7 +58,7 @@ constexpr std::array create_rules = {
     ArgumentRule{"--partitions", "-p", Takes::integer, Need::none,
                  "Number of partitions (default: the brokers' setting)."},
     ArgumentRule{"--replicas", "-r", Takes::short_integer, Need::none,
-                 "Replication factor (default: the brokers' setting)."},
+                 "Replication factor (default: the brokers' setting, or else up to 3)."},
     ArgumentRule{"--config", "-c", Takes::several, Need::none,
                  "Topic settings, such as retention.ms=60000 cleanup.policy=compact."},
     ArgumentRule{"--if-not-exists", "", Takes::nothing, Need::none, "Succeed without a change if the topic exists."},
@@ -97,7 +96,7 @@ constexpr std::array subcommands = {
                 create_rules},
     CommandRule{"alter",
                 "Change a topic's settings, or add partitions.\n"
-                "highwater topic alter orders -p 6 -c retention.ms=604800000",
+                "highwater topic alter orders -p 6 -c retention.ms=604800000 --yes",
                 alter_rules},
     CommandRule{"delete",
                 "Delete a topic and its records.\n"
@@ -130,6 +129,17 @@ Outcome<Ends> ask_ends(Session& session, const std::vector<TopicDescription>& pl
   return Ends{*first, *next};
 }
 
+// Null if a partition is unavailable.
+Json record_count(const TopicDescription& topic, const Ends& ends) {
+  std::int64_t records = 0;
+  for (const PartitionDescription& partition : topic.partitions) {
+    const auto next = ends.next.find({topic.name, partition.index});
+    if (next == ends.next.end()) return nullptr;
+    records += next->second - ends.first.at(next->first);
+  }
+  return records;
+}
+
 Outcome<void> list_topics(const Target& target, const Arguments& arguments) {
   const Outcome<std::set<std::string>> names = known_topics(*target.session);
   if (!names) return std::unexpected(names.error());
@@ -151,13 +161,11 @@ Outcome<void> list_topics(const Target& target, const Arguments& arguments) {
   if (!ends) return std::unexpected(ends.error());
   std::vector<Json> rows;
   for (const TopicDescription& plan : *plans) {
-    std::int64_t records = 0;
-    for (const PartitionDescription& partition : plan.partitions)
-      if (const auto next = ends->next.find({plan.name, partition.index}); next != ends->next.end())
-        records += next->second - ends->first.at(next->first);
     const std::size_t replicas = plan.partitions.empty() ? 0 : plan.partitions.front().replicas.size();
-    rows.push_back(Json{
-        {"topic", plan.name}, {"partitions", plan.partitions.size()}, {"replicas", replicas}, {"records", records}});
+    rows.push_back(Json{{"topic", plan.name},
+                        {"partitions", plan.partitions.size()},
+                        {"replicas", replicas},
+                        {"records", record_count(plan, *ends)}});
   }
   write_out(rows_text(rows, target.output));
   if (is_for_person && wanted.size() < names->size()) say("--all also lists the internal topics.\n");
@@ -361,7 +369,7 @@ Outcome<void> alter(const Target& target, const Arguments& arguments, const std:
   HW_ASSIGN(std::vector<std::string> risks, risks_of(session, topic, changes));
   if (wanted > present)
     risks.emplace_back("Keys will map to other partitions, and partitions cannot be removed again.");
-  if (!risks.empty()) HW_TRY(ask_or_warn(arguments, fmt::format("{}", fmt::join(risks, " "))));
+  if (!risks.empty()) HW_TRY(require_consent(arguments, fmt::format("{}", fmt::join(risks, " "))));
   if (!changes.empty()) HW_TRY(change_resource(session, topic, changes));
   if (wanted > present) {
     const Outcome<void> added =
@@ -382,15 +390,6 @@ std::string objection_to_deletion(const std::string& name, const usage::Verdict&
                            verdict.state == usage::Verdict::State::in_use ? "is" : "may be", verdict.reason));
 }
 
-Outcome<void> confirm_deletion(const std::string& objection) {
-  say("{}\nDelete it? [y/N] ", objection);
-  flush_out();
-  std::string answer;
-  std::getline(std::cin, answer);
-  if (lower_case(answer) == "y" || lower_case(answer) == "yes") return {};
-  return terse("Nothing was deleted.");
-}
-
 Outcome<void> remove(const Target& target, const Arguments& arguments, const std::string& name) {
   if (auto found = find_topic(target, name); !found) return found;
   HW_ASSIGN(const usage::UseMap uses, survey_topic(target, arguments, name));
@@ -399,12 +398,10 @@ Outcome<void> remove(const Target& target, const Arguments& arguments, const std
   if (!objection.empty() && arguments.has("--if-unused"))
     return terse(objection + " Nothing was deleted." +
                  (verdict.remedy.empty() ? "" : " " + with_cluster_named(shown(verdict.remedy), arguments)));
-  // Only a person at a terminal is asked, so that scripts keep working.
-  const bool asks = !arguments.has("--yes") && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1;
-  if (!objection.empty() && asks) HW_TRY(confirm_deletion(objection));
+  if (!objection.empty()) HW_TRY(require_consent(arguments, objection));
   Session& session = *target.session;
-  if (auto deleted = session.call("deleteTopics", admin::delete_topic(session.admin(), name)); !deleted) return deleted;
-  if (!objection.empty() && !asks) complain("Warning: {}\n", objection);
+  HW_TRY(session.call("deleteTopics", admin::delete_topic(session.admin(), name)));
+  if (!objection.empty() && arguments.has("--yes")) complain("Warning: {}\n", objection);
   tell_done(target, "Deleted", "topic", name);
   return {};
 }

@@ -231,7 +231,7 @@ class ArgumentReader {
     if (alias->ours.empty()) return std::nullopt;
     const auto rule = std::ranges::find(rules, alias->ours, &ArgumentRule::name);
     if (rule == rules.end()) return unrecognized(rules, name);
-    if (rule->takes != Takes::several && arguments_.has(rule->name))
+    if (rule->takes != Takes::several && rule->takes != Takes::nothing && arguments_.has(rule->name))
       return misread(fmt::format("{} stands for {}, which is already given", name, rule->name));
     return take_values(rules, *rule, alias->value.empty() ? std::string(word) : fmt::format("={}", alias->value));
   }

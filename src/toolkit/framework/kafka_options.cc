@@ -22,7 +22,7 @@ constexpr OptionAlias option_aliases[] = {
     {"group show,group describe,group delete", "--group", "group"},
     {"group reset", "--group", "group", {}, {}, true},
     {"group show,group describe", "--offsets"},
-    {"group reset", "--execute", {}, {}, "--dry-run"},
+    {"group reset", "--execute", "--yes", {}, "--dry-run"},
     {"group reset", "--all-topics", {}, {}, "--topic", true},
     {"group reset", "--to-earliest", "--to", "earliest", {}, true},
     {"group reset", "--to-latest", "--to", "latest", {}, true},
@@ -81,7 +81,7 @@ constexpr OptionEquivalent option_equivalents[] = {
 
     {"consume", "--property,--formatter-property,--formatter-config,--formatter",
      "use --keys SEPARATOR for keys, --json for every field, or --schema"},
-    {"consume", "--isolation-level", "use --committed for read_committed"},
+    {"consume", "--isolation-level", "it reads committed records; use --uncommitted for read_uncommitted"},
     {"consume", "--timeout-ms", "use --end to stop at the end of the topic"},
     {"consume", "--include,--key-deserializer,--value-deserializer,--skip-message-on-error,--enable-systest-events",
      "use highwater console-consumer, which has the options of kafka-console-consumer"},

@@ -11,7 +11,11 @@
 
 namespace highwater::tools {
 
-Outcome<void> ask_to_go_ahead(std::string_view consequence) {
+Outcome<void> require_consent(const Arguments& arguments, std::string_view consequence) {
+  if (arguments.has("--yes")) return {};
+  // A question that goes into a file would look like a hang.
+  if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
+    return terse(printable(consequence) + " Nothing was changed. Add --yes to confirm.");
   flush_out();
   complain("{}\nContinue? [y/N] ", printable(consequence));
   std::string answer;
@@ -19,13 +23,6 @@ Outcome<void> ask_to_go_ahead(std::string_view consequence) {
   answer = lower_case(trimmed(answer));
   if (answer == "y" || answer == "yes") return {};
   return terse("Nothing was changed.");
-}
-
-Outcome<void> ask_or_warn(const Arguments& arguments, std::string_view consequence) {
-  if (!arguments.has("--yes") && isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 && isatty(STDERR_FILENO) == 1)
-    return ask_to_go_ahead(consequence);
-  complain("Warning: {}\n", printable(consequence));
-  return {};
 }
 
 }  // namespace highwater::tools

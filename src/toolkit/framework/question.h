@@ -11,9 +11,7 @@ namespace highwater::tools {
 inline constexpr ArgumentRule no_question_rule{"--yes", "-y", Takes::nothing, Need::none,
                                                "Do not ask for confirmation."};
 
-// Asks on stderr and reads the answer from stdin. Fails unless it is yes.
-Outcome<void> ask_to_go_ahead(std::string_view consequence);
-// Asks only on a terminal and without --yes. Otherwise it prints a warning and succeeds.
-Outcome<void> ask_or_warn(const Arguments& arguments, std::string_view consequence);
+// Succeeds with --yes, or if the user agrees at a terminal. A script without --yes fails.
+Outcome<void> require_consent(const Arguments& arguments, std::string_view consequence);
 
 }  // namespace highwater::tools

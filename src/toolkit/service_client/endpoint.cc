@@ -15,7 +15,6 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/http/url.h"
 #include "common/machines/sasl/jaas.h"
-#include "toolkit/framework/question.h"
 #include "toolkit/service_client/served_cluster.h"
 
 namespace highwater::services {
@@ -102,55 +101,41 @@ std::string_view advice_for(const http::ClientError& error, std::string_view url
   return "Check --url, and that the service is running.";
 }
 
+std::string how_to_name(const tools::ServiceKind& service, const tools::ClusterChoice& choice,
+                        std::string_view option) {
+  return fmt::format("Specify the URL of the cluster's {} with {}, or with {} in {}.", service.title, option,
+                     service.key,
+                     choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'");
+}
+
 Result<void> check_local_service(const Endpoint& local, const tools::ServiceKind& service,
-                                 const tools::ClusterChoice& choice, const tools::Arguments& arguments,
-                                 std::string_view option) {
-  const std::string where =
-      choice.profile.empty() ? "the file of --command-config" : "profile '" + choice.profile + "'";
-  const std::string remedy = fmt::format("Specify the URL of the cluster's {} with {}, or with {} in {}.",
-                                         service.title, option, service.key, where);
+                                 const tools::ClusterChoice& choice, std::string_view option) {
+  const std::string remedy = how_to_name(service, choice, option);
   const auto unknown = [&](std::string_view why) {
     return failure(fmt::format("Cannot tell whether the {} at {} serves {}: {}\n{}", service.title, local.url,
                                choice.servers, why, remedy));
-  };
-  // A script may have access to the service alone. Profiles have always needed the check.
-  const auto unconfirmed = [&](std::string_view why) -> Result<void> {
-    if (!choice.profile.empty()) return unknown(why);
-    const auto agreed =
-        tools::ask_or_warn(arguments, fmt::format("Cannot tell whether the {} at {} serves {} ({}). {}", service.title,
-                                                  local.url, choice.servers, why, remedy));
-    if (!agreed) return failure(agreed.error().text);
-    return {};
   };
   // Without TLS, the login is sent only if the service requires one. It is never a profile's.
   const Endpoint anonymous = anonymous_local_endpoint(service);
   const bool is_plain = local.url == anonymous.url;
   Result<std::string> served = served_cluster_id(is_plain ? anonymous : local, service);
   if (is_plain && !served && served.error().code != 0) served = served_cluster_id(local, service);
-  if (!served && served.error().code == 403) return unconfirmed(served.error().text);
   if (!served) return unknown(served.error().text);
-  if (served->empty()) {
-    const Failure doubt = unknown("it does not report its Kafka cluster ID.").error();
-    if (!choice.profile.empty()) return std::unexpected(doubt);
-    report({"Warning: " + doubt.text});
-    return {};
-  }
+  if (served->empty()) return unknown("it does not report its Kafka cluster ID.");
   const Result<std::string> chosen = chosen_cluster_id(choice);
-  if (!chosen) return unconfirmed(chosen.error().text);
+  if (!chosen) return unknown(chosen.error().text);
   if (*chosen == *served) return {};
   return failure(
       fmt::format("The {} at {} serves another cluster than {}. {}", service.title, local.url, choice.servers, remedy));
 }
 
-// A variable may be left over from work on another cluster, but clusters may also share a service.
+// A variable may be left over from work on another cluster. Clusters that share a service name it in another way.
 Result<void> check_variable(const Endpoint& named, const tools::ServiceKind& service,
-                            const tools::ClusterChoice& choice, const tools::Arguments& arguments) {
+                            const tools::ClusterChoice& choice, std::string_view option) {
   const std::string served = served_cluster_id(named, service).value_or("");
   if (served.empty() || chosen_cluster_id(choice).value_or(served) == served) return {};
-  const auto agreed = tools::ask_or_warn(arguments, fmt::format("The {} named by {} serves another cluster than {}.",
-                                                                service.title, service.variable, choice.servers));
-  if (!agreed) return failure(agreed.error().text);
-  return {};
+  return failure(fmt::format("The {} named by {} serves another cluster than {}. {}", service.title, service.variable,
+                             choice.servers, how_to_name(service, choice, option)));
 }
 
 }  // namespace
@@ -187,9 +172,9 @@ Result<Endpoint> Endpoint::open(const tools::Arguments& arguments, const tools::
             open_at(arguments, urls.empty() ? std::string(service.local_address) : urls.front(), option));
   if (choice.servers.empty() || arguments.has(option)) return endpoint;
   if (urls.empty()) {
-    HW_TRY(check_local_service(endpoint, service, choice, arguments, option));
+    HW_TRY(check_local_service(endpoint, service, choice, option));
   } else if (!choice.client.has_url(urls.front())) {
-    HW_TRY(check_variable(endpoint, service, choice, arguments));
+    HW_TRY(check_variable(endpoint, service, choice, option));
   }
   return endpoint;
 }

@@ -38,13 +38,13 @@ class Risks(NodeTest):
         self.assertEqual(done.returncode, status, printed)
         return printed
 
-    def test_only_a_terminal_is_asked(self):
+    def test_a_terminal_is_asked_and_a_script_needs_yes(self):
         self.apply(topic("retention.ms: -1"))
         self.assertIn("records older than 10 minutes", self.apply(topic("retention.ms: 604800"), typed=b"n\n", status=1))
         self.assertIn("-1 -> 604800", self.apply(topic("retention.ms: 604800"), typed=b"y\n"))
         self.assertIn("Made 1 change", self.apply(topic("retention.ms: 500000"), "--yes", typed=b"n\n"))
         self.assertIn("Made 1 change", self.apply(topic("retention.ms: 1e+06"), typed=b"n\n"))
-        self.assertRegex(self.apply(topic("retention.ms: 400000")), r"(?s)1000000 -> 400000.*topic orders can lose records.*Made 1 change")
+        self.assertRegex(self.apply(topic("retention.ms: 400000"), status=1), r"(?s)1000000 -> 400000.*topic orders can lose records.*Add --yes")
 
     def test_a_value_is_compared_with_the_one_in_effect(self):
         self.assertNotIn("min.insync.replicas", run("export", "-b", self.bootstrap).stdout)
@@ -54,6 +54,9 @@ class Risks(NodeTest):
                  "unclean.leader.election.enable: true")
         for text in (*map(topic, risky), "settings: {min.insync.replicas: 1}", "settings: {log.retention.ms: 604799999}"):
             self.assertIn("warning: ", self.apply(text, "--dry-run"))
+        self.apply(topic("min.insync.replicas: 2"))
+        self.assertIn("No changes", self.apply("settings: {}\n" + topic(""), "--prune", "settings"))
+        self.assertNotRegex(run("export", "-b", self.bootstrap).stdout, r"\sreplicas:")
         harmless = topic("retention.ms: 604800000, retention.bytes: -1, cleanup.policy: delete, min.insync.replicas: 3, remote.storage.enable: false")
         self.assertNotIn("warning", self.apply("settings: {log.retention.ms: 604800000}\n" + harmless, "--dry-run"))
 

@@ -65,7 +65,7 @@ class Generator:
             old = current.get(("topics", name), {"partitions": "1"})
             grows = not name.endswith("t0") and self.random.random() < 0.3  # queries read t0
             config = self.values("retention.ms", "max.message.bytes")
-            document["topics"][name] = {"partitions": str(int(old["partitions"]) + grows), "replicas": "1"} | ({"config": config} if config else {})
+            document["topics"][name] = {"partitions": str(int(old["partitions"]) + grows)} | ({"config": config} if config else {})
         for name in self.some(f"{team}.t{number}-value" for number in range(2)):
             count = self.random.randint(len(current.get(("schemas", name), {"versions": [0]})["versions"]), len(VERSIONS))
             document["schemas"][name] = {"versions": [{"type": "AVRO", "schema": schema} for schema in VERSIONS[:count]]}
@@ -93,7 +93,7 @@ class Generator:
             self.add_stream(document, f"{team}_view", self.random.choice(topics))
         if f"{team}.t0" in topics and self.some([1]):
             self.add_stream(document, f"{team}_in", f"{team}.t0")
-            document["topics"][f"{team}.out"] = {"partitions": "1", "replicas": "1"}
+            document["topics"][f"{team}.out"] = {"partitions": "1"}
             document["sql"].append({"statements": f"CREATE STREAM {team}_out WITH (KAFKA_TOPIC='{team}.out') AS SELECT * FROM {team}_in "
                                                   f"WHERE n > {self.random.randint(0, 1)};\n"})
 

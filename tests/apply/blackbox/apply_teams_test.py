@@ -44,9 +44,7 @@ class Teams(unittest.TestCase):
         site.apply(kafka_user("ann", "orders", "salaries"))
         planned = site.apply(kafka_user("ann", "orders", "new"), "--dry-run")
         self.assertEqual(signs(planned), ["- ACL allow User:ann Read on topic salaries", "+ ACL allow User:ann Read on topic new"])
-        unconfirmed = site.apply(kafka_user("ann", "orders", "new"))
-        self.assertEqual(signs(unconfirmed), ["+ ACL allow User:ann Read on topic new"])
-        self.assertIn("--yes revokes them: allow User:ann Read on topic salaries", unconfirmed)
+        self.assertIn("Add --yes", site.apply(kafka_user("ann", "orders", "new"), status=1))
         site.apply(kafka_user("ann", "orders"), "--yes")
         self.assertNotIn("salaries", site.export())
 
@@ -121,11 +119,11 @@ acls:
 
         unnamed = site.platform.command("apply", "-", "-b", site.platform.bootstrap, "--command-config", site.platform.client_file,
                                         "--prune", "topics", "--yes", input="topics: {}")
-        self.assertEqual(unnamed.stdout, "No changes.\n", unnamed.stderr)
+        self.assertEqual((unnamed.returncode, unnamed.stdout), (1, "No changes.\n"), unnamed.stderr)
         self.assertRegex(unnamed.stderr, "topic idle stays, because it is unknown whether the topic is in use: .*--connect")
-        site.platform.tool("produce", "idle", input="one\n")
+        site.platform.tool("produce", "written", input="one\n")
         printed = site.apply("topics: {}\nschemas: {}", "--prune", "topics,schemas", "--yes")
-        self.assertRegex(printed, r"- topic idle and its records\n +warning: producer \S+ writes it")
+        self.assertRegex(printed, r"topic written stays, because producer \S+ writes it")
         self.assertEqual(signs(printed), ["- subject idle-value", "- topic idle and its records"])
         for kept in ("topic history stays, because connector capture", "topic lines stays, because connector files writes",
                      "topic read stays, because .*consumer group readers", "subject lines-value stays", "subject lines-shop.Line stays"):

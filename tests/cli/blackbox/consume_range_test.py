@@ -76,7 +76,7 @@ class ShortCommands(unittest.TestCase):
         offsets = Path(self.platform.folder, "offsets.json")
         offsets.write_text(json.dumps({"version": 1, "partitions": [{"topic": "purged", "partition": 0, "offset": 39}]}))
         changes = {"purged": ([["delete-records", "--offset-json-file", str(offsets)]], "were removed before they were read"),
-                   "replaced": ([["topic", "delete", "replaced"], ["topic", "create", "replaced"]], "was deleted")}
+                   "replaced": ([["topic", "delete", "replaced", "--yes"], ["topic", "create", "replaced"]], "was deleted")}
         for topic, (commands, words) in changes.items():
             self.platform.tool("topic", "create", topic)
             self.write(topic, (b"x" * 300_000 + b"\n") * 40)
@@ -114,7 +114,8 @@ class ShortCommands(unittest.TestCase):
             self.assertEqual(terminal.process.wait(PATIENCE), status)
         Terminal(self, "topic", "delete", "docker-connect-configs", "--yes", *server).wait_for("Deleted")
         Terminal(self, "topic", "delete", "disconnect-status", *server).wait_for("Deleted")
-        self.assertIn("Deleted", self.platform.tool("topic", "delete", "connect-offsets"))
+        script = subprocess.run([BINARY, "topic", "delete", "connect-offsets", *server], input="y\n", capture_output=True, text=True, timeout=PATIENCE)
+        self.assertEqual((script.returncode, "Add --yes" in script.stderr), (1, True), script.stderr)
 
 
 class Page(DocTest):

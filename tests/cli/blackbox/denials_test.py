@@ -12,7 +12,7 @@ MISSING = re.compile(r"User:ann needs (\w+) on (?:the (cluster)|(topic|group|tra
 COMMANDS = (
     ("topic create a", ["CREATE topic a"]),
     ("topic alter a -c retention.ms=-1", ["DESCRIBE topic a", "DESCRIBE_CONFIGS topic a", "ALTER_CONFIGS topic a"]),
-    ("topic alter a -p 2", ["ALTER topic a"]),
+    ("topic alter a -p 2 --yes", ["ALTER topic a"]),
     ("produce a", ["WRITE topic a"]),
     ("produce b", ["WRITE topic b", "CREATE topic b"]),
     ("produce a --command-config transactional", ["WRITE transactional id tx"]),
@@ -20,13 +20,13 @@ COMMANDS = (
     ("consume a -g readers --count 1", ["READ group readers"]),
     ("consume a -g others --end", ["READ group others"]),
     ("verify b", ["DESCRIBE_CONFIGS topic b", "READ topic b"]),
-    ("group reset known --to earliest", ["READ group known"]),
-    ("group delete known", ["DELETE group known"]),
+    ("group reset known --to earliest --yes", ["READ group known"]),
+    ("group delete known --yes", ["DELETE group known"]),
     ("group show shown", ["DESCRIBE group shown"]),
     ("group reset tried --to earliest --dry-run", ["DESCRIBE group tried"]),
-    ("group reset moved --to earliest", ["READ group moved"]),
-    ("group delete removed", ["DELETE group removed"]),
-    ("topic delete b", ["DELETE topic b"]),
+    ("group reset moved --to earliest --yes", ["READ group moved"]),
+    ("group delete removed --yes", ["DELETE group removed"]),
+    ("topic delete b --yes", ["DELETE topic b"]),
     ("acl list", ["DESCRIBE cluster"]),
     ("acl allow --user bob --operation Read --topic a", ["ALTER cluster"]),
 )
@@ -67,6 +67,11 @@ class Denials(DocTest):
                 operation, cluster, kind, name = missing.groups()
                 grant(operation, "--cluster" if cluster else f"--{kind.replace(' ', '-')} {name}")
             self.assertEqual(named, expected, command)
+        self.shell(f"highwater topic create hidden {admin}; echo 1 | highwater produce hidden {admin}")
+        for operation in "DescribeConfigs", "AlterConfigs":
+            grant(operation, "--cluster")
+        for command in "balance --drain 1 --execute --sample-seconds 0", "balance --execute --sample-seconds 0", "grow":
+            self.assertIn("you lack DESCRIBE", self.shell(f"highwater {command} {address} --command-config ann", 1))
         self.assertNotIn("needs", as_ann("topics --create --topic c"))  # Kafka's tools keep their words
 
 

@@ -83,7 +83,7 @@ class Accepted(DocTest):
         self.assertIn("2 replicas need 2 brokers", highwater("topic create --topic t --replication-factor 2", 1))
         create = "topic create --topic t --partitions 1 --replication-factor=1 --if-not-exists --json --config retention.ms=-1"
         self.assertEqual([json.loads(highwater(create))["created"] for _ in range(2)], [True, False])
-        highwater("topic alter t --delete-config retention.ms")
+        highwater("topic alter t --delete-config retention.ms --yes")
         self.assertEqual(json.loads(highwater("topic describe --topic t --json"))["settings"], {})
         highwater("produce --topic t")
         self.assertEqual(highwater("consume --topic t --from-beginning --max-messages 2 --group g"), "1\n2\n")

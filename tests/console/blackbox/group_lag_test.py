@@ -89,8 +89,8 @@ class PackageIndex(LagTest):
         self.assertEqual(columns(preview["offsets"], "topic", "partition"), everything)
         shift = console.post(f"/api/group/reset-preview?id={GROUP}", {"to": "shift", "value": -1}).json()
         self.assertEqual((len(shift["offsets"]), shift["left_out"]), (4, ["packages-avro-2", "packages-json-2"]))
-        self.assertIn("leaves out packages-avro-2, packages-json-2", self.run_tool("group", "reset", GROUP, "--shift-by", "-1").stderr)
-        reset = self.run_tool("group", "reset", GROUP, "--to", "earliest", "--json")
+        self.assertIn("leaves out packages-avro-2, packages-json-2", self.run_tool("group", "reset", GROUP, "--yes", "--shift-by", "-1").stderr)
+        reset = self.run_tool("group", "reset", GROUP, "--yes", "--to", "earliest", "--json")
         self.assertEqual(columns(json.loads(reset.stdout)["partitions"], "topic", "partition"), everything)
         self.assertIn("no offset in packages-avro-2, packages-json-2", reset.stderr)
         self.assertEqual(group.read_from_the_end(), 2 * len(group.rows))
@@ -151,7 +151,7 @@ class Cases(OneBroker):
         lag = self.lag("queue")
         self.assertEqual((lag["unread"], lag["complete"]), (3, False))
         self.assert_written_at(lag["oldest"], self.old_ms)
-        self.run_tool("group", "reset", "queue", "--to", "1")
+        self.run_tool("group", "reset", "queue", "--yes", "--to", "1")
         self.assertEqual(columns([self.lag("queue")], "unread", "complete"), [(4, True)])
 
     def test_a_group_that_chooses_its_partitions_names_the_others(self) -> None:
@@ -162,7 +162,7 @@ class Cases(OneBroker):
         shown = self.run_tool("group", "show", "chooser")
         self.assertIn("(at least 0 unread)", shown.stdout)
         self.assertIn("The total leaves out chosen-1 (", shown.stderr)
-        reset = self.run_tool("group", "reset", "chooser", "--to", "earliest", "--json")
+        reset = self.run_tool("group", "reset", "chooser", "--yes", "--to", "earliest", "--json")
         self.assertEqual(columns(json.loads(reset.stdout)["partitions"], "partition", "new_offset"), [(0, 0)])
         self.assertIn("The reset leaves out chosen-1", reset.stderr)
         for topic, covered, left_out in (None, 1, ["chosen-1"]), ("chosen", 2, []):
@@ -225,7 +225,7 @@ class Cases(OneBroker):
         self.assertEqual((producer.begin(), producer.put("undone", 0, [b"y"]), producer.end(False)), (0, 0, 0))
         lag = until(PATIENCE, "the marker", lambda: (found := self.lag("auditors"))["unread"] == 2 and found)
         self.assertEqual(lag["partitions"][0]["age_state"], "known")
-        self.assertEqual(self.run_tool("consume", "undone", "-p", "0", "--offset", "1", "--committed", "-e").stdout, "")
+        self.assertEqual(self.run_tool("consume", "undone", "-p", "0", "--offset", "1", "-e").stdout, "")
 
     def test_timestamps_that_are_missing_or_ahead(self) -> None:
         self.create("clocks", 2)
@@ -274,7 +274,7 @@ class Rights(LagTest):
         for topic in "open", "closed", "hidden":  # the coordinator omits the last from her answers
             platform.tool("topic", "create", topic)
             platform.tool("produce", topic, input="a\nb\n")
-            platform.tool("group", "reset", "readers", "--topic", topic, "--to", "earliest")
+            platform.tool("group", "reset", "readers", "--yes", "--topic", topic, "--to", "earliest")
         platform.allow("ann", "Describe", "--topic", "closed", "--group", "readers")
         platform.allow("ann", "Read", "--topic", "open")
         platform.add_user("ann")

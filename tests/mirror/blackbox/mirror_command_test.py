@@ -137,7 +137,7 @@ class Commands(MirrorTest):
         self.delete_records(self.target, "changed", 2)
         self.assertEqual(self.findings("changed"), ["offset 3: 1 record with different content in the copy",
                                                     "offsets 0 to 1: 2 records removed from the copy, but not by the target topic's retention"])
-        self.source.tool("topic", "delete", "changed")
+        self.source.tool("topic", "delete", "changed", "--yes")
         produce(self.source.bootstrap, "changed", ["again"])
         self.assertIn("the source has recreated this topic", self.findings("changed")[0])
 
@@ -245,7 +245,7 @@ class Commands(MirrorTest):
 
     def test_a_failover_does_not_count_a_recreated_topic_by_the_old_offsets(self) -> None:
         self.start("reborn")
-        self.source.tool("topic", "delete", "reborn")
+        self.source.tool("topic", "delete", "reborn", "--yes")
         self.source.tool("topic", "create", "reborn", "--partitions", "1")
         produce(self.source.bootstrap, "reborn", list("vwxyz"))
         self.wait_for_status("reborn", state="failed", source_end=5)
@@ -306,7 +306,7 @@ class Commands(MirrorTest):
         self.assertNotIn("taken.not", self.target.tool("topic", "list"))
 
         produce(self.source.bootstrap, "_schemas", ["excluded by default"])
-        self.addCleanup(self.source.tool, "topic", "delete", "_schemas")
+        self.addCleanup(self.source.tool, "topic", "delete", "_schemas", "--yes")
         self.assertRegex(self.mirror(*refused, "taken.*|_schemas", "--exclude-topics", "taken"),
                          r"with 1 topic.\ntopics: _schemas, taken are not copied: .*\nschemas: Not copied, because schema.registry.url is not set")
         self.assertEqual([part["name"] for part in self.partitions_of("refused")], ["taken.not-0"])

@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import signal
 import subprocess
 import unittest
 from pathlib import Path
@@ -65,16 +66,30 @@ class DailyCommands(DocTest):
 
     def test_an_open_transaction_is_named_and_left_out(self):
         self.shell("highwater produce paid <<< done; highwater consume paid -g payer -e; echo transactional.id=pay-1 > file")
-        self.start("produce paid --profile test --command-config file", stdin=subprocess.PIPE, bufsize=0).stdin.write(b"open\n")
+        writer = self.start("produce paid --profile test --command-config file", stdin=subprocess.PIPE, bufsize=0)
+        writer.stdin.write(b"open\n")
         until(PATIENCE, "the transaction", lambda: "open_transactions" in self.json("topic show paid"))
         self.assertIn("'pay-1'", self.shell("highwater group show payer"))
-        self.assertEqual(self.shell("highwater consume paid -e --committed"), "done\n")
+        self.assertEqual(self.shell("highwater consume paid -e 2> errors"), "done\n")
+        self.assertRegex(Path(self.folder, "errors").read_text(), "(?s)ends before an open transaction in paid-0.*'pay-1'")
+        self.shell("highwater produce paid <<< later")
+        self.assertEqual(self.shell("highwater consume paid -e --uncommitted"), "done\nopen\nlater\n")
+        self.assertIn("The output is incomplete", self.shell("highwater consume paid -e", 1))
+        self.assertIn("ends before an open transaction", self.shell("highwater consume paid -g payer -e"))
+
+        # The reader waits for the transaction, and the copy lacks its aborted record.
+        copy = self.enterContext(subprocess.Popen(["bash", "-o", "pipefail", "-c", f"{BINARY} consume paid -e --json | {BINARY} produce copy --input json"],
+                                                  stderr=subprocess.DEVNULL))
+        writer.send_signal(signal.SIGINT)
+        self.assertEqual(copy.wait(PATIENCE), 0)
+        self.assertEqual(self.shell("highwater consume copy -e --uncommitted"), "done\nlater\n")
 
     def test_a_topic_is_altered(self):
         self.shell("highwater topic create kept -c retention.ms=-1")
         self.assertEqual(self.answer(b"n", "topic alter kept -c retention.ms=604800"), 1)
         self.assertEqual(self.answer(b"n", "topic alter kept -c cleanup.policy=delete segment.ms=9000000"), 0)
-        self.assertIn("older than 7 days", self.shell("highwater topic alter kept --unset retention.ms cleanup.policy"))
+        self.assertRegex(self.shell("highwater topic alter kept --unset retention.ms cleanup.policy < /dev/null", 1), "older than 7 days.*--yes")
+        self.shell("highwater topic alter kept --unset retention.ms cleanup.policy --yes")
         self.assertEqual(self.answer(b"y", "topic alter kept -p 3"), 0)
         self.eventually(3, lambda: len(self.json("topic show kept")["partitions"]))
         for words, error in (("-p 2 -c segment.ms=8000000", "none can be removed"), ("--unset segment.m", "Did you mean 'segment.ms'"),
@@ -85,16 +100,18 @@ class DailyCommands(DocTest):
     def test_a_group_is_reset(self):
         self.shell("seq 5 | highwater produce read; highwater consume read -g readers -e")
         self.assertEqual(self.answer(b"n", "group reset readers --to earliest"), 1)
+        for command in "group reset readers --to earliest", "group delete readers", "topic delete read":
+            self.assertIn("Add --yes", self.shell(f"highwater {command} < /dev/null", 1))
         for words, old, new in (("--to 1 --dry-run", 5, 1), ("--shift-by -2", 5, 3), ("--since 1h", 3, 0), ("--to 99", 0, 5),
                                 ("--to earliest", 5, 0), ("--since 2999-01-01", 0, 5), ("--to 4 -t read:0", 5, 4)):
-            self.assertEqual(self.json(f"group reset readers {words}")["partitions"],
+            self.assertEqual(self.json(f"group reset readers {words} --yes")["partitions"],
                              [{"topic": "read", "partition": 0, "old_offset": old, "new_offset": new}])
         self.assertEqual(self.shell("highwater consume read -g readers -e"), "5\n")
         for words, error in (("readres --to 0", "Did you mean"), ("readers --to 2h", "--since"), ("readers --to 0 -t raed", "no topic"),
                              ("readers --to 0 -t read:7", "do not exist")):
             self.assertIn(error, self.shell(f"highwater group reset {words}", 1))
         self.assertIn("creates a consumer group", self.shell("highwater group reset fresh --to latest -t read"))
-        self.shell("highwater share-groups --reset-offsets --group queue --topic read --to-earliest --execute; highwater group reset queue --to 2")
+        self.shell("highwater share-groups --reset-offsets --group queue --topic read --to-earliest --execute; highwater group reset queue --to 2 --yes")
         self.assertEqual(self.json("group show queue")["partitions"][0]["start"], 2)
         self.start("consume read -g readers")
         self.eventually(1, lambda: self.json("group show readers")["members"])
@@ -114,7 +131,8 @@ class DailyCommands(DocTest):
                              ("allow --user a --group g --operation Write", "only supports"), ("allow --user a --consumer --topic t", "--group")):
             self.assertIn(error, self.shell(f"highwater acl {words}", 1))
         self.assertEqual(self.answer(b"n", "acl delete --user shop"), 1)
-        self.shell("highwater acl delete --user shop --dry-run; highwater acl delete --topic orders --deny")
+        self.assertIn("Add --yes", self.shell("highwater acl delete --user shop < /dev/null", 1))
+        self.shell("highwater acl delete --user shop --dry-run; highwater acl delete --topic orders --deny --yes")
         self.eventually(shop, rules)
 
     def test_a_schema_is_deleted(self):
@@ -123,7 +141,8 @@ class DailyCommands(DocTest):
         self.assertEqual(self.answer(b"n", "schema delete typed-value"), 1)
         self.assertIn("is empty", self.shell("highwater schema delete typed-value --version ''", 1))
         self.assertEqual(self.json("schema delete typed-value --version latest --permanent --yes")["versions"], [3])
-        self.assertEqual(self.json("schema delete typed-value")["versions"], [1, 2])
+        self.assertIn("Add --yes", self.shell("highwater schema delete typed-value < /dev/null", 1))
+        self.assertEqual(self.json("schema delete typed-value --yes")["versions"], [1, 2])
         self.assertEqual((self.json("schema list"), self.shell("highwater consume typed --schema -e")), ([], "7\n"))
         self.assertIn("--yes", self.shell("highwater schema delete typed-value --permanent < /dev/null", 1))
         self.assertEqual(self.json("schema delete typed-value --permanent --yes")["versions"], [1, 2])

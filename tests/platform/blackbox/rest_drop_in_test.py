@@ -77,7 +77,7 @@ class DropIn(ProxyTest):
         topic = self.topic()
         headers = [{"key": "a", "value": b64(b"\xfe")}, {"key": "a", "value": None}, {"key": "b", "value": ""}]
         records = [{"value": 1, "timestamp": 5, "headers": headers}, {"value": 2, "timestamp": "1970-01-01T00:00:01Z"}]
-        for bad in ({"headers": [{"key": "a", "value": "%"}]}, {"headers": {"a": "b"}}, {"headers": [{"value": ""}]}, {"timestamp": -1}):
+        for bad in ({"headers": [{"key": "a", "value": "%"}]}, {"headers": "a"}, {"headers": [{"value": ""}]}, {"timestamp": -1}):
             self.fails(self.rest.post(f"/topics/{topic}", {"records": [*records, bad]}, v2("json")), 422, "records[2]")
         self.ok(self.rest.post(f"/topics/{topic}", {"records": records}, v2("json")))
         path = self.consumer(topic)
@@ -93,13 +93,11 @@ class DropIn(ProxyTest):
                 ("protobuf", proto, {"n": "x"}, {"n": 0, "s": "x"}, {"n": 0, "s": "x"}),
                 ("jsonschema", '{"type":"string","format":"date-time"}', "yesterday", "2024-03-04T00:00:00Z", "2024-03-04T00:00:00Z"),
                 ("jsonschema", pattern, "admin", "guest", "guest"),
-                ("avro", record(a="int"), {"extra": 2}, {"a": 1, "extra": 2}, {"a": 1})):
+                ("avro", record(a="int"), {"a": 1, "extra": 2}, {"a": 1}, {"a": 1})):
             topic = self.topic()
             self.fails(self.produce(topic, embedding, refused, value_schema=schema), 42203)
             self.ok(self.produce(topic, embedding, sent, value_schema=schema))
             self.assertEqual([each["value"] for each in self.read(self.consumer(topic, embedding), 1)], [read])
-        self.ok(self.rest.post(f"{self.v3}/topics/{topic}/records", {"value": {"data": {"a": 1, "extra": 2}}}))
-        self.fails(self.rest.post(f"/events/{topic}", {"a": 1, "extra": 2}), 42203, "extra")
 
     def test_half_of_a_surrogate_pair_is_stored_and_delivered(self) -> None:
         topic, value = self.topic(), {"a": "\ud83d"}
@@ -173,7 +171,7 @@ class DeletedTopics(unittest.TestCase):
         rest = platform.start("rest", shipped | {"schema.registry.url": "", "producer.metadata.max.age.ms": 0})
         for topic in ("deleted", "kept"):
             self.assertEqual(rest.post(f"/events/{topic}", "1").status, 200)
-        platform.tool("topic", "delete", "deleted")
+        platform.tool("topic", "delete", "deleted", "--yes")
         # The producer learns of a new partition from a request that names all its topics.
         platform.tool("topics", "--alter", "--topic", "kept", "--partitions", "2")
         until(PATIENCE, "a metadata refresh", lambda: rest.post("/events/kept?key=d", "1").json()["offsets"][0]["partition"] == 1)

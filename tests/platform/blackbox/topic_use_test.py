@@ -149,7 +149,7 @@ class WithoutLogin(unittest.TestCase):
               lambda: [use for use in users_of(far, "original", *named[:2]) if not use.startswith("producer ")] == ["mirror dr reads"])
         self.assertEqual(users_of(platform, "original", *named), ["mirror dr writes"])
         until(PATIENCE, "the record", lambda: platform.tool("consume", "original", "-e"))
-        far.tool("topic", "delete", "original")
+        far.tool("topic", "delete", "original", "--yes")
         create_topics(far, "original")
         until(PATIENCE, "a stopped partition", lambda: "mirror dr has failed" in run(platform, "status", *named[:2]).stdout)
 
@@ -157,20 +157,24 @@ class WithoutLogin(unittest.TestCase):
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
         os.write(ours, b"n\n")
-        asked = run(platform, "topic", "delete", "out", *named, stdin=theirs, stdout=theirs, stderr=subprocess.PIPE)
-        self.assertEqual((asked.returncode, asked.stderr), (1, "Nothing was deleted.\n"))
+        asked = run(platform, "topic", "delete", "out", *named, stdin=theirs, stdout=theirs, stderr=theirs)
+        self.assertEqual((asked.returncode, b"[y/N]" in os.read(ours, 4096)), (1, True))
         script = run(platform, "topic", "delete", "out", *named)
+        self.assertEqual((script.returncode, script.stderr), (1, "'out' is in use: connector idle writes it. Nothing was changed. Add --yes to confirm.\n"))
+        script = run(platform, "topic", "delete", "out", "--yes", *named)
         self.assertEqual((script.returncode, script.stdout), (0, "Deleted topic 'out'.\n"))
         self.assertEqual(script.stderr, "Warning: 'out' is in use: connector idle writes it.\n")
 
-    def test_sql_warns_of_the_readers_of_a_topic_that_it_deletes(self):
+    def test_sql_does_not_delete_a_topic_that_has_readers(self):
         platform = self.enterContext(Platform(BINARY, BROKER))
         sql = platform.start("sql-server", {"ksql.streams.state.dir": f"{platform.folder}/state"})
         ok(sql.post("/ksql", {"ksql": stream("s", "t")}))
         platform.tool("produce", "t", input="{}\n")
         platform.tool("consume", "t", "-g", "billing", "-e")
-        dropped = sql.post("/ksql", {"ksql": "DROP STREAM s DELETE TOPIC;"}).json()[0]
-        self.assertEqual(dropped["warnings"], [{"message": "Topic 't' was in use: consumer group billing reads it (no members now)."}])
+        dropped = sql.post("/ksql", {"ksql": "DROP STREAM s DELETE TOPIC;"})
+        self.assertEqual(dropped.status, 400)
+        self.assertIn("Topic 't' is in use: consumer group billing reads it (no members now).", dropped.json()["message"])
+        self.assertIn("t", platform.tool("topics", "--list").split())
 
 
 class Page(PageTest):

@@ -24,9 +24,9 @@ KEYS = {"registry": "schema.registry.url", "connect": "highwater.connect.url", "
 SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 # The examples that need more than this test has, with their errors.
-FAILING_EXAMPLES = {"mirror (failover|delete)": "--yes", "mirror failback": "neither promoted", "tiered": "server.properties",
+FAILING_EXAMPLES = {"(mirror failover|(mirror|acl|schema) delete)": "--yes", "mirror failback": "neither promoted", "tiered": "server.properties",
                     "topic restore": "backups/monday", "grow": "other nodes", "connector verify": "not a JDBC", r"\w+ hand-over": "login|authentication",
-                    "topic delete": "in use", "status --production": "voter|replica", "connector migrate": "--from"}
+                    "topic delete": "in use", "status --production": "voter|replica", "connector migrate": "--from", "produce": "has a schema"}
 KAFKA_TOOLS = ("topics --list", "acls --list", "configs --describe --topic orders", "consumer-groups --list", "cluster cluster-id",
                "features describe", "metadata-quorum describe --status", "transactions list", "get-offsets --topic orders", "groups --list",
                "log-dirs --describe --broker-list 1", "broker-api-versions", "share-groups --list", "streams-groups --list",
@@ -106,7 +106,7 @@ class TwoClusters(DocTest):
         self.shell("highwater schema register orders-value first.avsc --profile full")
         for example in sorted(examples, key=lambda line: (" create " not in line, " delete " in line)):
             if example == "highwater group list":
-                self.shell("highwater consume orders -g readers -e --profile full")
+                self.shell("highwater produce orders --schema --profile full <<< '{}'; highwater consume orders -g readers -e --profile full")
             excuse = next((error for start, error in FAILING_EXAMPLES.items() if re.match(f"highwater {start}", example)), None)
             with self.subTest(example):
                 output = self.shell(f"exec < /dev/null; {example} --profile full || echo EXAMPLE FAILED")
@@ -157,10 +157,10 @@ class TwoClusters(DocTest):
         variable = "HIGHWATER_CONNECT_URL=localhost:8083 HIGHWATER_PROFILE=full highwater connector"
         self.assertIn("not in the current profile", self.shell(f"{variable} delete sink", 1))
         self.assertNotIn("sink", self.shell(f"{variable} list --profile full"))
-        self.assertIn("serves another cluster", self.shell(f"{variable} list --command-config bare.properties"))
+        self.assertIn("serves another cluster", self.shell(f"{variable} list --command-config bare.properties", 1))
         self.other.broker.kill()
         self.assertIn("Cannot tell", self.shell("highwater connector delete sink --profile bare", 1))
-        self.assertIn("Warning: Cannot tell", self.shell("highwater connector show sink --command-config bare.properties"))
+        self.assertIn("Cannot tell", self.shell("highwater connector show sink --command-config bare.properties", 1))
         self.assertEqual(self.shell("highwater export"), before)
         self.shell("highwater profile create own -b 127.0.0.1:9092; highwater profile use own; highwater produce orders --schema <<< '{}'")
         self.assertIn("sink", self.shell("highwater connector list; highwater sql owners"))

@@ -180,7 +180,7 @@ replication_file() {
 
 # The first broker restarts at the same time, so a request may fail.
 update_replication() {
-  replication_file > /tmp/replication.yaml && highwater apply /tmp/replication.yaml "${cluster[@]}" --throttle "$DRAIN_THROTTLE"
+  replication_file > /tmp/replication.yaml && highwater apply /tmp/replication.yaml "${cluster[@]}" --throttle "$DRAIN_THROTTLE" --yes
 }
 
 is_ready() {

@@ -207,7 +207,7 @@ class FromBackups(RestoreTest):
         with closing(Speaker(self.node.port)) as speaker:
             commit(speaker, "gone", {TOPIC: {0: 3}})
         older = self.back_up("older")
-        self.assertEqual(run("group", "delete", "gone", "-b", self.node.bootstrap).returncode, 0)
+        self.assertEqual(run("group", "delete", "gone", "--yes", "-b", self.node.bootstrap).returncode, 0)
         self.write(10)
         damage.flip([(str(Path(self.back_up(), "dir-0", "orders-0", f"{6:020}.log")), 800, 0)])
         self.delete_topic()

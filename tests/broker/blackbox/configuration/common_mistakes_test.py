@@ -135,7 +135,7 @@ class CommonMistakes(NodeTest):
         self.refused(self.told(place, "group", "delete", "readers"), 1, "Group 'readers' has active members")
         reader.send_signal(signal.SIGINT)
         reader.communicate(timeout=PATIENCE)
-        self.assertEqual(self.told(place, "group", "delete", "readers").returncode, 0)
+        self.assertEqual(self.told(place, "group", "delete", "readers", "--yes").returncode, 0)
 
     def test_a_disk_that_is_full(self) -> None:
         place = f"127.0.0.1:{self.dev().port}"
