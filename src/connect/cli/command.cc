@@ -293,13 +293,12 @@ Result<void> validate(const Arguments& arguments) {
   return {};
 }
 
-// `done` says what the worker has accepted, as in "Created connector a".
-Result<void> await(const Endpoint& endpoint, const Arguments& arguments, const std::string& name,
-                   std::string_view state, const Json& before, const std::string& done) {
+// `done` says what the worker has accepted, as in "Created connector a". Returns a further sentence, or an empty text.
+Result<std::string> await(const Endpoint& endpoint, const std::string& name, std::string_view state, const Json& before,
+                          const std::string& done) {
   const auto obstacle = await_state(endpoint, name, state, before);
   if (!obstacle) return failure(fmt::format("{}, but {}", done, obstacle.error().text));
-  if (!obstacle->empty()) print_warning(arguments, fmt::format("Connector {} waits: {}", name, *obstacle));
-  return {};
+  return obstacle->empty() ? "" : " It waits: " + *obstacle;
 }
 
 // A new configuration and a restart leave a connector paused or stopped.
@@ -339,8 +338,8 @@ Result<void> create(const Arguments& arguments) {
     return failure("The connector was updated, but this worker cannot set its owner. Upgrade it.");
   static_cast<void>(check_config(endpoint, body["config"], arguments));  // for the warnings
   const std::string sentence = fmt::format("{} connector {}{}", replaces ? "Updated" : "Created", name, location);
-  HW_TRY(await(endpoint, arguments, std::string(connect::trim(name)), state, before, sentence));
-  print_result(arguments, name, "action", replaces ? "update" : "create", sentence + ".");
+  HW_ASSIGN(const std::string obstacle, await(endpoint, std::string(connect::trim(name)), state, before, sentence));
+  print_result(arguments, name, "action", replaces ? "update" : "create", sentence + "." + obstacle);
   return {};
 }
 
@@ -374,16 +373,18 @@ Result<void> control(const Endpoint& endpoint, const Arguments& arguments) {
   const Json status = endpoint.call("GET", path_of(name) + "/status").value_or(Json());
   HW_TRY(endpoint.call(action.method, path_of(name).append(action.suffix)));
   const bool deletes = action.command == "delete";
-  if (!deletes)
-    HW_TRY(await(endpoint, arguments, name, action.state.empty() ? lasting_state(status) : std::string(action.state),
-                 status, fmt::format("Connector {} was told to {}", name, action.command)));
+  const std::string state = action.state.empty() ? lasting_state(status) : std::string(action.state);
+  HW_ASSIGN(
+      const std::string obstacle,
+      deletes ? Result<std::string>()
+              : await(endpoint, name, state, status, fmt::format("Connector {} was told to {}", name, action.command)));
   const std::string note = deletes ? status["deletion_note"].text() : "";
   if (wants_json(arguments) && !note.empty()) {
     fmt::print("{}\n", Json::object({{"connector", name}, {"action", action.command}, {"note", note}}).dump());
     return {};
   }
   print_result(arguments, name, "action", std::string(action.command),
-               fmt::format("{} connector {}.{}{}", action.done, name, note.empty() ? "" : " ", note));
+               fmt::format("{} connector {}.{}{}", action.done, name, note.empty() ? obstacle : " ", note));
   return {};
 }
 
