@@ -3,7 +3,6 @@
 import json
 import os
 import pty
-import subprocess
 import unittest
 
 from tests.harness.cases.page_runner import PageTest, commands_of
