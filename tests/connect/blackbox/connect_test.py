@@ -276,7 +276,8 @@ class WorkerTest(unittest.TestCase):
 
         os.mkdir(self.output)
         self.produce("a")
-        config = self.sink | {"name": "done", "consumer.override.sasl.jaas.config": 'org.apache.kafka.common.security.plain.PlainLoginModule required password="hunter2";'}
+        login = 'org.apache.kafka.common.security.plain.PlainLoginModule required password="hunter2";'
+        config = self.sink | {"name": "done", "consumer.override.sasl.jaas.config": login}
         code, printed, _ = run("create", "-", config=config)
         self.assertEqual(code, 1)
         self.assertIn("Created connector done, but it has failed", printed)

@@ -48,7 +48,8 @@ class Converters(unittest.TestCase):
     def test_a_copy_is_equal_through_each_converter(self):
         columns = ", ".join(f"{name} {column[0]}" for name, column in COLUMNS.items())
         rows = [["NULL"] * len(COLUMNS), *([column[place] for column in COLUMNS.values()] for place in (1, 2))]
-        self.database.run(f"CREATE TABLE t (id int PRIMARY KEY, {columns});" + "".join(f"INSERT INTO t VALUES ({n}, {', '.join(row)});" for n, row in enumerate(rows)))
+        self.database.run(f"CREATE TABLE t (id int PRIMARY KEY, {columns});" +
+                          "".join(f"INSERT INTO t VALUES ({n}, {', '.join(row)});" for n, row in enumerate(rows)))
         renamed = {"transforms": "row,name", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState",
                    "transforms.name.type": "SetSchemaMetadata$Value", "transforms.name.schema.name": "Row"}
         cases = [(name, name, {}) for name in CONVERTERS] + [(f"flat_{name}", name, renamed) for name in CONVERTERS]
@@ -69,7 +70,8 @@ class Converters(unittest.TestCase):
         for name, (schema, body) in cases.items():
             topic = f"times_{name}"
             schema_id = register(self.registry, f"{topic}-value", schema, schemaType=name.upper()).json()["id"]
-            subprocess.run(["kcat", "-P", "-D", "\x1e\x1e", "-b", self.lab.bootstrap, "-t", topic], input=struct.pack(">bi", 0, schema_id) + body, check=True, timeout=PATIENCE)
+            subprocess.run(["kcat", "-P", "-D", "\x1e\x1e", "-b", self.lab.bootstrap, "-t", topic],
+                           input=struct.pack(">bi", 0, schema_id) + body, check=True, timeout=PATIENCE)
             self.database.run(f"CREATE TABLE {topic} (id int, at timestamp)")
             self.lab.create(topic, self.database.sink() | self.converter(name) | {"topics": topic, "insert.mode": "insert", "delete.enabled": "false"})
             with self.subTest(name):
@@ -79,7 +81,8 @@ class Converters(unittest.TestCase):
         payloads = [{"cart": 1, "items": [], "note": None, "more": {}}, {"cart": 2, "items": [{"n": 1}], "note": "x", "more": {}}]
         self.database.run("CREATE TABLE outbox (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload json);" +
                           "".join(f"INSERT INTO outbox VALUES ({n}, 'cart', 'a', '{json.dumps(payload)}');" for n, payload in enumerate(payloads)))
-        converters = {name: self.converter(name) for name in ("json", "avro")} | {"plain": self.converter("json") | {"value.converter.schemas.enable": "false"}}
+        converters = {name: self.converter(name) for name in ("json", "avro")}
+        converters["plain"] = converters["json"] | {"value.converter.schemas.enable": "false"}
         for name, converter in converters.items():
             self.lab.create(f"outbox_{name}", self.database.source(f"outbox_{name}", "public.outbox") | converter | {
                 "key.converter": STRING, "transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter",

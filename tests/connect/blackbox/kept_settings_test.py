@@ -64,7 +64,8 @@ class KeptSettings(unittest.TestCase):
         worker = self.start("stored")
         wait_for_states(worker, "old", "RUNNING", "RUNNING")
         self.assertEqual([config_of(worker, name) for name in ("old", "new")], [source("old") | KEPT, source("new")])
-        self.assertEqual([entry["properties"] for entry in stored_records(self.platform.bootstrap, "stored-config", "old")], [source("old"), source("old") | KEPT])
+        self.assertEqual([entry["properties"] for entry in stored_records(self.platform.bootstrap, "stored-config", "old")],
+                         [source("old"), source("old") | KEPT])
 
         def shown_and_used():
             return config_of(worker, "old").get(OPTIONAL), worker.get(path_of("old", "tasks")).json()[0]["config"].get(OPTIONAL)
