@@ -53,6 +53,7 @@ class Defaults(VerifyTest):
         self.sink("given", topic, without(self.postgres.change_event_sink("given"), "schema.evolution"))
         self.sink("history", topic, without(self.postgres.change_event_sink("history"), "primary.key.mode") | {"insert.mode": "insert"})
         self.sink("former", topic, self.postgres.change_event_sink("former") | {"highwater.copy": "false"})
+        self.sink("archive", topic, self.postgres.change_event_sink("archive") | FLATTEN | {"transforms.row.delete.tombstone.handling.mode": "drop"})
         for sql, rows in (("DELETE FROM t WHERE id > 2", [(1, 0, "s"), (2, 0, "s")]),
                           ("TRUNCATE t; INSERT INTO t VALUES (10, 0, 's'), (11, 0, 's')", [(10, 0, "s"), (11, 0, "s")]),
                           ("ALTER TABLE t DROP secret; UPDATE t SET n = 1", [(10, 1), (11, 1)])):
@@ -61,7 +62,8 @@ class Defaults(VerifyTest):
             for name, database in copies.items():
                 self.expect(f"SELECT * FROM {name}", rows, database)
         self.expect("SELECT * FROM given", [(10, 1, None, 7), (11, 1, None, 7)])
-        for name in ("history", "former"):
+        self.wait_for_commit("archive", topic)
+        for name in ("history", "former", "archive"):
             self.expect(f"SELECT count(DISTINCT id), count(DISTINCT id) FILTER (WHERE n = 1) AS updated, count(secret) AS kept FROM {name}", [(11, 2, 11)])
 
     def test_a_dropped_column_is_found_after_a_restart_and_one_that_old_records_lack_stays(self):

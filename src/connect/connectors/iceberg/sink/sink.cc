@@ -23,13 +23,21 @@ using table_copy::CopyOptions;
 constexpr std::size_t max_open_files = 2000;  // so that a commit ends within max.poll.interval.ms
 constexpr Milliseconds min_check_interval{60'000};
 
+// With a cdc-field, a marked row is deleted too.
+bool follows_deletes(const Config& config, const TableSinkContext& context) {
+  const table_copy::Deletes deletes = table_copy::deletes_after_transforms(context);
+  return deletes == table_copy::Deletes::delivered ||
+         (deletes == table_copy::Deletes::marked && !config.text("iceberg.tables.cdc-field").empty());
+}
+
 // Apache's sink appends every record as a row, unless it is told to apply changes.
-CopyOptions copy_options(const Config& config) {
+CopyOptions copy_options(const Config& config, const TableSinkContext& context) {
   const bool copies = is_change_mode(config), skips = config.text("highwater.iceberg.truncate.events") == "skip";
   return {.rows = copies ? CopyOptions::Rows::replaced : CopyOptions::Rows::added,
           .truncates = copies && !skips ? CopyOptions::Truncates::apply : CopyOptions::Truncates::ignore,
           .deletes = copies,
-          .drops_columns = copies && is_copy_mode(config) && config.flag("iceberg.tables.evolve-schema-enabled"),
+          .drops_columns = copies && !skips && is_copy_mode(config) && follows_deletes(config, context) &&
+                           config.flag("iceberg.tables.evolve-schema-enabled"),
           .batch_size = 1,  // a commit may follow any record, and must not pass a refused one
           .truncate_remedy = truncate_remedy};
 }
@@ -38,7 +46,7 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
  public:
   IcebergSink(const Config& config, TableSinkContext& context, std::unique_ptr<Catalog> catalog,
               table_copy::Clock clock)
-      : machine_(copy_options(config), context, *this, std::move(clock)),
+      : machine_(copy_options(config, context), context, *this, std::move(clock)),
         config_(config),
         task_{.context = context, .machine = machine_},
         catalog_(std::move(catalog)),
@@ -49,12 +57,8 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
         buffer_bytes_(static_cast<std::size_t>(config.integer("highwater.iceberg.buffer.bytes"))) {
     for (const std::string& name : config.list("iceberg.tables")) writer_of(name);
     if (!is_change_mode_) context.declare_history();
-    // A truncate event has no route-field. With a cdc-field, a marked row is deleted too.
-    const table_copy::Deletes deletes = table_copy::deletes_after_transforms(context);
-    const bool follows_deletes =
-        deletes == table_copy::Deletes::delivered ||
-        (deletes == table_copy::Deletes::marked && !config.text("iceberg.tables.cdc-field").empty());
-    if (is_change_mode_ && is_copy_mode(config) && follows_deletes && !router_.reads_values())
+    // A truncate event has no route-field.
+    if (is_change_mode_ && is_copy_mode(config) && follows_deletes(config, context) && !router_.reads_values())
       context.keep_change_events();
   }
 

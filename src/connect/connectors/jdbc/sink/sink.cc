@@ -38,7 +38,7 @@ Refusal refusal_of_unmatched(const Statement& statement) {
           .has_remedy = true};
 }
 
-CopyOptions copy_options(const Options& options) {
+CopyOptions copy_options(const Options& options, table_copy::Deletes deletes) {
   using enum CopyOptions::Rows;
   using enum CopyOptions::Truncates;
   const auto unkeyed = options.only_adds_rows() ? added : logged;
@@ -47,7 +47,8 @@ CopyOptions copy_options(const Options& options) {
       .rows = options.replaces_rows() ? replaced : unkeyed,
       .truncates = options.truncates ? apply : unapplied,
       .deletes = options.deletes,
-      .drops_columns = options.is_copy && options.replaces_rows(),
+      .drops_columns = options.is_copy && options.replaces_rows() && options.deletes && options.truncates &&
+                       deletes == table_copy::Deletes::delivered,
       .has_transactions = true,
       .key_order = origins::TableGaps::KeyOrder::by_arrival,
       .batch_size = options.batch_size,
@@ -58,8 +59,8 @@ CopyOptions copy_options(const Options& options) {
 
 class TableSink final : public SinkTask, private table_copy::Target {
  public:
-  TableSink(Options options, TableSinkContext& context)
-      : machine_(copy_options(options), context, *this, table_copy::system_time),
+  TableSink(Options options, table_copy::Deletes deletes, TableSinkContext& context)
+      : machine_(copy_options(options, deletes), context, *this, table_copy::system_time),
         options_(std::move(options)),
         context_(context) {}
 
@@ -350,14 +351,14 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
   Config validated = config;
   auto& tables = dynamic_cast<TableSinkContext&>(context);
   Options options = read_options(validated);
+  const table_copy::Deletes deletes = table_copy::deletes_after_transforms(tables);
   if (options.truncates && !config.has("truncate.enabled")) {
-    const table_copy::Deletes deletes = table_copy::deletes_after_transforms(tables);
     options.truncates = deletes == table_copy::Deletes::delivered;
     options.skips_truncates = deletes == table_copy::Deletes::dropped;
   }
   if (options.is_copy && options.truncates) tables.keep_change_events();
   if (options.is_history()) tables.declare_history();
-  auto sink = std::make_unique<TableSink>(std::move(options), tables);
+  auto sink = std::make_unique<TableSink>(std::move(options), deletes, tables);
   if (auto connected = sink->connect(); !connected) return std::unexpected(connected.error());
   return sink;
 }

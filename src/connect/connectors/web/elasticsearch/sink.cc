@@ -43,10 +43,13 @@ constexpr std::string_view rebuild_advice =
 CopyOptions copy_options(const Config& config, const DocumentOptions& documents, table_copy::Deletes deletes) {
   using enum CopyOptions::Truncates;
   using enum origins::TableGaps::KeyOrder;
-  const auto unapplied = config.has("truncate.enabled") || deletes == table_copy::Deletes::dropped ? ignore : report;
+  const auto unapplied =
+      config.has("truncate.enabled") || (documents.is_copy && deletes == table_copy::Deletes::dropped) ? ignore
+                                                                                                       : report;
   return {.truncates = documents.truncates ? apply : unapplied,
           .deletes = documents.on_tombstone == OnTombstone::remove && !documents.ignores_keys,
-          .drops_columns = documents.is_copy,
+          .drops_columns = documents.is_copy && documents.truncates && documents.on_tombstone == OnTombstone::remove &&
+                           deletes == table_copy::Deletes::delivered,
           .keeps_incomplete_rows = true,
           .key_order = documents.version_header.empty() ? std::optional(documents.upserts ? by_arrival : by_offset)
                                                         : std::nullopt,
@@ -532,9 +535,8 @@ TaskResult<std::unique_ptr<SinkTask>> start_sink(const Config& config, SinkConte
   HW_ASSIGN(Servers servers, Servers::create(config, context));
   auto& tables = dynamic_cast<TableSinkContext&>(context);
   DocumentOptions options = document_options(config);
-  const bool has_default = options.truncates && !config.has("truncate.enabled");
-  const auto deletes = has_default ? table_copy::deletes_after_transforms(tables) : table_copy::Deletes::delivered;
-  if (deletes != table_copy::Deletes::delivered) options.truncates = false;
+  const table_copy::Deletes deletes = table_copy::deletes_after_transforms(tables);
+  if (deletes != table_copy::Deletes::delivered && !config.has("truncate.enabled")) options.truncates = false;
   return std::make_unique<BulkSink>(config, std::move(options), deletes, tables, std::move(servers));
 }
 
