@@ -307,6 +307,16 @@ class PositionsTest(unittest.TestCase):
         self.assertIn("was recreated", self.lab.wait_for_failure(self.name))
         self.assertEqual(list(data_files(files).values()), [[0, 1], [2]])
 
+    def test_a_sink_that_stops_right_after_its_topic_was_deleted_saves_its_open_file(self):
+        bucket = Bucket()
+        self.archive(s3, bucket)
+        # Without fetches, only the next request for metadata would tell it of the deletion.
+        self.worker.put(path_of(self.name, "pause"))
+        wait_for_states(self.worker, self.name, "PAUSED", "PAUSED")
+        self.topic("--delete")
+        self.stop()
+        self.assertEqual(list(data_files(bucket).values()), [[0, 1], [2]])
+
     def index(self, config):
         index = VersionedIndex()
         self.lab.produce(self.name, [("k", {"n": 0}), ("k", {"n": 1})])

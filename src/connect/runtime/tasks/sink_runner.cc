@@ -56,13 +56,21 @@ class SinkRunner final : public WorkerSinkContext {
     is_replacement_ = is_recovering();
     if (is_replacement_) commit_at_ms_ = monotonic_ms() + recovery_commit_ms;
     HW_ASSIGN(task_, blocking([this] { return config().type->start_sink(config().own, *this); }));
-    return assigned_.empty() ? TaskResult<>() : blocking([this] { return task_->open(assigned_); });
+    return assigned_.empty() ? TaskResult<>() : call_task([this] { return task_->open(assigned_); });
+  }
+
+  // Only the task's own error keeps it from being called again, not one of Kafka's that replaces it.
+  TaskResult<> call_task(const std::function<TaskResult<>()>& call) {
+    const bool had_failed = std::exchange(has_task_failed_, true);
+    TaskResult<> result = blocking(call);
+    has_task_failed_ = had_failed || (!result && (!is_in_put_ || result.error().kind != TaskError::Kind::repeatable));
+    return result;
   }
 
   TaskResult<> release() override {
     TaskResult<> result;
-    if (task_ && !is_broken()) result = drain_deleted(assigned_);
-    if (task_ && !is_broken() && result) result = commit_before_close();
+    if (task_ && !is_broken()) result = commit_before_close();
+    if (TaskResult<> drained = drain_deleted(assigned_); result) result = std::move(drained);
     if (task_ && !is_broken() && result) blocking([this] { task_->close(assigned_); });
     drop_task();
     return result;
@@ -70,6 +78,7 @@ class SinkRunner final : public WorkerSinkContext {
 
   void drop_task() {
     blocking([this] { task_.reset(); });
+    has_task_failed_ = false;
     dead_letters_.close();
     batch_.clear();
     commit_at_ms_ = never;
@@ -179,23 +188,17 @@ class SinkRunner final : public WorkerSinkContext {
     unverified_.insert(added.begin(), added.end());
     positions_.on_assigned(added);
     check_gaps_soon();
-    if (has_usable_task() && !added.empty()) callback_result_ = blocking([&] { return task_->open(added); });
+    if (has_usable_task() && !added.empty()) callback_result_ = call_task([&] { return task_->open(added); });
     lag_at_ms_ = 0;
   }
 
   void on_revoked(const kafka::Partitions& removed) {
-    if (has_usable_task()) callback_result_ = drain_deleted(removed);
     if (has_usable_task()) callback_result_ = removed.empty() ? commit() : commit_before_close();
-    give_up(removed);
+    on_lost(removed);
   }
 
-  // No other task can get the records of a deleted topic.
   void on_lost(const kafka::Partitions& removed) {
-    if (has_usable_task()) callback_result_ = drain_deleted(removed);
-    give_up(removed);
-  }
-
-  void give_up(const kafka::Partitions& removed) {
+    if (TaskResult<> drained = drain_deleted(removed); callback_result_) callback_result_ = std::move(drained);
     if (has_usable_task()) blocking([&] { task_->close(removed); });
     lag_at_ms_ = 0;
     bool is_in_batch = false;
@@ -209,18 +212,20 @@ class SinkRunner final : public WorkerSinkContext {
     if (is_in_batch) drop_task();
   }
 
-  // A topic may have been deleted just before a revocation or a stop. Its event would come too late to save what is
-  // buffered.
+  // A topic may have been deleted just before a revocation, a stop or an error that the deletion has caused. Its event
+  // would come too late to save what is buffered.
   TaskResult<> drain_deleted(const kafka::Partitions& removed) {
+    if (!task_ || has_task_failed_ || is_cancelled()) return {};
     std::map<std::string, bool> is_deleted;
     for (const auto& [partition, progress] : commits_.partitions()) {
       if (!progress.is_buffered() || !removed.contains(partition)) continue;
       if (!is_deleted.contains(partition.topic)) {
         HW_ASSIGN(kafka::Admin admin, open_task_admin(config().consumer, environment_.runtime, probe_timeout));
         const auto facts = admin.describe_topic(partition.topic);
+        if (!facts && !is_unknown_topic(facts.error()) && facts.error().is_transient()) break;  // an outage
         is_deleted[partition.topic] = facts ? facts->id != progress.topic_id : is_unknown_topic(facts.error());
       }
-      if (is_deleted[partition.topic]) HW_TRY(blocking([&] { return task_->drain(partition); }));
+      if (is_deleted[partition.topic]) HW_TRY(call_task([&] { return task_->drain(partition); }));
     }
     return {};
   }
@@ -229,7 +234,7 @@ class SinkRunner final : public WorkerSinkContext {
     using enum kafka::TopicEvent::Kind;
     if (event.kind == partitions_added) return {};
     if (event.kind != offset_missing && has_usable_task())
-      callback_result_ = blocking([&] { return task_->drain(event.partition); });
+      callback_result_ = call_task([&] { return task_->drain(event.partition); });
     if (event.kind == deleted || event.kind == recreated) {
       on_topic_gone(event);
       return {};
@@ -332,7 +337,7 @@ class SinkRunner final : public WorkerSinkContext {
       HW_TRY(dead_letters_.flush());
     }
     is_in_put_ = true;
-    const auto put = blocking([this] { return task_->put(batch_.records); });
+    const auto put = call_task([this] { return task_->put(batch_.records); });
     is_in_put_ = false;
     if (!put && batch_.accepted) return commit_before_failure(*batch_.accepted, put);
     if (!put || !batch_.is_pending()) return put;
@@ -372,7 +377,7 @@ class SinkRunner final : public WorkerSinkContext {
   }
 
   TaskResult<> commit_before_close() {
-    if (auto prepared = blocking([this] { return task_->prepare_close(); }); !prepared)
+    if (auto prepared = call_task([this] { return task_->prepare_close(); }); !prepared)
       return prepared.error().is_retriable() ? retriable(prepared.error().text) : prepared;
     return commit();
   }
@@ -381,7 +386,7 @@ class SinkRunner final : public WorkerSinkContext {
     if (!batch_.is_pending()) follow_positions();
     commit_at_ms_ = never;
     kafka::Offsets offsets = commits_.offsets_to_flush();
-    if (auto flushed = blocking([&] { return task_->flush(offsets); }); !flushed)
+    if (auto flushed = call_task([&] { return task_->flush(offsets); }); !flushed)
       return flushed.error().is_retriable() ? retriable(flushed.error().text) : flushed;
     if (!batch_.is_pending()) {
       is_replacement_ = false;
@@ -461,6 +466,7 @@ class SinkRunner final : public WorkerSinkContext {
   kafka::Partitions unverified_;  // of assigned_: not yet compared with the stored positions
   SinkBatch batch_;               // pending only with a task
   bool has_yielded_ = false;
+  bool has_task_failed_ = false;
   bool has_new_pauses_ = false;  // so a poll must follow
   bool is_consumer_broken_ = false;
   bool is_replacement_ = false;  // the task was created after an error, and has not flushed yet
