@@ -100,14 +100,14 @@ class Postgres final : public PostgresDatabase {
   Postgres(Open open, const std::string& settings)
       : PostgresDatabase(std::move(open)),
         begin_(fmt::format("BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; {}; {} SET LOCAL row_security = off; "
-                           "SET LOCAL jit = off; SET LOCAL statement_timeout = 0;",
+                           "SET LOCAL jit = off;",
                            settings, postgres::format_settings(postgres::Scope::transaction))) {}
 
   // Names resolve by the search path of its settings.
   template <class Read>
   auto in_transaction(const Read& read) -> decltype(read(std::declval<postgres::Connection&>())) {
     return with_connection([&](postgres::Connection& connection) -> decltype(read(connection)) {
-      HW_TRY(connection.execute(begin_));
+      HW_TRY(connection.execute(begin(connection)));
       auto result = read(connection);
       if (result) HW_TRY(connection.execute("COMMIT"));
       return result;
@@ -121,8 +121,8 @@ class Postgres final : public PostgresDatabase {
   // COPY takes its snapshot before its lock, and would see no rows after an ALTER TABLE that it has waited for.
   TaskResult<> stream(const std::string& quoted_table, const std::string& sql, const OnRow& on_row) override {
     return with_connection([&](postgres::Connection& connection) -> TaskResult<> {
-      HW_TRY(
-          connection.query(fmt::format("{} SELECT FROM {} LIMIT 0; COPY ({}\n) TO STDOUT", begin_, quoted_table, sql)));
+      HW_TRY(connection.query(
+          fmt::format("{} SELECT FROM {} LIMIT 0; COPY ({}\n) TO STDOUT", begin(connection), quoted_table, sql)));
       std::string buffer;
       std::vector<Cell> cells;
       for (;;) {
@@ -164,6 +164,10 @@ class Postgres final : public PostgresDatabase {
   }
 
  private:
+  std::string begin(const postgres::Connection& connection) const {
+    return begin_ + postgres::no_timeouts(connection, postgres::Scope::transaction);
+  }
+
   std::string begin_;
 };
 
