@@ -90,7 +90,7 @@ class Repairs(VerifyTest):
 
     def test_no_row_is_sent_for_a_generated_column_that_the_copy_lacks(self):
         self.postgres.run("CREATE TABLE sizes (id int PRIMARY KEY, n int); INSERT INTO sizes VALUES (1, 1)")
-        self.capture("sizes")
+        self.capture("sizes", **{"highwater.copy": "false"})
         self.lab.create("sizes-copy", self.postgres.change_event_sink("sizes_copy") | {"topics": "sizes.public.sizes"})
         self.lab.wait("the copy", lambda: self.ids("sizes_copy") == [1])
         column = "ADD twice int GENERATED ALWAYS AS (2 * n) STORED"

@@ -93,13 +93,13 @@ class Verify(VerifyTest):
     def test_lost_months_and_zones_are_differences_until_their_types_are_sent_as_text(self):
         self.postgres.run("""CREATE TABLE spans (id int PRIMARY KEY, span interval, at timetz);
                              INSERT INTO spans VALUES (1, '1 month', '01:02:03+05'), (2, '-1 day 0.5 s', '01:02:03+00')""")
-        self.capture("spans")
+        self.capture("spans", **{"highwater.copy": "false", "interval.handling.mode": "numeric"})
         self.lab.create("spans-copy", self.postgres.change_event_sink("spans_copy") | {"topics": "spans.public.spans"})
         self.assertEqual(self.result("spans-copy"), (
             "different", "the values of the column span may differ in the copy, because the change events lack the number of months; to send the full value, add interval to the source's highwater.text.types",
             "the values of the column at may differ in the copy, because the change events lack the time zone; to send the full value, add timetz to the source's highwater.text.types", "id=1: differs in span, at"))
         self.lab.remove("spans")
-        self.capture("spans", **{"highwater.text.types": "interval,timetz"})
+        self.capture("spans", **{"highwater.copy": "false", "highwater.text.types": "interval,timetz"})
         wait_for_states(self.lab.worker, "spans", "RUNNING", "RUNNING")
         self.assertEqual(self.result("spans-copy", "--repair"), ("equal", "id=1: differs in span, at (repaired)"))
         self.assertEqual(*(self.postgres.rows(f"SELECT span, at FROM {table} WHERE id = 1") for table in ("spans", "spans_copy")))
@@ -161,7 +161,7 @@ class Verify(VerifyTest):
         self.postgres.run("UPDATE late SET n = 2")
         self.assertEqual(self.result("late-copy"), ("unknown", "the connector late-copy is paused", "id=1: differs in n (this may be lag)"))
 
-        for body, words in (({"rate": 0}, "from 1 to"), ({"tables": "a"}, "array of strings"), ({"fix": True}, "no option"), ({"dry_run": True}, "need"),
+        for body, words in (({"rate": 0}, "from 1 to"), ({"tables": "a"}, "array of strings"), ({"fix": True}, "Unknown member"), ({"dry_run": True}, "need"),
                             ({"sources": ["late-copy"]}, "is not a PostgreSQL")):
             response = self.lab.worker.post(route, body)
             self.assertEqual((response.status, words in response.text), (400, True), response)

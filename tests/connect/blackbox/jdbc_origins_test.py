@@ -254,7 +254,7 @@ class Origins(unittest.TestCase):
         self.stop_sinks()
         self.in_copies("DROP TABLE rebuilt")
         for name in self.sinks:
-            self.platform.tool("group", "delete", f"connect-{name}")
+            self.platform.tool("group", "delete", f"connect-{name}", "--yes")
         self.resume_sinks()
         self.expect("SELECT * FROM rebuilt", [(1,), (2,)])
         self.assert_no_gap()
@@ -317,7 +317,7 @@ class Origins(unittest.TestCase):
     def test_a_crash_before_the_first_commit_leaves_no_gap_if_the_first_offsets_had_no_records(self) -> None:
         def change(name: str) -> None:
             self.replace_position(name, read_offset=0)
-            self.platform.tool("group", "delete", f"connect-{name}")
+            self.platform.tool("group", "delete", f"connect-{name}", "--yes")
             self.reconfigure(name, {"consumer.override.auto.offset.reset": "latest"})
 
         self.expect_no_gap_after("aborted", change)
@@ -366,7 +366,7 @@ class Origins(unittest.TestCase):
         self.expect("SELECT * FROM switched", [(1,)])
         self.stop_sinks()
         self.in_copies("DROP TABLE switched")
-        self.platform.tool("topic", "delete", "switched.shop.switched_1")
+        self.platform.tool("topic", "delete", "switched.shop.switched_1", "--yes")
         self.subscribe("switched", 2)
         self.resume_sinks()
         self.expect("SELECT * FROM switched", [(2,)])
@@ -432,7 +432,7 @@ class Origins(unittest.TestCase):
 
     def test_the_gap_of_a_recreated_topic_shows_before_its_first_row(self):
         self.copy_two_rows("again")
-        self.platform.tool("topic", "delete", "again.shop.again")
+        self.platform.tool("topic", "delete", "again.shop.again", "--yes")
         self.platform.tool("topic", "create", "again.shop.again")
         self.mysql.sql("INSERT INTO again VALUES (3, 0)")
         self.lab.wait("the row", lambda: all((3, 0) in rows for rows in self.copies("SELECT * FROM again")))
@@ -578,7 +578,7 @@ class Origins(unittest.TestCase):
         for name in self.sinks:
             self.lab.worker.put(path_of(name, "stop"))
             wait_for_states(self.lab.worker, name, "STOPPED")
-            self.platform.tool("group", "delete", f"connect-{name}")
+            self.platform.tool("group", "delete", f"connect-{name}", "--yes")
             self.lab.worker.put(path_of(name, "resume"))
         self.expect_gap("may have written some records twice")
 

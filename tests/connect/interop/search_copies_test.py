@@ -59,26 +59,26 @@ class Copies(unittest.TestCase):
         self.assertEqual(gaps_of(self.lab, "replaced") + gaps_of(self.lab, "merged"), [])
 
     def test_a_sink_without_settings_follows_deletes_truncates_and_dropped_columns(self):
-        self.postgres.run("CREATE TABLE p (id int PRIMARY KEY, n int, secret text); INSERT INTO p SELECT n, 0, 's' FROM generate_series(1, 9) n")
+        self.postgres.run("CREATE TABLE bare (id int PRIMARY KEY, n int, secret text); INSERT INTO bare SELECT n, 0, 's' FROM generate_series(1, 9) n")
         # This source reads no table again, so only the sink can remove the column from the other documents.
-        self.lab.create("p", self.postgres.source("p", "public.p") | {"highwater.copy": "false", "skipped.operations": "none"})
-        plain = {"connector.class": self.search.sink()["connector.class"], "connection.url": self.search.url, "topics": "p.public.p"}
+        self.lab.create("bare", self.postgres.source("bare", "public.bare") | {"highwater.copy": "false", "skipped.operations": "none"})
+        plain = {"connector.class": self.search.sink()["connector.class"], "connection.url": self.search.url, "topics": "bare.public.bare"}
         self.lab.create("plain", plain)
-        self.lab.create("flat", plain | UNWRAP | routed(".*", "p"))
-        for sql in ("", "DELETE FROM p WHERE id > 2", "TRUNCATE p; INSERT INTO p VALUES (3, 0, 's'), (4, 0, 's')", "ALTER TABLE p DROP secret; UPDATE p SET n = 1 WHERE id = 3",
-                    "UPDATE p SET n = 2"):
+        self.lab.create("flat", plain | UNWRAP | routed(".*", "bare"))
+        for sql in ("", "DELETE FROM bare WHERE id > 2", "TRUNCATE bare; INSERT INTO bare VALUES (3, 0, 's'), (4, 0, 's')", "ALTER TABLE bare DROP secret; UPDATE bare SET n = 1 WHERE id = 3",
+                    "UPDATE bare SET n = 2"):
             self.postgres.run(sql)
-            self.expect("SELECT * FROM p", "p.public.p", "p")
-        self.search.delete("/p.public.p/_doc/4")
+            self.expect("SELECT * FROM bare", "bare.public.bare", "bare")
+        self.search.delete("/bare.public.bare/_doc/4")
         self.assertEqual(self.verify("plain", "--repair"), ("equal", "id=4: missing in the copy (repaired)"))
 
     def test_early_times_infinities_and_nan_survive(self):
-        self.postgres.run("""CREATE TABLE e (id int PRIMARY KEY, coarse timestamp(3), fine timestamp, f float8);
-                             INSERT INTO e SELECT id, t, t, f FROM (VALUES (1, '1970-01-01 00:00:01'::timestamp, 1::float8), (2, '1960-01-01 00:00:00.123', 'NaN'),
+        self.postgres.run("""CREATE TABLE early (id int PRIMARY KEY, coarse timestamp(3), fine timestamp, f float8);
+                             INSERT INTO early SELECT id, t, t, f FROM (VALUES (1, '1970-01-01 00:00:01'::timestamp, 1::float8), (2, '1960-01-01 00:00:00.123', 'NaN'),
                                (3, '-infinity', '-infinity'), (4, '0044-03-15 00:00:00.5 BC', 'infinity')) v(id, t, f)""")
-        topic = self.capture("e", times="adaptive")
-        self.copy("early", topic, {})
-        self.assertEqual(self.verify("early"), ("equal",))
+        topic = self.capture("early", times="adaptive")
+        self.copy("times", topic, {})
+        self.assertEqual(self.verify("times"), ("equal",))
         for field in ("coarse", "fine"):
             self.assertEqual([self.found(topic, field, gte="1970-01-01"), self.found(topic, field, gte="0001-01-01", lt="1970-01-01")], [["1"], ["2"]])
 
@@ -351,8 +351,8 @@ class Copies(unittest.TestCase):
                 return status, json.loads(body) | {"timed_out": True}
             return status, body
 
-        self.postgres.run("CREATE TABLE o (id int PRIMARY KEY, day date); INSERT INTO o VALUES (1, '2024-03-04')")
-        topic, proxy = self.capture("o"), self.enterContext(Mock(with_short_default, []))
+        self.postgres.run("CREATE TABLE q (id int PRIMARY KEY, day date); INSERT INTO q VALUES (1, '2024-03-04')")
+        topic, proxy = self.capture("q"), self.enterContext(Mock(with_short_default, []))
         self.search.put(f"/{topic}", {"mappings": {"properties": {"day": {"type": "date"}}}})
         self.copy("patient", topic, {"connection.url": proxy.url})
         self.assertEqual(self.verify("patient"), ("equal",))
