@@ -69,6 +69,10 @@ Keys capture_keys() {
        "value."},
       {"enable.time.adjuster", boolean, "false",
        "Send the years 1 to 99 as 1970 to 2069, as Debezium does by default."},
+      {"driver.zeroDateTimeBehavior", string, unset,
+       "The date 0000-00-00 is sent as null, or as the epoch in a NOT NULL column. That is a data gap, unless this is "
+       "CONVERT_TO_NULL.",
+       "CONVERT_TO_NULL,convertToNull,EXCEPTION,ROUND"},
       {"converters", string, unset, "With `boolean`, TINYINT(1) becomes a boolean."},
       {"boolean.type", string, unset, "The class TinyIntOneToBooleanConverter."},
       {"boolean.selector", list, unset, "Regexes for the columns to convert to boolean; default: all."},
@@ -148,9 +152,8 @@ Keys unused_keys() {
       keys,
       {"database.connectionTimeZone", "database.serverTimezone", "driver.connectionTimeZone", "driver.serverTimezone"},
       "TIMESTAMP is always read in UTC.");
-  add_unused_keys(
-      keys, {"driver.characterEncoding", "driver.useUnicode", "driver.zeroDateTimeBehavior", "driver.tinyInt1isBit"},
-      "Values are decoded according to their column definitions.");
+  add_unused_keys(keys, {"driver.characterEncoding", "driver.useUnicode", "driver.tinyInt1isBit"},
+                  "Values are decoded according to their column definitions.");
   add_unused_keys(keys, {"database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval"},
                   "Set database.ssl.mode to verify the server.");
   add_unused_keys(keys, {"database.dbname", "schema.include.list", "schema.exclude.list", "schema.whitelist"},

@@ -110,6 +110,8 @@ Options::Options(Config& config, std::string_view connector)
       skips_unreadable_ddl(config.flag("schema.history.internal.skip.unparseable.ddl")),
       writes_schema_changes(config.flag("include.schema.changes")),
       includes_query(config.flag("include.query")),
+      accepts_zero_dates(config.text("driver.zeroDateTimeBehavior") == "CONVERT_TO_NULL" ||
+                         config.text("driver.zeroDateTimeBehavior") == "convertToNull"),
       types{.modes = type_modes,
             .times = capture::read_times(config),
             .has_precise_unsigned_bigint = config.text("bigint.unsigned.handling.mode") == "precise",

@@ -53,6 +53,7 @@ struct Options : capture::Options {
   bool skips_unreadable_ddl;
   bool writes_schema_changes;
   bool includes_query;
+  bool accepts_zero_dates;            // as null or the epoch, without a gap
   mysql_types::TypeOptions types;     // `booleans` applies only to the next
   capture::Patterns boolean_columns;  // empty: all
   capture::Patterns literal_label_columns;

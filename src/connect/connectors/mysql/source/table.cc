@@ -30,6 +30,13 @@ bool has_short_year(const mysql_binlog::Cell& cell) {
   return date != nullptr && date->year > 0 && date->year < 100;
 }
 
+bool is_zero_date(const mysql_binlog::Cell& cell) {
+  if (const auto* time = std::get_if<mysql_binlog::Timestamp>(&cell)) return time->microseconds <= 0;
+  const auto* time = std::get_if<mysql_binlog::DateTime>(&cell);
+  const auto* date = time != nullptr ? &time->date : std::get_if<mysql_binlog::Date>(&cell);
+  return date != nullptr && *date == mysql_binlog::Date();
+}
+
 std::vector<std::size_t> key_cells(const mysql_schema::Table& definition, const Options& options, const Logger& log) {
   const auto names = map_items(definition.columns, &mysql_schema::Column::name);
   std::vector<std::size_t> cells = options.key_cells(definition.id.to_string(), names, &log);
@@ -122,11 +129,15 @@ Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definitio
   Table table(std::move(definition), std::move(events), std::move(source), options);
   table.types_ = std::move(types);
   table.gaps_ = gaps;
-  for (const std::size_t cell : table.used_cells_)
-    if (const auto type = table.definition_->columns[cell].type;
-        gaps != nullptr && options.is_copy && options.types.adjusts_years &&
-        (type == mysql_schema::DataType::date || type == mysql_schema::DataType::datetime))
+  if (gaps == nullptr) return table;
+  for (const std::size_t cell : table.used_cells_) {
+    using mysql_schema::DataType;
+    const DataType type = table.definition_->columns[cell].type;
+    if (type != DataType::date && type != DataType::datetime && type != DataType::timestamp) continue;
+    if (options.is_copy && options.types.adjusts_years && type != DataType::timestamp)
       table.adjusted_cells_.push_back(cell);
+    if (!options.accepts_zero_dates) table.date_cells_.push_back(cell);
+  }
   return table;
 }
 
@@ -194,6 +205,15 @@ void Table::report_adjusted_year(std::size_t cell) const {
              column_of_gap(cell));
 }
 
+void Table::report_zero_date(std::size_t cell) const {
+  const mysql_schema::Column& column = definition_->columns[cell];
+  gaps_->add(full_name(), capture::TableEvent::unsent,
+             fmt::format("Events of {} have {} where the column {} has the date 0000-00-00; replace these dates, or "
+                         "accept that with the source's driver.zeroDateTimeBehavior=CONVERT_TO_NULL",
+                         full_name(), column.nullable ? "null" : "1970-01-01", printable(column.name)),
+             column_of_gap(cell));
+}
+
 // A wrong key may replace another row.
 std::string Table::column_of_gap(std::size_t cell) const {
   return std::ranges::count(events_.key_columns(), cell, &capture::Column::cell) > 0 ? ""
@@ -223,6 +243,8 @@ Result<void> Table::append_change(Cells before, Cells after, const Origin& origi
   HW_ASSIGN(change.after, read_row(after));
   for (const std::size_t cell : adjusted_cells_)
     if (!after.empty() && has_short_year(after[cell])) report_adjusted_year(cell);
+  for (const std::size_t cell : date_cells_)
+    if (!after.empty() && is_zero_date(after[cell])) report_zero_date(cell);
   events_.append_events(std::move(change), source_.at(origin), origin.now_us, records);
   return {};
 }
@@ -266,6 +288,8 @@ Result<void> Table::append_read(std::span<const mysql::TextCell> cells, const Or
   for (const std::size_t cell : adjusted_cells_)
     if (const std::string_view text = cells[cell].value_or(""); text.starts_with("00") && !text.starts_with("0000"))
       report_adjusted_year(cell);
+  for (const std::size_t cell : date_cells_)
+    if (cells[cell].value_or("").starts_with("0000-00-00")) report_zero_date(cell);
   events_.append_events(std::move(change), source_.at(origin), origin.now_us, records);
   return {};
 }

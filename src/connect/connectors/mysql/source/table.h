@@ -44,7 +44,7 @@ class Table {
   using Cells = std::span<const mysql_binlog::Cell>;
 
   // The options and the gaps must outlive the table. With gaps, it applies Options::substitutes_values, and
-  // lists the years that enable.time.adjuster changes in a declared copy.
+  // lists zero dates and, in a copy, the years that enable.time.adjuster changes.
   static Result<Table> create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
                               const Logger& log, capture::Gaps* gaps = nullptr);
 
@@ -83,6 +83,7 @@ class Table {
   Result<Value> substitute(const capture::Column& column, std::optional<std::uint64_t> number,
                            const Failure& error) const;
   void report_adjusted_year(std::size_t cell) const;
+  void report_zero_date(std::size_t cell) const;
   std::string column_of_gap(std::size_t cell) const;
   bool is_history_row(Cells cells) const;
 
@@ -94,6 +95,7 @@ class Table {
   std::vector<std::optional<mysql_types::ColumnType>> types_;  // of each column that events can need
   std::vector<std::size_t> used_cells_;
   std::vector<std::size_t> adjusted_cells_;  // those whose years are checked
+  std::vector<std::size_t> date_cells_;      // those that are checked for the zero date
   std::optional<std::size_t> row_end_;       // the cell, in a system-versioned table
 };
 
