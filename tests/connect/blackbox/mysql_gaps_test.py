@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from tests.connect.support.mysql_capture import COPY, IS_MARIADB, CaptureTest
+from tests.connect.support.mysql_capture import COPY, DEFAULT_MODE, IS_MARIADB, CaptureTest
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.paths import BINARY
 
@@ -212,6 +212,19 @@ class Gaps(CaptureTest):
         self.assertEqual(self.rows("lenient", 1, "born"), [("c", {"id": 1, "d": 0})])
         self.has_gap("lenient", "shop.born", "the column d", "is zero")
 
+    def test_a_zero_date_is_a_gap_unless_it_is_accepted(self):
+        self.database.sql("""SET sql_mode = ''; CREATE TABLE zero1 (id int PRIMARY KEY, d date NOT NULL, t datetime, s timestamp NULL); CREATE TABLE zero2 LIKE zero1;
+                             INSERT INTO zero1 VALUES (1, 0, 0, 0); CREATE TABLE zero3 LIKE zero1; INSERT INTO zero3 VALUES (1, '1970-01-01', NULL, NULL)""")
+        self.stream("zero", "shop.zero.", DEFAULT_MODE)
+        self.stream("nulled", "shop.zero.", DEFAULT_MODE | {"driver.zeroDateTimeBehavior": "CONVERT_TO_NULL"})
+        self.database.sql("SET sql_mode = ''; INSERT INTO zero3 SELECT 2, d, t, s FROM zero3; INSERT INTO zero2 SELECT * FROM zero1")
+        for table in ("shop.zero1", "shop.zero2"):
+            self.has_gap("zero", table, "1970-01-01 where the column d", "null where the column t", "null where the column s", "CONVERT_TO_NULL")
+        self.assertNotIn("shop.zero3", self.gaps("zero"))
+        self.assertEqual(self.rows("nulled", 1, "zero2"), [("c", {"id": 1, "d": 0, "t": None, "s": None})])
+        self.wait_for_offset("nulled")
+        self.assertNotIn("gaps", self.offset("nulled"))
+
     def test_without_a_copy_neither_temporary_tables_nor_a_key_that_does_not_fit_stop_the_stream(self):
         self.database.sql("CREATE TABLE lax (d date PRIMARY KEY)")
         self.stream("lax", "shop.lax.*")
@@ -237,6 +250,15 @@ class Gaps(CaptureTest):
         self.database.sql("INSERT INTO aged2 SELECT * FROM aged1")
         for table in ("shop.aged1", "shop.aged2"):
             self.has_gap("aged", table, "enable.time.adjuster=false")
+
+    def test_the_offset_tells_sinks_of_a_key_that_rows_share(self):
+        self.database.sql("CREATE TABLE teamed (id int PRIMARY KEY, team int)")
+        self.stream("teamed", config=DEFAULT_MODE | {"message.key.columns": "shop.teamed:team"})
+        self.lab.wait("the key's gap", lambda: "No unique index of shop.teamed" in self.offset("teamed").get("key_gaps", ""))
+        self.assertEqual(self.gaps("teamed"), {})
+        self.database.sql("CREATE UNIQUE INDEX one ON teamed (team)")
+        self.has_gap("teamed", "shop.teamed", "did not identify its rows")
+        self.lab.wait("the end of the key's gap", lambda: "key_gaps" not in self.offset("teamed"))
 
     def test_a_key_has_those_of_message_key_columns_that_exist(self):
         self.database.sql("CREATE TABLE own1 (id int PRIMARY KEY, tenant int); CREATE TABLE own2 (id int); CREATE TABLE own3 (code int PRIMARY KEY);"

@@ -8,6 +8,7 @@ import unittest
 
 from tests.connect.support.held_streams import StreamHolder
 from tests.connect.support.postgres_capture import COPY, DEFAULT_MODE, EVENTS, CaptureTest
+from tests.harness.connect.connect_api import JSON
 from tests.harness.databases.postgres import PASSWORD, Postgres
 from tests.harness.paths import BINARY
 
@@ -230,6 +231,25 @@ class Rereads(CaptureTest):
         self.stream("chosen", config=COPY | key)
         self.database.run("ALTER TABLE chosen REPLICA IDENTITY DEFAULT; DELETE FROM chosen WHERE id = 1")
         self.assertEqual(self.rows("chosen", 4)[2:4], [("t", None), ("r", {"id": 2, "customer": 1, "code": 2})])
+
+    def test_a_sink_stops_if_its_rows_have_a_key_that_the_source_shares(self):
+        self.database.run("""CREATE TABLE ordered (id int PRIMARY KEY, customer int NOT NULL); ALTER TABLE ordered REPLICA IDENTITY FULL;
+                             INSERT INTO ordered VALUES (1, 1), (2, 1)""")
+        schemas = {f"{part}.converter": JSON for part in ("key", "value")}
+        self.stream("ordered", config=DEFAULT_MODE | schemas | {"message.key.columns": "public.ordered:customer"})
+        schemas["topics"] = "ordered.public.ordered"
+        self.lab.create("by-key", self.database.change_event_sink("by_key") | schemas)
+        self.assertRegex(self.lab.wait_for_failure("by-key"), "No unique index of public.ordered.*add ordered.public.ordered to the sink's")
+        self.stop("by-key")
+        self.lab.create("by-id", self.database.change_event_sink("by_id") | schemas | {"primary.key.mode": "record_value", "primary.key.fields": "id"})
+        self.lab.wait("both rows", lambda: len(self.database.rows("TABLE by_id")) == 2)
+        self.stop("by-id")
+        # Only a repair tells whether the shared key has cost the copy a row.
+        self.database.run("DELETE FROM ordered WHERE id = 2; CREATE UNIQUE INDEX ON ordered (customer)")
+        self.wait_for_gap("ordered", "public.ordered", "did not identify its rows")
+        self.lab.wait("the end of the key's gap", lambda: "key_gaps" not in self.offset("ordered"))
+        self.resume("by-key")
+        self.assertIn("--repair", self.lab.wait_for_failure("by-key"))
 
     def test_the_default_wal_level_is_named_with_its_remedy(self):
         with DefaultPostgres() as server:

@@ -37,7 +37,10 @@ std::string shortened_reason(const std::string& reason) {
 
 }  // namespace
 
-Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context) : options_(options), context_(context) {
+Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context)
+    : options_(options), context_(context), key_gaps_(Json::object()) {
+  const Json keys = Json::parse(offset["key_gaps"].text()).value_or(Json());
+  if (keys.is_object() && !options.key_columns.empty()) key_gaps_ = keys;
   const Json stored = Json::parse(offset["gaps"].text()).value_or(Json());
   for (const Json& item : stored.items())
     if (entries_.size() < max_gaps && (item.at(0).text() == all_tables || options.tables.admits(item.at(0).text())))
@@ -136,6 +139,14 @@ void Gaps::set_lasting(TableEvent cause, std::vector<TableGap> gaps) {
 }
 
 void Gaps::set_left_out(std::vector<CaptureGap> gaps) {
+  Json keys = Json::object();
+  for (const CaptureGap& one : gaps)
+    if (one.column.empty() && keys.size() < max_gaps) keys.set(one.gap.table, shortened_reason(one.gap.reason));
+  if (keys != key_gaps_) {
+    key_gaps_ = std::move(keys);
+    has_changed_ = true;
+    context_.request_commit();
+  }
   if (left_out_ == gaps) return;
   left_out_ = std::move(gaps);
   publish();
@@ -156,6 +167,7 @@ std::vector<CaptureGap> Gaps::listed() const {
 
 void Gaps::add_to(Json& offset) const {
   if (!entries_.empty()) offset.add("gaps", stored_);
+  if (key_gaps_.size() > 0) offset.add("key_gaps", key_gaps_.dump());
 }
 
 // The first reason stays, since it tells from when on a copy is incomplete.

@@ -54,7 +54,7 @@ class Gaps {
   // tells the callers apart.
   void set_lasting(TableEvent cause, std::vector<TableGap> gaps);
   // The same for the columns that events lack. One without a column is for a key that does not identify rows, which
-  // the status of an event stream does not show.
+  // the status of an event stream does not show. The offset has it for the sinks that depend on the key.
   void set_left_out(std::vector<CaptureGap> gaps);
 
   // For readers that apply the topics themselves, as SQL does.
@@ -84,6 +84,7 @@ class Gaps {
   std::string stored_;          // their text in the offset
   std::map<TableEvent, std::vector<TableGap>> lasting_;
   std::vector<CaptureGap> left_out_;
+  Json key_gaps_;        // the reasons of those without a column, by table; at first as the offset has them
   std::string reading_;  // the table of on_reading()
   bool has_changed_ = false;
 };

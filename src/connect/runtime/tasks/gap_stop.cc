@@ -40,26 +40,46 @@ bool may_reach(const ConnectorConfig& source, const std::string& table, const st
   });
 }
 
+// Other sinks take the key of a row from its value, so several rows may share the key of their records.
+bool identifies_rows_by_record_key(const ConnectorConfig& sink) {
+  for (const char* key : {"pk.mode", "primary.key.mode"})
+    if (!sink.own.text(key).empty()) return sink.own.text(key) == "record_key";
+  return sink.own.text("iceberg.tables.default-id-columns").empty();
+}
+
+std::string as_clause(const std::string& reason) { return reason.substr(0, reason.find_last_not_of('.') + 1); }
+
 // Only the gaps in a source's offset stand for changes that it has missed. Its status also lists what it leaves out for
 // good, such as a generated column, which the copy may compute itself.
-TaskResult<std::vector<TableGap>> missed_changes(const TaskEnvironment& environment, const std::string& name,
-                                                 const ConnectorConfig& source) {
+TaskResult<std::vector<TableGap>> stored_gaps(const TaskEnvironment& environment, const std::string& name,
+                                              const ConnectorConfig& source, bool needs_unique_keys) {
   std::vector<TableGap> gaps;
+  const auto add = [&](const std::string& table, const std::string& reason) -> TaskResult<> {
+    HW_ASSIGN(const bool is_accepted, lists_as_incomplete(source, table));
+    if (!is_accepted) gaps.push_back({table, source.secrets.redact(reason)});
+    return {};
+  };
   if (source.common.text("errors.tolerance") == "all") return gaps;
   HW_ASSIGN(const SourceOffsets offsets, task_result("Reading the source's gaps", environment.offsets.read(name)));
   for (const auto& [id, entry] : offsets) {
+    const Json keys = Json::parse(entry.offset["key_gaps"].text()).value_or(Json());
+    for (const auto& [table, reason] : keys.members())
+      if (needs_unique_keys)
+        HW_TRY(add(table, fmt::format("The keys of the source {} do not identify its rows: {}", name,
+                                      as_clause(reason.text()))));
     const Json stored = Json::parse(entry.offset["gaps"].text()).value_or(Json());
     for (const Json& gap : stored.items()) {
       if (gap.at(5) == true) continue;  // it is closed, and remains only for SQL's views
-      HW_ASSIGN(const bool is_accepted, lists_as_incomplete(source, gap.at(0).text()));
-      if (!is_accepted) gaps.push_back({gap.at(0).text(), source.secrets.redact(gap.at(2).text())});
+      HW_TRY(add(gap.at(0).text(),
+                 fmt::format("The source {} has missed changes: {}. Run `highwater connector verify --repair`", name,
+                             as_clause(gap.at(2).text()))));
     }
   }
   return gaps;
 }
 
 // By topic.
-TaskResult<std::vector<TableGap>> gaps_of_sources(const TaskEnvironment& environment,
+TaskResult<std::vector<TableGap>> gaps_of_sources(const TaskEnvironment& environment, const ConnectorConfig& sink,
                                                   const std::set<std::string>& topics) {
   std::vector<TableGap> found;
   for (const auto& [name, state] : environment.configs.snapshot().connectors) {
@@ -68,17 +88,16 @@ TaskResult<std::vector<TableGap>> gaps_of_sources(const TaskEnvironment& environ
     const auto is_complete = [](const auto& job) {
       return job.second.state == JobState::running && job.second.gaps.count() == 0;
     };
-    if (std::ranges::all_of(environment.statuses.of_connector(name), is_complete)) continue;
+    // The status of an event stream does not show a key that several rows share.
+    const bool needs_unique_keys = state->config.contains("message.key.columns") && identifies_rows_by_record_key(sink);
+    if (!needs_unique_keys && std::ranges::all_of(environment.statuses.of_connector(name), is_complete)) continue;
     const ConnectorConfig source = parse_connector_config(state->config, environment.worker);
     const auto is_fed = [&](const std::string& topic) { return may_reach(source, any_table, topic); };
     if (!source.errors.empty() || source.type->is_sink() || std::ranges::none_of(topics, is_fed)) continue;
-    HW_ASSIGN(const std::vector<TableGap> gaps, missed_changes(environment, name, source));
+    HW_ASSIGN(const std::vector<TableGap> gaps, stored_gaps(environment, name, source, needs_unique_keys));
     for (const TableGap& gap : gaps)
       for (const std::string& topic : topics)
-        if (may_reach(source, gap.table, topic))
-          found.push_back({topic, fmt::format("The source {} has missed changes: {}. Run `highwater connector verify "
-                                              "--repair`",
-                                              name, gap.reason.substr(0, gap.reason.find_last_not_of('.') + 1))});
+        if (may_reach(source, gap.table, topic)) found.push_back({topic, gap.reason});
   }
   return found;
 }
@@ -91,7 +110,7 @@ bool stops_at_gaps(const ConnectorConfig& sink) {
 
 TaskResult<std::string> reason_to_stop(const TaskEnvironment& environment, const ConnectorConfig& sink,
                                        std::span<const SinkGaps::Gap> own, const std::set<std::string>& topics) {
-  HW_ASSIGN(std::vector<TableGap> gaps, gaps_of_sources(environment, topics));
+  HW_ASSIGN(std::vector<TableGap> gaps, gaps_of_sources(environment, sink, topics));
   for (const SinkGaps::Gap& gap : own)
     if (!is_tolerated(sink, gap.cause)) gaps.push_back(gap.shown);
   for (TableGap& gap : gaps) {

@@ -140,9 +140,17 @@ class BinlogSource final : public CaptureTask {
     if (options_.key_columns.empty()) return;
     if (std::string head = schemas_->history_head(); std::exchange(keys_head_, head) == head) return;
     std::vector<CaptureGap> found;
-    for (const TableId& id : schemas_->captured_tables())
-      if (const auto table = schemas_->catalog().find(id); table && has_shared_key(*table, options_))
-        found.push_back({{id.to_string(), capture::describe_shared_key(id.to_string())}});
+    const std::vector<CaptureGap> listed = gaps_.listed();
+    for (const TableId& id : schemas_->captured_tables()) {
+      const std::string name = id.to_string();
+      CaptureGap shared{{name, capture::describe_shared_key(name)}};
+      if (const auto table = schemas_->catalog().find(id); table && has_shared_key(*table, options_)) {
+        found.push_back(std::move(shared));
+      } else if (std::ranges::count(listed, shared) > 0) {
+        gaps_.add(name, capture::TableEvent::doubtful_rows,
+                  "The keys of the earlier events of " + name + " did not identify its rows");
+      }
+    }
     gaps_.set_left_out(std::move(found));
   }
 

@@ -400,7 +400,7 @@ TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table
     std::erase_if(columns, [](const LeftOutColumn& column) { return column.name.empty(); });
     if (!key_problem.empty()) {
       columns.push_back({"", std::move(key_problem)});
-    } else if (had_key_problem && options_.is_copy) {
+    } else if (had_key_problem) {
       HW_TRY(on_event(check.connection, table, TableEvent::doubtful_rows,
                       "The keys of the earlier events of " + full_name(table.relation) + " did not identify its rows"));
     }
