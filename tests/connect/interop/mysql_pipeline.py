@@ -96,7 +96,8 @@ class MySqlPipeline(Pipeline):
         self.lab.wait("all changes in Iceberg", lambda: self.catalog.row_count(HISTORY) >= self.expected.total(), LONG, 2)
         self.lab.delete_all()
         for reader, read in {"pyiceberg": self.catalog.pyiceberg_rows, "DuckDB": self.catalog.duckdb_rows}.items():
-            found = collections.Counter((event["op"], values_of(event["after"] or event["before"])) for event in read(HISTORY))
+            # The second snapshot may begin with a truncate event.
+            found = collections.Counter((event["op"], values_of(event["after"] or event["before"])) for event in read(HISTORY) if event["op"] != "t")
             missing, extra = self.expected - found, found - self.expected
             assert found == self.expected, f"{reader} lacks {missing.total()} changes and has {extra.total()} others: {list(missing)[:3]}, {list(extra)[:3]}"
             self.say(f"{reader}: reads each of {found.total()} changes once, from {len(self.catalog.metadata(HISTORY)['snapshots'])} snapshots")

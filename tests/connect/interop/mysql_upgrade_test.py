@@ -7,7 +7,7 @@ import json
 import os
 import unittest
 
-from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connect_api import offsets, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.mysql import MySql
 from tests.harness.paths import BINARY
@@ -63,6 +63,8 @@ class Upgrade(unittest.TestCase):
             self.database.sql(change)
         self.switch(new)
         self.lab.create("stopped", configs["stopped"])
+        self.assertEqual({name: status(self.lab.worker, name)["capture"]["mode"] for name in configs},
+                         {name: "events" if name == "plain" else "copy" for name in configs})
         self.assertEqual(self.events("stopped", "t", 4), [("r", 1, 1), ("c", 2, 2), ("r", 1, 1), ("r", 2, 2)])
         self.database.sql("INSERT INTO t VALUES (3, 3); DELETE FROM up WHERE id = 1")
         self.assertEqual(self.events("linked", "child", 4), [("r", 1), ("r", 2), ("t",), ("r", 2)])

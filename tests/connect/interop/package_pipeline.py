@@ -42,7 +42,8 @@ class PostgresPipeline(Pipeline):
         self.say(f"{len(self.expected)} packages")
 
     def source_config(self):
-        return self.source.source("debian", "public.packages") | {"transaction.boundary": "connector", "status.update.interval.ms": 1000}
+        # A copy would begin its second snapshot with a truncate event, and the files are to hold only the changes.
+        return self.source.source("debian", "public.packages") | {"highwater.copy": "false", "transaction.boundary": "connector", "status.update.interval.ms": 1000}
 
     def trouble(self, name):
         return "PostgreSQL" if name == "table" else self.targets[name].url

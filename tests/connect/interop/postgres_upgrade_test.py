@@ -7,7 +7,7 @@ import json
 import os
 import unittest
 
-from tests.harness.connect.connect_api import offsets
+from tests.harness.connect.connect_api import offsets, status
 from tests.harness.connect.connector_fixture import Lab, worker_settings
 from tests.harness.databases.postgres import Postgres
 from tests.harness.paths import BINARY
@@ -65,6 +65,8 @@ class Upgrade(unittest.TestCase):
             self.database.run("DROP TABLE part")
         self.switch(new, "INSERT INTO t VALUES (2, 2); ALTER TABLE t RENAME a TO b")
         self.lab.create("stopped", configs["stopped"])
+        self.assertEqual({name: status(self.lab.worker, name)["capture"]["mode"] for name in configs},
+                         {name: "events" if name == "plain" else "copy" for name in configs})
         self.assertEqual(self.events("stopped", "whole", 4), [("r", 1), ("r", 2), ("t",), ("r", 2)])
         self.assertEqual(self.events("copied", "t", 4), [("r", 1, 1), ("c", 2, 2), ("r", 1, 1), ("r", 2, 2)])
         self.lab.wait_for_trouble("plain", "may have changed values of public.t")
