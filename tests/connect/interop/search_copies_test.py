@@ -251,12 +251,13 @@ class Copies(unittest.TestCase):
         day, second, converted = "1970-01-03T00:00:00.000000Z", "1970-01-01T00:00:01.000000Z", {"day": "1970-01-06", "at": 5}
         self.assertEqual(self.search.put("/_ingest/pipeline/own", {"processors": []}).status, 200)
         # The mapping, the pipeline, an earlier document, and what the sink writes.
-        cases = {"unused": (date, None, {}, [2 * DAY_MS, second, 1000]),
-                 "days": (date, None, {"day": 5}, [2, second, 1000]),
-                 "timestamps": (date, None, {"day": [5, 1_700_000_000_001]}, [2 * DAY_MS, second, 1000]),
+        coarse = "1970-01-01T00:00:01.000Z"  # since the server would take 1000 for a year
+        cases = {"unused": (date, None, {}, [2 * DAY_MS, second, coarse]),
+                 "days": (date, None, {"day": 5}, [2, second, coarse]),
+                 "timestamps": (date, None, {"day": [5, 1_700_000_000_001]}, [2 * DAY_MS, second, coarse]),
                  "texts": (date, None, dict.fromkeys(columns, second), [day, second, second]),
-                 "piped": (date, "own", converted, [2, 1_000_000, 1000]),
-                 "unpiped": (date, "_none", converted, [2 * DAY_MS, second, 1000]),
+                 "piped": (date, "own", converted, [2, 1_000_000, coarse]),
+                 "unpiped": (date, "_none", converted, [2 * DAY_MS, second, coarse]),
                  "keywords": ({"type": "keyword"}, None, {"at": 5}, [day, 1_000_000, second]),
                  "seconds": (date | {"format": "epoch_second"}, None, {}, [2, 1_000_000, 1000])}
         for index, (mapping, pipeline, earlier, expected) in cases.items():
