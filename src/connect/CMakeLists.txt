@@ -36,7 +36,7 @@ highwater_module(connect/connectors/capture
   TEST_DEPS connect/connectors/table_copy
   COLD_FILES options signal_topic signals stored_filters)
 highwater_module(connect/connectors/origins DEPS common/foundation/crypto common/http connect/api serde/cdc)
-highwater_module(connect/connectors/table_copy DEPS connect/api connect/connectors/origins serde/cdc)
+highwater_module(connect/connectors/table_copy DEPS common/http connect/api connect/connectors/origins serde/cdc)
 highwater_module(connect/connectors/iceberg/table PARSER
   DEPS common/foundation/crypto common/foundation/json common/http connect/api serde/avro serde/cdc serde/datetime serde/parquet serde/plain
   COLD_FILES evolution manifest_list metadata name_mapping)
@@ -62,7 +62,7 @@ highwater_module(connect/connectors/jdbc/database PARSER
 highwater_module(connect/connectors/jdbc/sink PARSER CONNECTORS jdbc_sink
   DEPS common/foundation/crypto common/http common/io/linux connect/api connect/connectors/jdbc/database connect/connectors/mysql/catalog
     connect/connectors/mysql/client connect/connectors/origins connect/connectors/postgres/catalog connect/connectors/postgres/client serde/cdc
-    connect/connectors/table_copy serde/datetime
+    connect/connectors/table_copy serde/datetime serde/plain
   TEST_DEPS common/foundation/regex
   COLD_FILES connector evolution options row_remover side_tables .*_sql)
 highwater_module(connect/connectors/jdbc/source PARSER CONNECTORS jdbc_source
