@@ -70,7 +70,7 @@ class Verify(VerifyTest):
                           INSERT INTO mixed VALUES ('a', '2024-02-29', x'00ff', 5, 1.5, 1.2345678, 1e-300, 1, 257, 1999, '01:02:03.4', '1000-01-01 00:00:00.000001',
                               '2024-01-01 12:00:00.5', '0000-00-00', 'm', 'a,b', '{"b": 1, "a": 2}', 'é');
                           INSERT INTO mixed (name, day, tag) VALUES ('B', '1970-01-01', ''), ('c\\\\\t''', '1970-01-01', 'x')""")
-        self.lab.create("mixed", self.mysql.source("mixed", "shop.mixed"))
+        self.lab.create("mixed", self.mysql.source("mixed", "shop.mixed") | {"driver.zeroDateTimeBehavior": "CONVERT_TO_NULL"})
         self.lab.create("mixed-copy", self.postgres.change_event_sink("mixed") | {"topics": "mixed.shop.mixed"})
         self.assertEqual(self.result("mixed-copy"), ("equal",))
         self.mysql.sql("FLUSH BINARY LOGS")  # the log then ends with no transaction

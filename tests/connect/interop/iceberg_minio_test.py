@@ -71,8 +71,8 @@ class Verify(IcebergTest):
                         ALTER TABLE t ALTER big SET STORAGE EXTERNAL;
                         INSERT INTO t SELECT n, time::date, time::timestamp, time::timestamptz, ARRAY[time, NULL], repeat(time, 2000), point(n, 0.1)
                         FROM unnest('{infinity,-infinity,2024-03-04 12:30:00.123}'::text[]) WITH ORDINALITY times (time, n)""")
-        self.lab.create("shop", database.source("shop", "public.t") | {"status.update.interval.ms": 100})
-        self.create_sink({"topics": "shop.public.t", "iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "true",
+        self.lab.create("shop", database.source("shop", "public.t") | {"highwater.copy": "false", "status.update.interval.ms": 100})
+        self.create_sink({"topics": "shop.public.t", "highwater.copy": "false", "iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "true",
                           "value.converter.schemas.enable": "true", "iceberg.tables.default-partition-by": "month(stamp)"})
         self.assertEqual(self.verify(), ("equal",))
         self.assertEqual([row["id"] for row in self.catalog.duckdb.execute(
@@ -98,8 +98,8 @@ class Verify(IcebergTest):
         database = self.enterContext(Postgres())
         database.run(f"""CREATE EXTENSION hstore; CREATE TABLE t (id int PRIMARY KEY, {", ".join(f"{name} {kind}" for name, (kind, _, _) in columns.items())});
                          INSERT INTO t VALUES (1, {", ".join(f"'{value}'" for _, value, _ in columns.values())}); INSERT INTO t (id) VALUES (2)""")
-        self.lab.create("types", database.source("types", "public.t") | {"status.update.interval.ms": 100, "hstore.handling.mode": "map"})
-        self.create_sink({"topics": "types.public.t", "iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "true",
+        self.lab.create("types", database.source("types", "public.t") | {"highwater.copy": "false", "status.update.interval.ms": 100, "hstore.handling.mode": "map"})
+        self.create_sink({"topics": "types.public.t", "highwater.copy": "false", "iceberg.tables.upsert-mode-enabled": "true", "key.converter": JSON, "key.converter.schemas.enable": "true",
                           "value.converter.schemas.enable": "true"})
         self.assertEqual(self.verify(), ("equal",))
         note = self.load().schema().find_field("note").field_id
