@@ -72,7 +72,7 @@ TEST_CASE("milliseconds that Elasticsearch 7 misreads or refuses are written as 
   CHECK(text_of(1000) == R"("1970-01-01T00:00:01.000Z")");
   CHECK(text_of(-1000) == R"("1969-12-31T23:59:59.000Z")");
   CHECK(text_of(-315'619'200'123) == R"("1959-12-31T23:59:59.877Z")");
-  CHECK(text_of(-63'517'780'799'877) == R"("-0043-03-15T00:00:00.123Z")");
+  CHECK(text_of(-63'517'780'799'877) == R"("-0043-03-15T12:00:00.123Z")");
   for (const std::int64_t time_ms : {0, 999, 10'000, -10'000}) CHECK(text_of(time_ms).empty());
 }
 
