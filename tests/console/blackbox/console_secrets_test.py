@@ -152,7 +152,7 @@ class Secrets(unittest.TestCase):
     def test_the_secrets_of_every_plugin_stay_in_connect(self):
         configs = list(self.planted_configs())
         # The worker refuses an invalid configuration, so it gets them as it would from its predecessor.
-        records = "".join(json.dumps({"key": f"connector-{config['name']}", "value": json.dumps({"properties": config}, separators=(",", ":"))}) + "\n"
+        records = "".join(json.dumps({"key": f"connector-{config['name']}", "value": json.dumps({"properties": config, "defaults": 1}, separators=(",", ":"))}) + "\n"
                           for config in configs)
         self.platform.tool("produce", "connect-config", "--input", "json", input=records)
         for config in configs:

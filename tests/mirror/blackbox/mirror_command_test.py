@@ -227,8 +227,11 @@ class Commands(MirrorTest):
         self.addCleanup(os.close, ours)
         self.addCleanup(os.close, theirs)
         os.write(ours, b"n\ny\n")
-        self.assertIn("Nothing was changed.", self.mirror("failover", "site", status=1, stdin=theirs))
-        self.assertIn("site-0: offsets 3 to 4: not copied", self.mirror("failover", "site", stdin=theirs))
+        failover = [BINARY, "mirror", "failover", "site", "--url", self.worker.url]
+        declined, confirmed = (subprocess.run(failover, stdin=theirs, stderr=theirs, stdout=subprocess.PIPE, text=True, timeout=PATIENCE, check=False)
+                               for _ in range(2))
+        self.assertEqual((declined.returncode, confirmed.returncode), (1, 0))
+        self.assertIn("site-0: offsets 3 to 4: not copied", confirmed.stdout)
         (partition,) = self.json_of("failover", "site")["partitions"]
         self.assertEqual((partition["end"], partition["source_end"], partition["missing"]), (3, 5, 2))
         produce(self.target.bootstrap, "site", ["new"])

@@ -69,7 +69,8 @@ class TwoClusters(DocTest):
         self.local_node = self.begin("dev", "--data", self.data, *(f"--override={key}={value}" for key, value in SMALL.items())).wait_ready()
         self.local = self.enterContext(Platform(BINARY, bootstrap="localhost:9092"))
         self.write("sink.json", json.dumps({"name": "sink", "config": {
-            "connector.class": "FileStreamSink", "topics": "orders", "file": f"{self.folder}/out.txt"}}))
+            "connector.class": "FileStreamSink", "topics": "orders", "file": f"{self.folder}/out.txt",
+            "value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"}}))
 
     def write(self, name, text):
         Path(self.folder, name).write_text(text, encoding="utf-8")

@@ -177,7 +177,7 @@ io::Task<Result<void>> StoreClaims::compare() {
   if (std::vector<Uuid> notes = due_notes(); is_ours && !notes.empty())
     (void)co_await record(std::move(notes), *recorded().marker());
   listed_at_ = began;
-  note_copy(began >= settles_at() && may_be_copy());
+  note_copy(began);
   listed_ = folder->claims;
   std::erase_if(folder->claims, is_known);
   if (HW_PLANTED("foreign_claim_ignored")) folder->claims.clear();
@@ -312,7 +312,8 @@ void StoreClaims::note_refused_claim(const std::string& cause) {
       cause);
 }
 
-void StoreClaims::note_copy(bool is_copy) {
+void StoreClaims::note_copy(Instant listed_at) {
+  const bool is_copy = listed_at >= settles_at() && may_be_copy();
   if (std::exchange(is_copy_, is_copy) == is_copy) return;
   if (!is_copy) return deps_.logger.info("The cluster has accepted this broker's copied log directory");
   ++deps_.counters.second_writers;

@@ -92,7 +92,7 @@ class StoreClaims {
   io::Task<void> remove_superseded();
   io::Task<Result<void>> write_claim();
   io::Task<Result<void>> record(std::vector<Uuid> ids, tiering::Marker marker);
-  void note_copy(bool is_copy);
+  void note_copy(Instant listed_at);
   void note_refused_claim(const std::string& cause);
   void note_findings(MarkerState state, std::vector<Uuid> foreign);
 
