@@ -8,6 +8,7 @@
 
 #include "common/foundation/base/utf8.h"
 #include "common/machines/configs/waiting.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::node {
 namespace {
@@ -67,7 +68,8 @@ void SettingsWatch::warn_of_infinite_quotas(const metadata::MetadataImage& befor
 
 void SettingsWatch::tell(const metadata::ConfigResource& resource, const configs::ConfigMap& before,
                          const configs::ConfigMap& now) {
-  const bool topic = resource.type == ResourceType::topic;
+  // The settings of the metadata log's name are the controller's marks.
+  const bool topic = resource.type == ResourceType::topic && resource.name != api::cluster_metadata_topic;
   const bool broker = resource.type == ResourceType::broker && (resource.name.empty() || resource.name == node_);
   if (!topic && !broker) return;
   const auto scope = topic ? configs::Scope::topic : configs::Scope::broker;

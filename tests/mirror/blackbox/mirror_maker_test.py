@@ -629,7 +629,8 @@ class CommandLine(unittest.TestCase):
                  (base + f"B->A.enabled=true\nreplication.policy.class={IDENTITY}\nA->B.topics=a,b\nB->A.topics=b,c", [], 2, "topic b back and forth"),
                  (base + "replication.policy.class=com.example.Policy", [], 2, "Java classes cannot be loaded"),
                  (base + "B->A.enabled=true\nreplication.policy.separator=\nsource.cluster.alias=", [], 2, "back and forth"),
-                 (base + "A->B.exactly.once.support=required\nB.exactly.once.source.support=enabled", [], 2, "does not support it"),
+                 (base + "A->B.exactly.once.support=required\nB.exactly.once.source.support=enabled\nA.consumer.isolation.level=read_uncommitted",
+                  [], 2, "does not support it"),
                  (base + "listeners=http://127.0.0.1:TAKEN", [], 3, "listeners"), (base, ["--cluster", "B"], 255, "no option --cluster"),
                  (base, ["--clusters"], 255, "at least one"), (None, [], 255, "mm2.properties")]
         with tempfile.TemporaryDirectory() as folder, socket.create_server(("127.0.0.1", 0)) as taken:

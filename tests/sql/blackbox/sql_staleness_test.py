@@ -489,6 +489,8 @@ class Teams(StalenessTest):
         self.allow("sql", "Read Write DescribeConfigs", "--topic=sales.")
         self.allow("sales", "All", "--topic=sales.", "--topic=_confluent-ksql-")
         self.allow("stock", "Read", "--topic=sales.total")
+        for service in ("connect", "sql"):
+            self.platform.allow(service, "Describe", "--cluster")
         worker = self.platform.start("connect", cluster_settings("connect-teams") | self.login("connect"))
         self.addCleanup(worker.kill)
         create(worker, "sales.shop", database.source("shop", "public.t") | JSON | {"topic.prefix": "sales.shop"})
