@@ -26,7 +26,8 @@ highwater_module(connect/runtime/config COLD
 highwater_module(connect/runtime/storage PARSER DEPS common/foundation/json common/io/linux connect/api service/topic_log)
 highwater_module(connect/runtime/tasks
   DEPS client/internal common/foundation/regex common/http common/io/linux common/machines/supervisor common/protocol/api connect/api
-    connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms serde/cdc serde/plain)
+    connect/runtime/config connect/runtime/converters connect/runtime/storage connect/runtime/transforms serde/cdc serde/plain
+    service/host)
 highwater_module(connect/runtime/cluster COLD
   DEPS common/foundation/metrics common/http common/protocol/api connect/api connect/runtime/config connect/runtime/storage
     connect/runtime/tasks serde/cdc

@@ -337,7 +337,7 @@ class PositionsTest(unittest.TestCase):
         self.resume()
         self.lab.wait("the new document", lambda: index.documents == {"k": 2})
         self.topic("--alter", "--partitions", "2")
-        self.assertIn("more partitions", self.lab.wait_for_failure(self.name))
+        self.assertRegex(self.lab.wait_for_failure(self.name), "more partitions.*write.method=upsert")
 
     def test_elasticsearch_ids_allow_more_partitions_but_no_recreation(self):
         index = self.index({"key.ignore": "true"})

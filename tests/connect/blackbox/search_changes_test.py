@@ -51,6 +51,9 @@ class Changes(unittest.TestCase):
         lab.wait("the row", lambda: self.documents == {"1": {"n": 1}})
         lab.produce("t", [event("u", 1, n="007")])
         self.assertRegex(lab.wait_for_failure("t"), "stopped at a gap.*Indexed values of n")
+        lab.produce("keyless", [event("c", n=1)])
+        lab.create("keyless", {"connector.class": elasticsearch()["connector.class"], "connection.url": server.url, "topics": "keyless"})
+        self.assertRegex(lab.wait_for_failure("keyless"), "stopped at a gap.*Give the source table a primary key")
 
     def test_a_sink_that_waits_for_its_topic_and_may_not_map_new_fields_continues(self):
         self.documents = {}

@@ -98,7 +98,8 @@ class Defaults(VerifyTest):
             self.assertEqual(delete_records(connection, "g.public.g", 0, 3), (0, 3))
         for name in sinks:
             self.lab.worker.put(path_of(name, "resume"))
-            self.assertRegex(self.lab.wait_for_failure(name), "has not read all changes.*--repair.*add g.public.g to the sink's highwater.incomplete.tables")
+            self.assertRegex(self.lab.wait_for_failure(name), f"has not read all changes.*verify {name} --repair.*add g.public.g to the sink's highwater.incomplete.tables")
+            self.assertRegex(self.lab.worker.get(path_of(name, "status")).json()["problem"]["remedy"], f"highwater connector verify {name} --repair$")
         self.assertIn("has stopped at a gap", str(self.result("repaired", "--repair", "--dry-run")))
         self.assertEqual(self.postgres.run("SELECT sum(n) FROM (TABLE repaired UNION ALL TABLE accepted) c"), "0")
 
@@ -117,13 +118,43 @@ class Defaults(VerifyTest):
         self.expect("TABLE s", [(1,), (2,)])
         self.postgres.run("INSERT INTO s VALUES (9)")
         self.mysql.sql("TRUNCATE s")
-        self.assertIn("The source s has missed changes", self.lab.wait_for_failure("s-copy"))
+        self.assertRegex(self.lab.wait_for_failure("s-copy"), "The source s has missed changes.*verify s-copy --repair")
         self.assertEqual(self.result("s-copy", "--repair")[0], "different")
         self.assertIn("The source s has missed changes", self.lab.wait_for_failure("s-copy"))
         self.assertEqual(self.result("s-copy", "--repair", "--delete-other-rows", "1")[0], "equal")
         wait_for_states(self.lab.worker, "s-copy", "RUNNING", "RUNNING")
         self.mysql.sql("INSERT INTO s VALUES (3)")
         self.expect("TABLE s", [(3,)])
+
+    def test_rows_without_a_key_are_a_gap_that_a_primary_key_and_a_repair_close(self):
+        self.postgres.run("CREATE TABLE k (n int); INSERT INTO k VALUES (1), (2)")
+        self.capture("k", **COPY)
+        self.sink("k-copy", "k.public.k", self.postgres.change_event_sink("k_copy"))
+        self.assertRegex(self.lab.wait_for_failure("k-copy"), "records of k.public.k that have none. Give the source table a primary key.*verify k-copy --repair")
+        self.postgres.run("INSERT INTO k VALUES (3)")
+        self.lab.wait_for_records("k.public.k", 3)
+        self.postgres.run("ALTER TABLE k ADD id serial PRIMARY KEY")
+        self.assertEqual(self.result("k-copy", "--repair")[0], "equal")
+        wait_for_states(self.lab.worker, "k-copy", "RUNNING", "RUNNING")
+        self.postgres.run("DELETE FROM k WHERE n = 2")
+        self.expect("SELECT n, id FROM k_copy", [(1, 1), (3, 3)])
+
+    def test_a_new_sink_stops_at_keys_that_have_moved_to_added_partitions(self):
+        topic = "v.public.v"
+        self.postgres.run("CREATE TABLE v (id int PRIMARY KEY, n int); INSERT INTO v SELECT n, 0 FROM generate_series(1, 30) n")
+        self.capture("v", **COPY)
+        self.lab.wait_for_records(topic, 30)
+        self.stop("v")
+        self.platform.tool("topics", "--alter", "--topic", topic, "--partitions", "3")
+        self.lab.worker.put(path_of("v", "resume"))
+        self.postgres.run("UPDATE v SET n = 1")
+        self.lab.wait_for_records(topic, 60)
+        self.sink("v-copy", topic, self.postgres.change_event_sink("v_copy"))
+        self.assertIn("from before it got more partitions", self.lab.wait_for_failure("v-copy"))
+        self.assertEqual(self.result("v-copy", "--repair")[0], "equal")
+        wait_for_states(self.lab.worker, "v-copy", "RUNNING", "RUNNING")
+        self.postgres.run("DELETE FROM v WHERE id > 9")
+        self.expect("TABLE v_copy", [(n, 1) for n in range(1, 10)])
 
     def test_plain_inserts_stop_at_an_update_unless_they_are_a_declared_history(self):
         self.mysql.sql("CREATE TABLE p (id int PRIMARY KEY, n int); INSERT INTO p VALUES (1, 0)")

@@ -72,6 +72,26 @@ class Copies(unittest.TestCase):
         self.search.delete("/bare.public.bare/_doc/4")
         self.assertEqual(self.verify("plain", "--repair"), ("equal", "id=4: missing in the copy (repaired)"))
 
+    def test_added_partitions_stop_old_and_new_indexes_until_upserts_and_a_repair(self):
+        self.postgres.run("CREATE TABLE grown (id int PRIMARY KEY, n int); INSERT INTO grown SELECT n, 0 FROM generate_series(1, 60) n")
+        topic = self.capture("grown")
+        sinks = {name: routed(".*", name) | {"consumer.override.metadata.max.age.ms": 200} for name in ("grown-old", "grown-new")}
+        self.copy("grown-old", topic, sinks["grown-old"])
+        self.expect("TABLE grown", "grown-old")
+        self.lab.worker.put("/connectors/grown/stop")
+        wait_for_states(self.lab.worker, "grown", "STOPPED")
+        self.platform.tool("topics", "--alter", "--topic", topic, "--partitions", "3")
+        self.lab.worker.put("/connectors/grown/resume")
+        self.postgres.run("UPDATE grown SET n = 1; DELETE FROM grown WHERE id > 50")
+        self.copy("grown-new", topic, sinks["grown-new"])
+        for name, config in sinks.items():
+            self.assertRegex(self.lab.wait_for_failure(name), f"more partitions.*set write.method=upsert.*verify {name} --repair")
+            self.copy(name, topic, config | {"write.method": "upsert"})
+            self.assertEqual(self.verify(name, "--repair")[0], "equal")
+            wait_for_states(self.lab.worker, name, "RUNNING", "RUNNING")
+        self.postgres.run("UPDATE grown SET n = 2; DELETE FROM grown WHERE id > 40")
+        self.expect("TABLE grown", *sinks)
+
     def test_early_times_infinities_and_nan_survive(self):
         self.postgres.run("""CREATE TABLE early (id int PRIMARY KEY, coarse timestamp(3), fine timestamp, f float8);
                              INSERT INTO early SELECT id, t, t, f FROM (VALUES (1, '1970-01-01 00:00:01'::timestamp, 1::float8), (2, '1960-01-01 00:00:00.123', 'NaN'),

@@ -4,9 +4,12 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/bytes.h"
+#include "common/foundation/base/murmur2.h"
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
 #include "connect/api/config.h"
+#include "connect/api/gap_causes.h"
 #include "connect/connectors/origins/other_writers.h"
 
 namespace highwater::connect::origins {
@@ -14,6 +17,16 @@ namespace {
 
 constexpr std::int64_t gap_review_ms = 2000;       // a repair may have closed them
 constexpr std::int64_t no_gap_review_ms = 30'000;  // the worker stores some too
+
+// Of other producers, it is unknown how they choose partitions.
+bool is_partitioned_by_key(const Properties& source, std::string_view origin) {
+  const auto is_partitioner = [](const auto& entry) {
+    return entry.first.starts_with("producer.override.partitioner.");
+  };
+  return source.contains("database.hostname") &&
+         origin.starts_with(std::string(trimmed_value(source, "topic.prefix")) + ".") &&
+         std::ranges::none_of(source, is_partitioner);
+}
 
 }  // namespace
 
@@ -25,6 +38,7 @@ std::string TableGaps::with_repair(std::string_view text, std::string_view cause
 void TableGaps::review(std::int64_t steady_ms) {
   stored_.clear();
   all_topics_.reset();
+  ends_.clear();
   // An error does not hold up the records.
   if (steady_ms >= review_ms_)
     review_ms_ = steady_ms + (context_.show_gaps().value_or(true) ? gap_review_ms : no_gap_review_ms);
@@ -177,9 +191,55 @@ TaskResult<> TableGaps::check_key_order(const Record& record, const std::string&
     };
     if (*count > 1) HW_TRY(context_.note_key_schema(key_id_, record, on_other));
     history.schema = record.key.schema;
+    history.partitions = static_cast<std::size_t>(*count);
   }
   history.latest_ms = std::max(history.latest_ms, place.timestamp);
-  return {};
+  return check_partition(record, origin, order, history);
+}
+
+// A record that is not in its key's partition was written before the topic got more. The worker notices such a change
+// only while it happens, and not when a sink reads the topic from its start.
+TaskResult<> TableGaps::check_partition(const Record& record, std::string_view origin, KeyOrder order,
+                                        KeyHistory& history) {
+  const kafka::Received& place = *record.origin;
+  if (!place.key || history.partitions == 0 || is_from_repair(record)) return {};
+  const auto hash = static_cast<std::size_t>(murmur2_hash(as_bytes(*place.key)) & INT32_MAX);
+  const auto index = static_cast<std::size_t>(place.partition);
+  if (hash % history.partitions == index) return {};
+  const std::string topic(place.topic);
+  if (!ends_.contains(topic)) {
+    TopicReader::Extent extent;
+    if (std::ranges::any_of(context_.connector_configs(),
+                            [&](const auto& entry) { return is_partitioned_by_key(entry.second, origin); })) {
+      HW_ASSIGN(const auto reader, context_.open_reader());
+      HW_ASSIGN(extent, reader->extent(topic));
+    }
+    ends_[topic] = std::move(extent.ends);
+  }
+  const std::vector<std::int64_t>& ends = ends_[topic];
+  if (ends.empty()) return {};
+  history.partitions = ends.size();
+  if (hash % ends.size() == index) return {};
+  if (order == KeyOrder::by_offset)
+    return fatal(fmt::format(
+        "Topic {} has records from before it got more partitions, and this connector uses offsets as document "
+        "versions. {}",
+        topic, moved_keys_advice));
+  // Until the source learns of the new partitions, they stay empty and no key moves.
+  std::size_t used = ends.size();
+  while (used > 1 && ends[used - 1] == 0) --used;
+  if (ends[hash % ends.size()] == 0 || hash % used == index) return {};
+  return store_once({topic, std::string(topic_gap)},
+                    with_repair("Rows may be outdated or not deleted: the topic has records from before it got more "
+                                "partitions, so a key's new changes may have overtaken its earlier ones"));
+}
+
+TaskResult<> TableGaps::report_missing_key(const std::string& table, const Record& record) {
+  return store_once({table, std::string(keyless_gap)},
+                    fmt::format("Rows may be missing: the sink identifies rows by their key, and has skipped records "
+                                "of {} that have none. Give the source table a primary key if it still lacks one, and "
+                                "then run `highwater connector verify --repair`",
+                                record.origin->topic));
 }
 
 TaskResult<> TableGaps::report_respelling(const std::string& table) {

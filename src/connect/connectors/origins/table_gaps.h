@@ -67,6 +67,8 @@ class TableGaps {
   enum class KeyOrder : std::uint8_t { by_arrival, by_offset };
   TaskResult<> check_key_order(const Record& record, const std::string& table, std::string_view origin,
                                KeyOrder order = KeyOrder::by_arrival);
+  // The sink skips a captured row, because it needs a key.
+  TaskResult<> report_missing_key(const std::string& table, const Record& record);
   TaskResult<> report_respelling(const std::string& table);
 
   // -- Sinks that only add rows --
@@ -80,6 +82,7 @@ class TableGaps {
   struct KeyHistory {
     Schema schema;
     std::int64_t latest_ms = 0;  // of the records' timestamps
+    std::size_t partitions = 0;  // of the topic, when last seen
   };
 
   std::string with_repair(std::string_view text, std::string_view cause = {}) const;
@@ -87,18 +90,20 @@ class TableGaps {
   TaskResult<> store(const Id& id, const std::string& text);
   // Only once in a put().
   TaskResult<> store_once(const Id& id, const std::string& text);
+  TaskResult<> check_partition(const Record& record, std::string_view origin, KeyOrder order, KeyHistory& history);
   bool has_other_writer(const std::string& table, const std::string& topic, const Origin& origin) const;
 
   TableSinkContext& context_;
   std::string_view rebuild_;
   std::int64_t review_ms_ = 0;
-  std::set<Id> stored_;                                 // in this put()
-  std::set<Id> logged_;                                 // and not ended since
-  std::set<std::string> adopted_;                       // the tables that were checked
-  std::optional<std::vector<std::string>> all_topics_;  // during a put() that needs them
-  std::size_t own_topic_count_ = 0;                     // with those
-  std::map<std::string, KeyHistory> keys_;              // by table, topic, origin and the schema's name
-  std::string key_id_;                                  // a buffer for those
+  std::set<Id> stored_;                                    // in this put()
+  std::set<Id> logged_;                                    // and not ended since
+  std::set<std::string> adopted_;                          // the tables that were checked
+  std::optional<std::vector<std::string>> all_topics_;     // during a put() that needs them
+  std::size_t own_topic_count_ = 0;                        // with those
+  std::map<std::string, KeyHistory> keys_;                 // by table, topic, origin and the schema's name
+  std::map<std::string, std::vector<std::int64_t>> ends_;  // by topic, during a put() that needs them
+  std::string key_id_;                                     // a buffer for those
 };
 
 }  // namespace highwater::connect::origins

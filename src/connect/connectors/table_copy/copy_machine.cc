@@ -94,7 +94,7 @@ TaskResult<> CopyMachine::plan_record(const Record& record) {
   if (first == changes_.size()) return {};
   const RowChange& change = changes_[first];
   TaskResult<> checked;
-  if (change.is_captured && options_.key_order)
+  if (change.is_captured && options_.key_order && options_.rows == Rows::replaced)
     checked = gaps().check_key_order(record, change.table, change.origin.name, *options_.key_order);
   if (!checked || (change.truncates() && options_.truncates != Truncates::apply)) changes_.resize(first);
   for (std::size_t index = first; options_.drops_columns && index < changes_.size(); ++index)

@@ -58,6 +58,11 @@ bool is_change_event(const Record& record) {
          std::ranges::count(record.headers, source_block_header, &Header::key) > 0;
 }
 
+bool is_row_without_key(const Record& record) {
+  return record.key.value.is_null() && !record.value.value.is_null() && is_change_event(record) &&
+         operation_of(record) != 't';
+}
+
 std::optional<std::size_t> delete_mark_of(const TypedValue& row) {
   const auto index = row.value.type() == Type::structure ? row.schema.field_index(deleted_field) : std::nullopt;
   return index && row.value[*index] == Value::string("true") ? index : std::nullopt;

@@ -82,6 +82,8 @@ Result<cdc::Event, Refusal> read_event(const Record& record, const RecordFormat&
 char operation_of(const Record& record);
 // Whether it is a change event or the row of one.
 bool is_change_event(const Record& record);
+// Whether it is the change of a row in a table without a key.
+bool is_row_without_key(const Record& record);
 // Of a row that ExtractNewRecordState has rewritten from a delete: the index of __deleted. The source's columns precede
 // it, and may have fillers instead of their values.
 std::optional<std::size_t> delete_mark_of(const TypedValue& row);

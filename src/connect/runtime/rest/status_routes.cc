@@ -57,6 +57,16 @@ Json gap_problem(const std::string& word, const Properties& config, const Json& 
                 how_to_close_gaps(config, (*first)["table"].text()));
 }
 
+// A task that has stopped at a gap is failed and retrying. A restart would not help it.
+std::string remedy_of_failure(const std::string& word, const Json& job) {
+  const std::string repair = fmt::format("highwater connector verify {} --repair", word);
+  const bool needs_repair = job["trace"].text().contains(repair);
+  if (job["retrying"] == true)
+    return needs_repair ? "Remove the cause if it remains, then close the gap with: " + repair
+                        : "Close or accept the gap as its description says";
+  return "Remove the cause, then run: highwater connector restart " + word;
+}
+
 // Null if there is none. `status` has the connector and its tasks.
 Json problem_of(const std::string& name, const ConnectorState& state, const Json& status) {
   if (!state.pause_cause.empty())
@@ -71,8 +81,7 @@ Json problem_of(const std::string& name, const ConnectorState& state, const Json
   const std::string word = services::name_in_command(name);
   for (const Json* job : jobs)
     if ((*job)["state"].text() == state_name(JobState::failed))
-      return services::work_problem("failed", (*job)["trace"].text(),
-                                    "Remove the cause, then run: highwater connector restart " + word);
+      return services::work_problem("failed", (*job)["trace"].text(), remedy_of_failure(word, *job));
   for (const Json* job : jobs) {
     const auto since_ms = (*job)["retrying_since_ms"].as_int();
     // A task that waits for one of its topics may still deliver the others.

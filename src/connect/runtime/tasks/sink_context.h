@@ -4,6 +4,7 @@
 #include "connect/runtime/tasks/dead_letters.h"
 #include "connect/runtime/tasks/gap_stop.h"
 #include "connect/runtime/tasks/key_schemas.h"
+#include "connect/runtime/tasks/repair_command.h"
 #include "connect/runtime/tasks/sink_commits.h"
 #include "connect/runtime/tasks/sink_consumer.h"
 #include "connect/runtime/tasks/sink_gaps.h"
@@ -54,7 +55,7 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   }
 
   TaskResult<> set_gap(const std::string& table, std::string_view cause, const std::string& reason) override {
-    const TableGap gap{table, config().secrets.redact(reason)};
+    const TableGap gap{table, config().secrets.redact(with_sink_named(reason, config()))};
     if (!is_under_repair_) stored_gaps_.reset();
     return task_result("Storing a gap", gaps_.set({gap, std::string(cause), task_index(), wall_clock_ms()}));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
+#include "connect/api/gap_causes.h"
 #include "connect/api/table_sink.h"
 
 namespace highwater::connect {
@@ -48,7 +49,7 @@ Result<void> SinkGaps::set(const Gap& gap) {
     if (stored.contains(partition_id(key_of_gap(gap)))) return {};
   }
   HW_ASSIGN(const std::vector<Gap> gaps, read());
-  if (gaps.size() >= max_gaps && std::ranges::none_of(gaps, is_same)) return {};
+  if (std::ranges::any_of(gaps, is_same) ? recurs_in_backlog(gap.cause) : gaps.size() >= max_gaps) return {};
   const SourceOffset entry{key_of_gap(gap),
                            Json::object({{"reason", gap.shown.reason}, {"task", gap.task}, {"time_ms", gap.time_ms}})};
   return store_.write(name_, {&entry, 1});

@@ -9,6 +9,7 @@
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "common/protocol/api/read_tag.h"
+#include "connect/api/gap_causes.h"
 #include "connect/runtime/tasks/gap_stop.h"
 
 namespace highwater::connect {
@@ -167,7 +168,7 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
         "Rows may be outdated: the topic {}. Run `highwater connector verify --repair`",
         is_recreated ? "was recreated, and its last changes may be lost"
                      : "now has more partitions, so a key's new changes may have overtaken its earlier ones");
-    return on_gap_(partition.topic, "topic", reason);
+    return on_gap_(partition.topic, topic_gap, reason);
   }
   if (use.purpose == order_of_changes) {
     return fatal(fmt::format(
@@ -180,12 +181,14 @@ TaskResult<> SinkPositions::check_offset_use(const kafka::Partition& partition, 
             : "now has more partitions, so a key's new changes could overtake its earlier ones",
         is_recreated ? "reset its offsets with DELETE" : "set the offset of each new partition to 0 with PATCH"));
   }
-  return fatal(
-      fmt::format("Topic {} {}, and this connector uses offsets as {}: new records would {} earlier ones. To continue, "
-                  "stop the connector, configure a new destination for it (such as another table or index), and reset "
-                  "its offsets with DELETE /connectors/NAME/offsets",
-                  partition.topic, is_recreated ? "was recreated" : "now has more partitions", use.purpose,
-                  use.orders_keys ? "be ignored in favour of" : "collide with"));
+  if (!is_recreated)
+    return fatal(fmt::format("Topic {} now has more partitions, and this connector uses offsets as {}. {}",
+                             partition.topic, use.purpose, moved_keys_advice));
+  return fatal(fmt::format(
+      "Topic {} was recreated, and this connector uses offsets as {}: new records would {} earlier ones. To continue, "
+      "stop the connector, configure a new destination for it (such as another table or index), and reset "
+      "its offsets with DELETE /connectors/NAME/offsets",
+      partition.topic, use.purpose, use.orders_keys ? "be ignored in favour of" : "collide with"));
 }
 
 bool SinkPositions::is_verified(const kafka::Partition& partition, const std::string& topic_id, Reading reading) const {

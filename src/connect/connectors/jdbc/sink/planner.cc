@@ -60,7 +60,9 @@ Result<std::optional<RowChange>> Planner::read(const Record& record) {
     if (needs_row && row.value.is_null()) return failure("the delete event does not contain the old row");
   }
   if (action != Action::truncate && options_.key_mode == KeyMode::record_key && record.key.value.is_null())
-    return failure("the key is null");
+    return failure(table_copy::is_change_event(record) ? "the key is null, because the source table had no primary "
+                                                         "key; copy such a table with a sink that only adds rows"
+                                                       : "the key is null");
   const bool uses_row = action == Action::write || (options_.key_mode == KeyMode::record_value && !row.value.is_null());
   const Schema none;
   HW_ASSIGN(Planned* const planned, find_or_plan(action, record, uses_row ? row.schema : none));

@@ -81,6 +81,8 @@ class TableSink final : public SinkTask, private table_copy::Target {
 
  private:
   TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
+    for (const Record& record : records)
+      if (const auto table = table_without_key(record)) HW_TRY(machine_.gaps().report_missing_key(*table, record));
     if (is_repeated) return {};
     if (planner_.statement_count() > max_statements) {
       writer_.reset();
@@ -92,7 +94,14 @@ class TableSink final : public SinkTask, private table_copy::Target {
     return {};
   }
 
+  // Such a row leaves a gap. As a bad record, it would still stop the sink after its table has got a key.
+  std::optional<std::string> table_without_key(const Record& record) {
+    const bool needs_key = options_.is_copy && options_.replaces_rows() && options_.key_mode == KeyMode::record_key;
+    return needs_key && table_copy::is_row_without_key(record) ? table_of(record) : std::nullopt;
+  }
+
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
+    if (table_without_key(record)) return {};
     auto change = planner_.read(record);
     if (!change) {
       // Every record of the topic would be skipped.

@@ -107,12 +107,20 @@ class BulkSink final : public SinkTask, private table_copy::Target {
 
   // Records that are read again stay events, of which plan() needs only the operation and the row's schema.
   TaskResult<> begin_put(std::span<Record> records, bool is_repeated) override {
+    for (const Record& record : records)
+      if (const auto index = index_without_key(record)) HW_TRY(machine_.gaps().report_missing_key(*index, record));
     if (is_repeated) return {};
     for (Record& record : records) unwrap_event(record, options_);
     return {};
   }
 
+  // Such a row leaves a gap. As a bad record, it would still stop the sink after its table has got a key.
+  std::optional<std::string> index_without_key(const Record& record) {
+    return options_.is_copy && table_copy::is_row_without_key(record) ? table_of(record) : std::nullopt;
+  }
+
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
+    if (index_without_key(record)) return {};
     const bool uses_keys = options_.uses_keys_of(record.topic);
     // Where keys are ignored, a whole event is a document like any other.
     const bool truncates =
