@@ -330,7 +330,7 @@ class PositionsTest(unittest.TestCase):
         self.recreate()
         self.lab.produce(self.name, [("k", {"n": 2})])
         self.resume()
-        self.assertRegex(self.lab.wait_for_failure(self.name), "was recreated.*document versions.*DELETE")
+        self.assertRegex(self.lab.wait_for_failure(self.name), f"was recreated.*document versions.*DELETE /connectors/{self.name}/offsets")
         self.stop()
         index.versions.clear()
         self.assertEqual(self.worker.delete(path_of(self.name, "offsets")).status, 200)

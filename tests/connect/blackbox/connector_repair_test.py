@@ -131,7 +131,8 @@ class Repairs(VerifyTest):
         self.assertEqual((result, gap.split(":")[0], finding), ("different", "the source events reports a gap (changes may be missing)", "id=1: only in the copy"))
         self.assertEqual(self.result("events-copy", "--repair")[0], "equal")
         until(PATIENCE, "the end of the gap", lambda: '"gaps"' not in self.lab.worker.get("/connectors/events/status").text)
-        self.assertIn("only the table of another sink was repaired", self.result("events-other")[1])
+        until(PATIENCE, "the other sink's gap", lambda: "only the table of another sink was repaired" in self.lab.wait_for_failure("events-other"))
+        self.assertIn("has stopped at a gap", self.result("events-other")[1])
         self.assertNotIn("only the table of another sink", str(self.result("events-other", "--repair")))
         for name in ("events-copy", "events-other"):
             wait_for_states(self.lab.worker, name, "RUNNING", "RUNNING")

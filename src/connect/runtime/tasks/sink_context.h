@@ -1,10 +1,10 @@
 // What a sink task may ask of its worker: to skip records, to move partitions, and what is stored for its connector.
 #pragma once
 
+#include "connect/runtime/tasks/advised_commands.h"
 #include "connect/runtime/tasks/dead_letters.h"
 #include "connect/runtime/tasks/gap_stop.h"
 #include "connect/runtime/tasks/key_schemas.h"
-#include "connect/runtime/tasks/repair_command.h"
 #include "connect/runtime/tasks/sink_commits.h"
 #include "connect/runtime/tasks/sink_consumer.h"
 #include "connect/runtime/tasks/sink_gaps.h"
@@ -55,7 +55,7 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   }
 
   TaskResult<> set_gap(const std::string& table, std::string_view cause, const std::string& reason) override {
-    const TableGap gap{table, config().secrets.redact(with_sink_named(reason, config()))};
+    const TableGap gap{table, config().secrets.redact(with_connector_named(reason, config()))};
     if (!is_under_repair_) stored_gaps_.reset();
     return task_result("Storing a gap", gaps_.set({gap, std::string(cause), task_index(), wall_clock_ms()}));
   }
@@ -111,8 +111,8 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
     if (stored_gaps_) {
       HW_ASSIGN(reason, as_repeatable(reason_to_stop(environment_, config(), stored_gaps_->gaps, topics)));
     }
-    // Only the store tells whether a repair has begun, or has closed the gap.
-    if (!stored_gaps_ || !reason.empty()) {
+    // Only the store tells whether a repair has begun, has closed the gap, or has left another in its place.
+    if (!stored_gaps_ || !reason.empty() || is_halted()) {
       HW_TRY(as_repeatable(show_gaps()));
       HW_ASSIGN(reason, as_repeatable(reason_to_stop(environment_, config(), stored_gaps_->gaps, topics)));
     }

@@ -10,7 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/clock.h"
 #include "common/protocol/api/error_code.h"
-#include "connect/runtime/tasks/repair_command.h"
+#include "connect/runtime/tasks/advised_commands.h"
 
 namespace highwater::connect {
 namespace {
@@ -270,7 +270,7 @@ void TaskRunner::report_halt(std::string_view reason) {
 }
 
 std::string TaskRunner::redacted(std::string_view text) const {
-  return config().secrets.redact(with_sink_named(text, config())).substr(0, max_error_bytes);
+  return config().secrets.redact(with_connector_named(text, config())).substr(0, max_error_bytes);
 }
 
 void TaskRunner::warn(std::string_view text) {
