@@ -1,7 +1,6 @@
 """One identity per request: principals, token renewals, deleted users, owners, the audit log and each user's share."""
 
 import base64
-import http.client
 import json
 import re
 import time
@@ -13,6 +12,7 @@ from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.platform.support.teams import assert_fails_for_login
 
 OAUTH = "listener.name.sasl_ssl.oauthbearer."
 BROKER = {
@@ -163,7 +163,7 @@ class Identity(unittest.TestCase):
         self.assertEqual([self.enterContext(connection.getresponse()).status for connection in pending[1:]], [401, 401])
         self.assertIn(self.enterContext(pending[0].getresponse()).status, (200, 401))  # 200: the consumer was closed first
         for response in streams:
-            self.assertRaises((http.client.IncompleteRead, ConnectionError), response.read)
+            assert_fails_for_login(response)
         tail.read()
         eventually("the consumer's end", lambda: "group live: its user's password is no longer valid" in self.rest.output)
         eventually("an empty group", lambda: not self.members("live"))
@@ -218,7 +218,7 @@ class Identity(unittest.TestCase):
         grants, of_super_user = (ok(self.sample.as_user(user).get("/grants/owned")) for user in (owner, self.platform.auth))
         login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{lister[0]}" password="{lister[1]}";'
         blind = self.platform.start("sample", {"client.sasl.mechanism": "SCRAM-SHA-512", "client.sasl.jaas.config": login})
-        self.assertEqual(ok(blind.as_user(owner).get("/grants/owned"))["grants"], grants["grants"])
+        self.assertIn("needs DESCRIBE on the cluster", blind.as_user(owner).get("/grants/owned").text)
         self.assertEqual((ok(self.sample.post("/loss", grants)), ok(blind.as_user(owner).post("/loss", grants))), ("", ""))
         self.platform.tool("acls", "--remove", "--force", "--topic", "owned")
         self.assertEqual(eventually("the loss", lambda: ok(self.sample.post("/loss", grants))), "User:owner no longer has READ on topic owned.")

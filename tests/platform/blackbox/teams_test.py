@@ -4,7 +4,6 @@ team-a has ALL on the topics with the prefix a., team-b on b., and guest has no 
 """
 
 import base64
-import http.client
 import json
 import struct
 import unittest
@@ -13,7 +12,7 @@ from contextlib import closing
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.services import Platform
-from tests.platform.support.teams import BROKER, PREFIXED, copy, eventually, stream
+from tests.platform.support.teams import BROKER, PREFIXED, assert_fails_for_login, copy, eventually, stream
 
 LOGIN = {"highwater.login.cache.ms": 500}
 COMMANDS = "_confluent-ksql-teams_command_topic"
@@ -238,7 +237,7 @@ class Teams(unittest.TestCase):
             self.assertEqual((response.status, bool(response.readline())), (200, True))
         self.platform.tool("configs", "--alter", "--user", "leaver", "--delete-config", "SCRAM-SHA-512")
         for response in streams:
-            self.assertRaises((http.client.IncompleteRead, ConnectionError), response.read)
+            assert_fails_for_login(response)
         self.ksql(self.a, "INSERT INTO live VALUES ('last', 7);")
         self.assertEqual(json.loads(staying.readline()), [7])
 

@@ -1,6 +1,8 @@
 """Settings and statements for tests of teams' rights."""
 
+import http.client
 import time
+from contextlib import suppress
 
 from tests.harness.waiting import PATIENCE, until
 
@@ -11,6 +13,13 @@ PREFIXED = ("--resource-pattern-type", "prefixed")
 
 def eventually(what, attempt):
     return until(PATIENCE, what, lambda: time.sleep(0.05) or attempt())
+
+
+def assert_fails_for_login(response: http.client.HTTPResponse) -> None:
+    """The service cuts a deleted user's stream off, unless the broker has refused its client first. Then the stream ends with that error."""
+    with suppress(http.client.IncompleteRead, ConnectionError):
+        rest = response.read()
+        assert b"Authentication failed" in rest, rest
 
 
 def stream(name, topic, columns="(k STRING KEY, v INT)", more="VALUE_FORMAT='JSON'"):

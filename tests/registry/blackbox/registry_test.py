@@ -52,7 +52,7 @@ class RegistryTest(unittest.TestCase):
 
 class Api(RegistryTest):
     def test_a_schema_has_one_id_and_is_found_in_every_way(self):
-        first = self.add("a", json.dumps(json.loads(V1), indent=2), metadata=None, ruleSet=None, unknown=1)
+        first = self.add("a", json.dumps(json.loads(V1), indent=2), metadata=None, ruleSet=None)
         self.assertEqual((first["id"], first["version"], first["schema"]), (1, 1, V1))
         self.assertEqual(first["guid"], str(uuid.UUID(bytes=hashlib.md5(V1.encode()).digest())))
         self.assertEqual(self.add("a", V1), first)

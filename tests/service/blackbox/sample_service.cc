@@ -67,7 +67,8 @@ class SampleService final : public Service {
   Response record_grants(const Request& request) {
     const Permission read{api::AclOperation::read, api::AclResource::topic, request.parameter("name")};
     if (auto denied = context_.deny(request, read)) return std::move(*denied);
-    return Response::json(200, owners_.record(*user_of(request), {&read, 1}).value().to_json());
+    const auto grants = owners_.record(*user_of(request), {&read, 1});
+    return grants ? Response::json(200, grants->to_json()) : Response::text(403, grants.error().text);
   }
 
   Response find_loss(const Request& request) {

@@ -26,7 +26,7 @@ class BackupRefill(NodeTest):
 
     def setUp(self):
         super().setUp()
-        self.node = Node(self.folder, BINARY, {"highwater.cores": 1, "log.cleaner.backoff.ms": 50})
+        self.node = Node(self.folder, BINARY, {"highwater.cores": 1, "log.cleaner.backoff.ms": 50, "log.retention.ms": -1})
         self.addCleanup(self.node.kill)
         self.node.format()
         self.node.start()
