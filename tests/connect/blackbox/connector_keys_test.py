@@ -52,6 +52,7 @@ class Keys(unittest.TestCase):
         self.assertEqual((result.keys(), result["error_count"]), ({"name", "error_count", "groups", "configs"}, 0))
         self.assertEqual({key["value"]["name"]: key["definition"]["documentation"] for key in result["configs"]
                           if key["definition"]["group"] == "Warnings"}, expected)
+        self.lab.produce("warned", [("k", {"n": 1})])  # or the command may also warn that the topic is missing
         self.lab.names.append("warned")
         for verb in ("validate", "create"):
             done = self.command(verb, config)

@@ -35,4 +35,10 @@ Deletes deletes_after_transforms(const TableSinkContext& context) {
   return Deletes::delivered;
 }
 
+bool skips_bad_records(const TableSinkContext& context) {
+  const auto configs = context.connector_configs();
+  const auto own = configs.find(context.connector_name());
+  return own != configs.end() && http::equals_ignoring_case(trimmed_value(own->second, "errors.tolerance"), "all");
+}
+
 }  // namespace highwater::connect::table_copy

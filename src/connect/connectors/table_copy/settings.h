@@ -16,4 +16,7 @@ enum class Deletes : std::uint8_t { delivered, marked, dropped };
 // Of the connector's own transforms. Unless they deliver deletes, its table is meant to keep deleted rows.
 Deletes deletes_after_transforms(const TableSinkContext& context);
 
+// Whether the sink has errors.tolerance=all.
+bool skips_bad_records(const TableSinkContext& context);
+
 }  // namespace highwater::connect::table_copy

@@ -97,7 +97,7 @@ class TableSink final : public SinkTask, private table_copy::Target {
   // Such a row leaves a gap. As a bad record, it would still stop the sink after its table has got a key.
   std::optional<std::string> table_without_key(const Record& record) {
     const bool needs_key = options_.is_copy && options_.replaces_rows() && options_.key_mode == KeyMode::record_key;
-    return needs_key && table_copy::is_row_without_key(record) ? table_of(record) : std::nullopt;
+    return needs_key && !skips_bad_records_ && table_copy::is_row_without_key(record) ? table_of(record) : std::nullopt;
   }
 
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
@@ -347,6 +347,7 @@ class TableSink final : public SinkTask, private table_copy::Target {
   table_copy::CopyMachine machine_;
   Options options_;
   TableSinkContext& context_;
+  bool skips_bad_records_ = table_copy::skips_bad_records(context_);
   InferredSchemas inferred_;
   Planner planner_{options_};
   std::optional<TableWriter> writer_;

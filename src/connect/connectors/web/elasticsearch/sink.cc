@@ -116,7 +116,8 @@ class BulkSink final : public SinkTask, private table_copy::Target {
 
   // Such a row leaves a gap. As a bad record, it would still stop the sink after its table has got a key.
   std::optional<std::string> index_without_key(const Record& record) {
-    return options_.is_copy && table_copy::is_row_without_key(record) ? table_of(record) : std::nullopt;
+    return options_.is_copy && !skips_bad_records_ && table_copy::is_row_without_key(record) ? table_of(record)
+                                                                                             : std::nullopt;
   }
 
   Result<void, Refusal> plan(const Record& record, std::vector<RowChange>& changes) override {
@@ -489,6 +490,7 @@ class BulkSink final : public SinkTask, private table_copy::Target {
   table_copy::CopyMachine machine_;
   const Config& config_;
   TableSinkContext& context_;
+  bool skips_bad_records_ = table_copy::skips_bad_records(context_) || config_.flag("drop.invalid.message");
   Servers servers_;
   DocumentOptions options_;
   table_copy::ChangeReader reader_;
