@@ -265,7 +265,7 @@ void TaskRunner::set_obstacle(std::string& current, std::string_view reason) {
 
 void TaskRunner::report_halt(std::string_view reason) {
   if (std::exchange(halt_, redacted(reason)) == halt_) return;
-  if (is_halted()) log_.error("{}", reason);
+  if (is_halted()) log_.error("{}", halt_);
   if (!is_halted()) log_.info("The task continues");
 }
 
