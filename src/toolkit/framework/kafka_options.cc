@@ -81,7 +81,7 @@ constexpr OptionEquivalent option_equivalents[] = {
 
     {"consume", "--property,--formatter-property,--formatter-config,--formatter",
      "use --keys SEPARATOR for keys, --json for every field, or --schema"},
-    {"consume", "--isolation-level", "it reads committed records; use --uncommitted for read_uncommitted"},
+    {"consume", "--isolation-level", "use --uncommitted for read_uncommitted; committed records are the default"},
     {"consume", "--timeout-ms", "use --end to stop at the end of the topic"},
     {"consume", "--include,--key-deserializer,--value-deserializer,--skip-message-on-error,--enable-systest-events",
      "use highwater console-consumer, which has the options of kafka-console-consumer"},

@@ -30,9 +30,9 @@ class LagTest(unittest.TestCase):
     platform: Platform
     console: Service
 
-    def run_tool(self, *words: str) -> subprocess.CompletedProcess[str]:
+    def run_tool(self, *words: str, status: int = 0) -> subprocess.CompletedProcess[str]:
         done = subprocess.run([BINARY, *words, "--bootstrap-server", self.platform.bootstrap], capture_output=True, text=True, timeout=PATIENCE)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, status, done.stderr)
         return done
 
     def json(self, *words: str) -> Any:
@@ -90,9 +90,9 @@ class PackageIndex(LagTest):
         shift = console.post(f"/api/group/reset-preview?id={GROUP}", {"to": "shift", "value": -1}).json()
         self.assertEqual((len(shift["offsets"]), shift["left_out"]), (4, ["packages-avro-2", "packages-json-2"]))
         self.assertIn("leaves out packages-avro-2, packages-json-2", self.run_tool("group", "reset", GROUP, "--yes", "--shift-by", "-1").stderr)
+        self.assertIn("no offset in packages-avro-2, packages-json-2", self.run_tool("group", "reset", GROUP, "--to", "earliest", status=1).stderr)
         reset = self.run_tool("group", "reset", GROUP, "--yes", "--to", "earliest", "--json")
         self.assertEqual(columns(json.loads(reset.stdout)["partitions"], "topic", "partition"), everything)
-        self.assertIn("no offset in packages-avro-2, packages-json-2", reset.stderr)
         self.assertEqual(group.read_from_the_end(), 2 * len(group.rows))
 
 

@@ -112,8 +112,8 @@ class Rights(CombinedTest):
                    and alice.post("/ksql", {"ksql": "DESCRIBE closed;"}).status == 200)
         for text in ("SELECT COUNT(*) FROM closed", "SELECT o.k FROM open o LEFT JOIN closed c ON o.k = c.k",
                      "SELECT k FROM open WHERE k IN (SELECT k FROM closed)", "SELECT k FROM open UNION ALL SELECT k FROM closed"):
-            for path in ("/query", "/highwater/pull"):
-                refused = alice.post(path, {"ksql": text + ";", "scan": 1, "partitions": [0]})
+            for path, forwarded in (("/query", {}), ("/highwater/pull", {"scan": 1, "partitions": [0]})):
+                refused = alice.post(path, {"ksql": text + ";"} | forwarded)
                 self.assertEqual(refused.status, 403, refused)
                 self.assertIn("READ on topic closed", refused.text)
 
