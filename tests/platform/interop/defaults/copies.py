@@ -197,7 +197,7 @@ class AbortedTransactions(Installation):
         backup = f"{self.folder}/backup"
         self.highwater("backup", "-c", self.cluster.nodes[placement_of(self.cluster, "ledger").leader].config, backup)
         with Platform(BINARY) as target:
-            target.tool("topic", "restore", "ledger", "--backup", backup)
+            target.tool("topic", "restore", "ledger", "--backup", backup, "--replication-factor", "1")
             return self.await_copy(target, "ledger")
 
     def by_mirror_maker(self):

@@ -4,4 +4,4 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 export HIGHWATER=${HIGHWATER:-$PWD/build/release/bin/highwater}
-exec /usr/bin/python3 -B -m tests.platform.interop.defaults.copies -v "$@"
+exec /usr/bin/python3 -B -W ignore::ResourceWarning -m tests.platform.interop.defaults.copies -v "$@"
