@@ -36,10 +36,12 @@ Outcome<SegmentMessages> SegmentMessages::open(ByteView bytes) {
   SegmentMessages messages(bytes);
   std::map<ProducerId, std::vector<records::RawBatch>> undecided;
   const auto skip = [&messages](const std::vector<records::RawBatch>& batches) {
+    std::uint64_t count = 0;
     for (const records::RawBatch& raw : batches) {
       messages.skipped_.insert(raw.position);
-      messages.uncommitted_ += static_cast<std::uint64_t>(raw.view().record_count());
+      count += static_cast<std::uint64_t>(raw.view().record_count());
     }
+    return count;
   };
   records::BatchScanner scanner(bytes);
   while (const auto raw = scanner.next()) {
@@ -48,7 +50,7 @@ Outcome<SegmentMessages> SegmentMessages::open(ByteView bytes) {
     const records::BatchView batch = raw->view();
     if (batch.is_control()) {
       messages.skipped_.insert(raw->position);
-      if (marker_of(batch) != records::ControlType::commit) skip(undecided[batch.producer_id()]);
+      if (marker_of(batch) != records::ControlType::commit) messages.aborted_ += skip(undecided[batch.producer_id()]);
       undecided.erase(batch.producer_id());
     } else if (batch.is_transactional()) {
       undecided[batch.producer_id()].push_back(*raw);
@@ -56,7 +58,7 @@ Outcome<SegmentMessages> SegmentMessages::open(ByteView bytes) {
   }
   if (scanner.end() != records::ScanEnd::clean)
     return terse(fmt::format("There is no complete batch at byte {}", scanner.position()));
-  for (const auto& [producer, batches] : undecided) skip(batches);
+  for (const auto& [producer, batches] : undecided) messages.undecided_ += skip(batches);
   return messages;
 }
 

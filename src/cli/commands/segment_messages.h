@@ -19,8 +19,9 @@ class SegmentMessages {
 
   // With the record's key, value, headers and timestamp; nothing at the end.
   std::optional<client::Message> next();
-  // Records of transactions that were aborted, or have no marker in the file.
-  std::uint64_t uncommitted() const { return uncommitted_; }
+  // The skipped records of transactions that were aborted, and of those that have no marker in the file.
+  std::uint64_t aborted() const { return aborted_; }
+  std::uint64_t undecided() const { return undecided_; }
 
  private:
   explicit SegmentMessages(ByteView bytes) : scanner_(bytes) {}
@@ -28,7 +29,8 @@ class SegmentMessages {
   records::BatchScanner scanner_;
   std::optional<records::RecordReader> reader_;
   std::set<std::size_t> skipped_;  // positions of batches
-  std::uint64_t uncommitted_ = 0;
+  std::uint64_t aborted_ = 0;
+  std::uint64_t undecided_ = 0;
 };
 
 }  // namespace highwater::tools

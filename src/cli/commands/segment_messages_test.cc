@@ -42,7 +42,7 @@ TEST_CASE("only records that are known to be committed come out of a segment") {
   segment.end(1, ControlType::commit);
   auto messages = SegmentMessages::open(segment.bytes);
   REQUIRE(messages.has_value());
-  CHECK(messages->uncommitted() == 2);
+  CHECK(messages->aborted() + messages->undecided() == 2);
   std::vector<std::string> values;
   while (const auto message = messages->next()) {
     CHECK(message->timestamp == 77);

@@ -222,7 +222,7 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
         "{} does not respond with the Kafka protocol: the port may require TLS or belong to another program.{}", place,
         hint);
   const link::Security& security = cluster_->options().channel.security;
-  if (error == link::LinkError::disconnected && !is_told && security.tls != nullptr)
+  if (error == link::LinkError::disconnected && cluster_->brokers().empty() && security.tls != nullptr)
     return fmt::format("{} closed the connection: check security.protocol. The listener may {}be a PLAINTEXT listener",
                        place, security.sasl ? "" : "require a login (SASL_SSL), or ");
   if (!is_told && node != no_node && !cluster_->brokers().empty())

@@ -70,7 +70,8 @@ class RestartFindings(NodeTest):
         copy = Partition(self.node.port, "copy")
         copy.create({})
         done = run("produce", "copy", "--partition", "0", "--segment", damage.segments(self.node, "t-0")[0], "-b", self.node.bootstrap)
-        self.assertEqual((done.returncode, copy.values()), (0, [b"plain", b"committed"]), done.stderr)
+        self.assertEqual((done.returncode, copy.values()), (1, [b"plain", b"committed"]), done.stderr)
+        self.assertIn("1 others were not", done.stderr)
 
     def test_damage_is_remembered_until_the_segment_is_sound_again(self):
         self.start({"highwater.scrub.bytes.per.second": 0}, {"internal.segment.bytes": 3000}, [record_batch([bytes(500)])] * 20)
