@@ -14,6 +14,8 @@ namespace {
 
 constexpr Duration handshake_time_max = Duration::from_seconds(10);
 constexpr std::size_t handshakes_max = 1024;  // per listener and core
+// So few that they are done long before a client gives up, and before a handshake seems stalled.
+constexpr std::size_t waiting_first_steps_max = 32;
 constexpr Duration handshake_evictable_after = Duration::from_seconds(2);
 constexpr Duration handshake_slot_pause = Duration::from_ms(1);
 constexpr Duration alert_time_max = Duration::from_seconds(1);
@@ -43,8 +45,11 @@ io::Task<Result<Principal>> with_groups(Principal principal, const ListenerInfo&
 // In a storm, new connections wait in the kernel's backlog. Stalled handshakes give way to them.
 io::Task<void> Server::wait_for_handshake_slot(const ListenerSpec& listener) {
   const std::list<Handshake>& pending = handshakes_[&listener];
-  while (pending.size() >= handshakes_max) {
-    if (reactor_.now() - pending.front().started > handshake_evictable_after) pending.front().socket->close();
+  for (;;) {
+    const bool is_busy = handshake_queue_.waiting_first_steps() >= waiting_first_steps_max;
+    if (!is_busy && pending.size() < handshakes_max) co_return;
+    if (!is_busy && reactor_.now() - pending.front().started > handshake_evictable_after)
+      pending.front().socket->close();
     co_await reactor_.sleep_until(reactor_.now() + handshake_slot_pause);
   }
 }

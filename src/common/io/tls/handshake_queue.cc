@@ -5,18 +5,19 @@
 
 namespace highwater::io::tls {
 
-Future<Done> HandshakeQueue::advance(std::shared_ptr<Session> session) {
+Future<Done> HandshakeQueue::advance(std::shared_ptr<Session> session, Turn turn) {
   constexpr std::size_t runners_max = 4;  // keeps the worker busy while the loop collects results
   auto [promise, future] = reactor_.make_future<Done>();
-  steps_.push_back({std::move(session), std::move(promise)});
+  (turn == Turn::first ? first_steps_ : later_steps_).push_back({std::move(session), std::move(promise)});
   if (runners_.size() < runners_max) runners_.spawn(run());
   return std::move(future);
 }
 
 Task<void> HandshakeQueue::run() {
-  while (!steps_.empty()) {
-    Step step = std::move(steps_.front());
-    steps_.pop_front();
+  while (!later_steps_.empty() || !first_steps_.empty()) {
+    std::deque<Step>& steps = later_steps_.empty() ? first_steps_ : later_steps_;
+    Step step = std::move(steps.front());
+    steps.pop_front();
     if (step.done.wanted()) co_await on_worker(reactor_, step.session, &Session::advance_handshake);
     step.done.complete({});
   }

@@ -1,7 +1,10 @@
-// Runs the handshake steps of one core on its worker thread, a few at a time and in order of arrival. A storm of new
-// connections waits here, so the worker's other jobs (batch validation, compaction) do not queue behind all of it.
+// Runs the handshake steps of one core on its worker thread, a few at a time. A storm of new connections waits here,
+// so the worker's other jobs (batch validation, compaction) do not queue behind all of it. A handshake that has begun
+// goes before the new ones, since its first step has paid for the signature.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 
@@ -16,7 +19,9 @@ class HandshakeQueue {
   explicit HandshakeQueue(Reactor& reactor) : reactor_(reactor), runners_(reactor.ready()) {}
 
   // The session must not be touched until the future is ready. Each connection queues at most one step.
-  Future<Done> advance(std::shared_ptr<Session> session);
+  enum class Turn : std::uint8_t { first, later };
+  Future<Done> advance(std::shared_ptr<Session> session, Turn turn);
+  std::size_t waiting_first_steps() const { return first_steps_.size(); }
 
  private:
   struct Step {
@@ -26,7 +31,8 @@ class HandshakeQueue {
   Task<void> run();
 
   Reactor& reactor_;
-  std::deque<Step> steps_;
+  std::deque<Step> first_steps_;
+  std::deque<Step> later_steps_;
   TaskGroup runners_;
 };
 

@@ -9,6 +9,7 @@
 namespace highwater::io::tls {
 namespace {
 
+constexpr std::uint8_t handshake_record_type = 22;
 constexpr std::size_t record_bytes = 16 << 10;
 constexpr std::size_t record_overhead_max = 96;
 // Encrypted for one system call, and so the most that waits here for a slow peer.
@@ -18,6 +19,18 @@ constexpr std::size_t records_per_read_max = 256;
 
 HandshakeResult handshake_error(HandshakeError::Kind kind, std::string text) {
   return std::unexpected(HandshakeError{kind, std::move(text)});
+}
+
+// Whether the peer has closed the connection. A further byte goes to the session instead.
+bool has_ended(Socket& transport, Session& session, std::size_t& received) {
+  std::uint8_t next = 0;
+  const auto count = transport.try_read(MutableBytes(&next, 1));
+  if (!count || *count == std::size_t{0}) return true;
+  if (count->has_value()) {
+    session.feed(ByteView(&next, 1));
+    ++received;
+  }
+  return false;
 }
 
 }  // namespace
@@ -33,6 +46,7 @@ Task<HandshakeResult> TlsSocket::handshake(HandshakeQueue& queue, Instant deadli
   TaskGroup timer(reactor_->ready());
   timer.spawn(close_at(deadline));
   std::size_t received = 0;
+  HandshakeQueue::Turn turn = HandshakeQueue::Turn::first;
   for (bool needs_input = role_ == Role::server;; needs_input = true) {
     if (needs_input) {
       const IoResult<Slice> bytes = co_await receive_flight();
@@ -40,8 +54,12 @@ Task<HandshakeResult> TlsSocket::handshake(HandshakeQueue& queue, Instant deadli
       if (received >= handshake_bytes_max) co_return handshake_error(rejected, "the handshake is larger than 64 KiB");
       received += bytes->size();
       session_->feed(bytes->view());
+      // A client that has given up in the kernel's backlog has left its hello there, which is not worth a signature.
+      const bool is_hello = turn == HandshakeQueue::Turn::first && bytes->view().front() == handshake_record_type;
+      if (is_hello && has_ended(*transport_, *session_, received)) break;
     }
-    co_await queue.advance(session_);
+    co_await queue.advance(session_, turn);
+    if (!session_->output().empty()) turn = HandshakeQueue::Turn::later;
     const IoStatus sent = co_await send_flight();
     if (session_->state() == Session::State::failed) co_return handshake_error(rejected, session_->error());
     if (!sent || closed_ || session_->state() == Session::State::closed_by_peer) break;

@@ -107,6 +107,34 @@ void write_text(Socket& socket, std::string_view text) {
 
 }  // namespace
 
+TEST_CASE_FIXTURE(TlsPair, "a handshake that has begun goes before the new ones") {
+  const ContextHandle context = client_context();
+  std::vector<Future<Done>> fresh;
+  for (int i = 0; i < 200; ++i)
+    fresh.push_back(queue.advance(std::make_shared<Session>(*context, std::nullopt), HandshakeQueue::Turn::first));
+  const auto overtake = [](HandshakeQueue& steps, std::shared_ptr<Session> session) -> Task<void> {
+    co_await steps.advance(std::move(session), HandshakeQueue::Turn::later);
+    CHECK(steps.waiting_first_steps() > 180);
+  };
+  run(overtake(queue, std::make_shared<Session>(*context, std::nullopt)));
+}
+
+TEST_CASE_FIXTURE(TlsPair, "a client that has left gets no signature") {
+  run(open("127.0.0.1"));
+  Session hello(*client_context(), std::nullopt);
+  hello.advance_handshake();
+  write_text(*client_transport, as_text(hello.output()));
+  client_transport->shutdown_write();
+  run(shake(*server, server_error));
+  CHECK(server_error == "the connection was closed during the handshake");
+  const auto expect_end = [](Socket& socket) -> Task<void> {
+    std::string received;
+    co_await receive_to_end(socket, received, Random(1));
+    CHECK(received.empty());
+  };
+  run(expect_end(*client_transport));
+}
+
 TEST_CASE_FIXTURE(TlsPair, "memory and file ranges arrive intact however they are cut") {
   Random random(7);
   std::string data(3 << 20, '\0');
