@@ -66,6 +66,16 @@ io::Task<void> find_replaced(io::FileSystem& files, const std::vector<RootNotes>
   }
 }
 
+// A start on a full disk may need their space. Further folders of deleted replicas are removed beside it.
+constexpr std::size_t folders_removed_at_start = 64;
+
+io::Task<void> remove_folders(io::FileSystem& files, Logger logger, std::vector<std::string> paths) {
+  for (const std::string& path : paths) {
+    const auto removed = co_await files.remove_tree(path);
+    if (!removed.has_value()) logger.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+  }
+}
+
 // Those of replicas that were deleted or reassigned while they were suspect.
 io::Task<void> remove_unused_origins(io::FileSystem& files, const DirectoryEvidence& directory,
                                      std::set<TopicPartition> origins, const std::vector<FoundLog>& found) {
@@ -255,6 +265,8 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
 
   const std::size_t found_before = found.size();
   found.reserve(found_before + entries.size());
+  std::vector<std::string> deleted;
+  std::size_t deleted_count = 0;
   for (const io::DirectoryEntry& entry : entries) {
     std::string path = join_path(root, entry.name);
     if (!entry.is_directory) {
@@ -264,8 +276,9 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
       continue;
     }
     if (is_deleted_directory(entry.name)) {
-      auto removed = co_await files.remove_tree(path);
-      if (!removed.has_value()) logger_.warn("Removing {} failed: {}", path, io::io_error_text(removed.error()));
+      deleted.push_back(std::move(path));
+      if (++deleted_count <= folders_removed_at_start)
+        co_await remove_folders(files, logger_, std::exchange(deleted, {}));
       continue;
     }
     const bool is_copy = is_future_directory(entry.name);
@@ -287,6 +300,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     add_checkpointed(log);
     found.push_back(std::move(log));
   }
+  if (!deleted.empty()) tasks_.spawn(remove_folders(files, logger_, std::move(deleted)));
   const std::span<FoundLog> own = std::span(found).subspan(found_before);
   co_await match_closed_logs(files, last_stop.closed, own);
   auto identified = co_await read_topic_ids(files, own);
