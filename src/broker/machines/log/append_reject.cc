@@ -17,7 +17,7 @@ api::ErrorCode kafka_error(AppendReject reject) {
     case AppendReject::larger_than_segment:
       return api::ErrorCode::record_list_too_large;
     case AppendReject::too_many_producers:
-      return api::ErrorCode::policy_violation;
+      return api::ErrorCode::not_enough_replicas;
     case AppendReject::late_marker:
       return api::ErrorCode::network_exception;
   }

@@ -16,7 +16,7 @@ enum class AppendReject : std::uint8_t {
   invalid_transaction_state,  // INVALID_TXN_STATE 48
   stale_coordinator_epoch,    // TRANSACTION_COORDINATOR_FENCED 52
   larger_than_segment,        // RECORD_LIST_TOO_LARGE 18
-  too_many_producers,         // POLICY_VIOLATION 44; ours, see producers_max
+  too_many_producers,         // NOT_ENOUGH_REPLICAS 19, which clients retry; ours, see producers_max
   late_marker,                // NETWORK_EXCEPTION 13: its sender has to bring it over another connection
 };
 

@@ -10,9 +10,8 @@ namespace highwater::log {
 // also what clients rely on with five requests in flight.
 inline constexpr std::size_t cached_batches_max = 5;
 
-// Producers with state in one partition. Kafka has no bound and leaves it to expiration; a flood of fresh producer ids
-// would take the node's memory, so the one over the limit is refused until others expire.
-inline constexpr std::size_t producers_max = 1'000'000;
+// Producers with state in one partition: 230 new ones a second for a day. Their snapshot must fit into 1 GiB.
+inline constexpr std::size_t producers_max = 20'000'000;
 
 // Transactions being verified with their coordinator, in one partition.
 inline constexpr std::size_t verifications_max = 100'000;

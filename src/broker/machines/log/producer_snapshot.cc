@@ -60,7 +60,7 @@ ProducerEntry decode_entry(const std::uint8_t* from) {
 }  // namespace
 
 std::vector<std::uint8_t> encode_snapshot(const ProducerTable& table) {
-  const auto producers = table.sorted();
+  const ProducerTable::Entries& producers = table.sorted();
   std::vector<std::uint8_t> content(entries_at + producers.size() * entry_size);
   store_be(content.data(), version);
   store_be(content.data() + count_at, static_cast<std::int32_t>(producers.size()));
@@ -112,7 +112,6 @@ Result<void, SnapshotError> load_snapshot(ByteView content, Offset end_offset, W
   if (count < 0 || static_cast<std::size_t>(count) > entries.size() / entry_size) {
     return std::unexpected(SnapshotError::bad_count);
   }
-  if (static_cast<std::size_t>(count) > producers_max) return std::unexpected(SnapshotError::too_many_producers);
   into.reset(end_offset);
   for (std::size_t i = 0; i < static_cast<std::size_t>(count); ++i) {
     const std::uint8_t* const from = entries.data() + i * entry_size;

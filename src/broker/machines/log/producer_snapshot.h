@@ -14,7 +14,7 @@
 
 namespace highwater::log {
 
-enum class SnapshotError : std::uint8_t { too_short, unknown_version, bad_checksum, bad_count, too_many_producers };
+enum class SnapshotError : std::uint8_t { too_short, unknown_version, bad_checksum, bad_count };
 
 // Entries in order of producer id, so that equal tables give equal bytes.
 std::vector<std::uint8_t> encode_snapshot(const ProducerTable& table);

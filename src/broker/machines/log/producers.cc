@@ -26,7 +26,8 @@ std::optional<AppendReject> ProducerTable::check(const BatchFacts& batch, const 
   HW_CHECK(batch.has_producer_id());
   static const ProducerEntry unknown;
   const ProducerEntry* const found = find(batch.producer_id);
-  if (found == nullptr && producers_.size() >= producers_max) return AppendReject::too_many_producers;
+  if (found == nullptr && terms.origin == AppendOrigin::client && producers_.size() >= producers_max)
+    return AppendReject::too_many_producers;
   const ProducerEntry& entry = found == nullptr ? unknown : *found;
   if (terms.origin != AppendOrigin::raft_leader) {
     if (const auto reject = check_verified(batch, terms)) return reject;
@@ -115,9 +116,7 @@ std::optional<CompletedTxn> ProducerTable::apply(const BatchFacts& batch) {
 
 ProducerEntry& ProducerTable::entry_of(ProducerId producer) {
   keep_for_walk(producer);
-  const auto [at, fresh] = producers_.try_emplace(producer);
-  if (fresh) ids_.insert(producer);
-  return at->second;
+  return producers_[producer];
 }
 
 std::optional<CompletedTxn> ProducerTable::apply_marker(const BatchFacts& batch, ProducerEntry& entry) {
@@ -182,7 +181,6 @@ std::size_t ProducerTable::remove_expired(std::span<const ProducerId> ids, WallT
     if (found == producers_.end() || !found->second.expires(now, expiration_ms)) continue;
     keep_for_walk(id);
     producers_.erase(found);
-    ids_.erase(id);
     ++removed;
   }
   return removed;
@@ -224,16 +222,10 @@ const ProducerEntry* ProducerTable::find(ProducerId producer) const {
   return found == producers_.end() ? nullptr : &found->second;
 }
 
-std::vector<std::pair<ProducerId, ProducerEntry>> ProducerTable::sorted() const {
-  std::vector<std::pair<ProducerId, ProducerEntry>> all;
-  all.reserve(ids_.size());
-  for (const ProducerId id : ids_) all.emplace_back(id, producers_.at(id));
-  return all;
-}
-
 std::vector<ProducerId> ProducerTable::ids_after(ProducerId after, std::size_t count_max) const {
   std::vector<ProducerId> some;
-  for (auto at = ids_.upper_bound(after); at != ids_.end() && some.size() < count_max; ++at) some.push_back(*at);
+  for (auto at = producers_.upper_bound(after); at != producers_.end() && some.size() < count_max; ++at)
+    some.push_back(at->first);
   return some;
 }
 
@@ -254,14 +246,14 @@ void ProducerTable::keep_for_walk(ProducerId producer) {
 std::vector<std::pair<ProducerId, ProducerEntry>> ProducerTable::take_walked(std::size_t count_max) {
   std::vector<std::pair<ProducerId, ProducerEntry>> some;
   if (!walk_.has_value()) return some;
-  auto id = walk_->last.has_value() ? ids_.upper_bound(*walk_->last) : ids_.begin();
+  auto live = walk_->last.has_value() ? producers_.upper_bound(*walk_->last) : producers_.begin();
   auto kept = walk_->kept.begin();
-  while (some.size() < count_max && (id != ids_.end() || kept != walk_->kept.end())) {
-    const bool from_kept = kept != walk_->kept.end() && (id == ids_.end() || kept->first <= *id);
-    const ProducerId next = from_kept ? kept->first : *id;
-    if (!from_kept) some.emplace_back(next, producers_.at(next));
+  while (some.size() < count_max && (live != producers_.end() || kept != walk_->kept.end())) {
+    const bool from_kept = kept != walk_->kept.end() && (live == producers_.end() || kept->first <= live->first);
+    const ProducerId next = from_kept ? kept->first : live->first;
+    if (!from_kept) some.emplace_back(*live);
     if (from_kept && kept->second.has_value()) some.emplace_back(next, *kept->second);
-    if (id != ids_.end() && *id == next) ++id;
+    if (live != producers_.end() && live->first == next) ++live;
     if (from_kept) ++kept;
     walk_->last = next;
   }
@@ -278,7 +270,6 @@ std::optional<std::int64_t> ProducerTable::oldest_open_txn_timestamp() const {
 
 void ProducerTable::reset(Offset end_offset) {
   producers_.clear();
-  ids_.clear();
   walk_.reset();
   open_.clear();
   unreplicated_.clear();
@@ -292,11 +283,10 @@ void ProducerTable::load(ProducerId producer, const ProducerEntry& entry) {
 
 void ProducerTable::take_producers(ProducerTable from) {
   // The log does not say which connection brought a marker.
-  for (auto& [id, entry] : from.producers_)  // any order: each is looked up
+  for (auto& [id, entry] : from.producers_)
     if (const auto known = producers_.find(id); known != producers_.end())
       entry.marked_over = known->second.marked_over;
   producers_ = std::move(from.producers_);
-  ids_ = std::move(from.ids_);
   walk_.reset();
   open_ = std::move(from.open_);
   unreplicated_ = std::move(from.unreplicated_);

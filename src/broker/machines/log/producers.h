@@ -9,10 +9,8 @@
 #pragma once
 
 #include <absl/container/btree_map.h>
-#include <absl/container/btree_set.h>
-#include <absl/container/flat_hash_map.h>
+#include <absl/container/inlined_vector.h>
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -24,6 +22,7 @@
 #include "broker/machines/log/append_reject.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/limits.h"
+#include "common/foundation/base/counted_hash_map.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/time.h"
 
@@ -53,21 +52,20 @@ class ProducerEntry {
   bool expires(WallTime now, std::int64_t expiration_ms) const {
     return !has_open_transaction() && last_timestamp <= now.ms - expiration_ms;
   }
-  bool has_batches() const { return count_ != 0; }
+  bool has_batches() const { return !batches_.empty(); }
   // 0 is the oldest.
-  const CachedBatch& batch(std::size_t index) const { return batches_[(first_ + index) % batches_.size()]; }
-  std::int32_t last_sequence() const { return count_ == 0 ? records::no_sequence : batch(count_ - 1u).last_sequence; }
-  Offset last_offset() const { return count_ == 0 ? no_offset : batch(count_ - 1u).last_offset; }
-  std::int32_t last_offset_delta() const { return count_ == 0 ? 0 : batch(count_ - 1u).offset_delta; }
+  const CachedBatch& batch(std::size_t index) const { return batches_[index]; }
+  std::int32_t last_sequence() const { return has_batches() ? batches_.back().last_sequence : records::no_sequence; }
+  Offset last_offset() const { return has_batches() ? batches_.back().last_offset : no_offset; }
+  std::int32_t last_offset_delta() const { return has_batches() ? batches_.back().offset_delta : 0; }
 
   void enter_epoch(std::int16_t next);
   void remember(const CachedBatch& batch);
   std::optional<CachedBatch> find(std::int32_t first_sequence, std::int32_t last_sequence) const;
 
  private:
-  std::array<CachedBatch, cached_batches_max> batches_;
-  std::uint8_t first_ = 0;
-  std::uint8_t count_ = 0;
+  // At most cached_batches_max. A short-lived producer has one, which takes no block of its own.
+  absl::InlinedVector<CachedBatch, 1, Counted<CachedBatch, StateKind::producers>> batches_;
 };
 
 // A transaction whose marker is in the log.
@@ -134,8 +132,9 @@ class ProducerTable {
 
   const ProducerEntry* find(ProducerId producer) const;
   std::size_t size() const { return producers_.size(); }
-  // Sorted by id: for snapshots.
-  std::vector<std::pair<ProducerId, ProducerEntry>> sorted() const;
+  // A tree grows by one node at a time. Hash tables would double in all partitions at about the same moment.
+  using Entries = CountedMap<StateKind::producers, ProducerId, ProducerEntry>;
+  const Entries& sorted() const { return producers_; }
   // The next so many ids above `after`, sorted: for walks that pause while producers come and go.
   std::vector<ProducerId> ids_after(ProducerId after, std::size_t count_max) const;
   // The same entries as sorted() gives now, some at a time, while batches come: who changes meanwhile is kept as it
@@ -184,10 +183,9 @@ class ProducerTable {
   void keep_for_walk(ProducerId producer);
   void drop_decided_below(Offset offset);
 
-  absl::flat_hash_map<ProducerId, ProducerEntry> producers_;
-  absl::btree_set<ProducerId> ids_;  // of all of them
+  Entries producers_;
   std::optional<Walk> walk_;
-  absl::flat_hash_map<ProducerId, PendingVerification> verifications_;
+  CountedHashMap<StateKind::producers, ProducerId, PendingVerification> verifications_;
   std::map<Offset, ProducerId> open_;          // by first offset
   std::map<Offset, DecidedTxn> unreplicated_;  // by first offset; the marker is not below the high watermark yet
   Offset end_offset_ = 0;

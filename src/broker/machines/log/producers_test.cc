@@ -51,6 +51,18 @@ TEST_CASE("a new producer may begin at any sequence number") {
   CHECK_FALSE(table.check(data(99, 1, 0), {}).has_value());
 }
 
+TEST_CASE("a short-lived producer takes at most 130 bytes, and more than a million fit into a partition") {
+  constexpr std::int64_t count = 1'000'001;
+  const std::int64_t before = counted_bytes(StateKind::producers);
+  {
+    ProducerTable table;
+    for (ProducerId id = 0; id < count; ++id) table.apply(of(id, data(0, 1, id)));
+    CHECK(counted_bytes(StateKind::producers) - before <= 112 * count);  // a size class of the allocator
+    CHECK_FALSE(table.check(of(count, data(0, 1, count)), {}).has_value());
+  }
+  CHECK(counted_bytes(StateKind::producers) == before);
+}
+
 TEST_CASE("the next batch must follow without a gap") {
   ProducerTable table;
   table.apply(data(0, 5, 0));

@@ -16,8 +16,8 @@
 
 namespace highwater::engine {
 
-// A million producers of 46 bytes, the most that a table holds.
-inline constexpr std::size_t snapshot_bytes_max = std::size_t{64} << 20;
+// It holds log::producers_max entries of 46 bytes.
+inline constexpr std::size_t snapshot_bytes_max = std::size_t{1} << 30;
 inline constexpr std::size_t txn_index_bytes_max = std::size_t{256} << 20;
 
 class ProducerRebuild {
