@@ -61,6 +61,15 @@ groups:
           description: >-
             It crashes, pauses or loses the controller, and each time its partitions change their leaders. `highwater status` shows
             when. Read the broker's log from that time, and check its host's memory, CPU limit and network.
+      - alert: HighwaterMemoryShort
+        expr: highwater_memory_pressure >= 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The node at {{ $labels.instance }} is short of memory."
+          description: >-
+            Its clients take turns, and from 80 % of the limit it refuses new topics, groups and transactional ids. Its log
+            names the largest users. Delete what is unused, or raise the memory limit.
       # It counts intervals of five minutes, because one pause shrinks many ISRs. A rolling restart is no cause for it.
       - alert: HighwaterIsrShrinking
         expr: >-

@@ -74,6 +74,14 @@ tests:
         exp_samples: [{labels: '{alertname="HighwaterBrokerFencedRepeatedly"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'highwater_memory_pressure{job="a",instance="n"}', values: 2x10 4x2 2x10 3x40}
+    promql_expr_test:
+      - *quiet
+      - expr: *firing
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="HighwaterMemoryShort"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'kafka_server_replicamanager_isrshrinks_total{job="a",instance="n"}', values: 0x20 1+1x40}
     promql_expr_test:
       - *quiet

@@ -5,6 +5,9 @@
 #include <string>
 #include <vector>
 
+namespace highwater {
+class MemoryGauge;
+}
 namespace highwater::io {
 class Reactor;
 }
@@ -64,6 +67,7 @@ struct Components {
   const engine::LogDirs* directories = nullptr;  // null on a node that is no broker
   const DiskReserves* reserves = nullptr;        // null without NodeDeps::volume_calls
   server::ProcessSource* process = nullptr;      // null in the simulator
+  const MemoryGauge* memory = nullptr;           // for any thread
 };
 
 }  // namespace highwater::node

@@ -26,6 +26,7 @@ ControllerListeners::ControllerListeners(Deps deps)
   authorizer_ = make_authorizer(deps.settings, doors_.group_sources, deps.publisher.image(), deps.log, deps.log_levels);
   doors_.authorizer = authorizer_.get();
   doors_.status = &deps.status;
+  doors_.memory = deps.memory;
   doors_.quotas = &deps.quotas;
   doors_.activity = &activity_;
   const auto endpoints = endpoints_of(deps.settings, server::ListenerKind::controller);

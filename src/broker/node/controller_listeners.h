@@ -46,6 +46,7 @@ class ControllerListeners {
     std::string cluster_id;
     Logger log;
     Instant (*metrics_clock)() = nullptr;
+    const MemoryGauge* memory = &MemoryGauge::unlimited();
   };
   explicit ControllerListeners(Deps deps);
 

@@ -11,6 +11,7 @@
 #include "broker/node/listening.h"
 #include "broker/node/liveness_settings.h"
 #include "broker/node/memory_budget.h"
+#include "broker/node/memory_relief.h"
 #include "broker/node/registry_client.h"
 #include "common/machines/configs/values.h"
 #include "common/protocol/api/internal_topics.h"
@@ -42,6 +43,7 @@ engine::ReplicaManagerOptions host_options(const CoreDeps& deps) {
   options.index_bytes = budget.indexes;
   options.scan_bytes = budget.scans;
   options.fetch_bytes = budget.responses;
+  options.memory = deps.memory;
   const configs::ConfigReader config(configs::Scope::broker, settings.text);
   options.large_write_bytes = static_cast<std::uint64_t>(config.integer("highwater.large.write.bytes"));
   options.journal_bytes = static_cast<std::uint64_t>(config.integer("highwater.journal.bytes"));
@@ -122,6 +124,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
           deps_.log.named("highwater.DiskMonitor", broker_context(deps_.settings, "DiskMonitor"))},
       disk_stall_max(deps_.settings));
   server::FetchSessionOptions sessions;
+  sessions.memory = deps_.memory;
   sessions.core = deps_.self;
   sessions.cores = deps_.cores.count();
   sessions.slots = (static_cast<std::size_t>(deps_.settings.fetch.session_slots) + sessions.cores - 1) / sessions.cores;
@@ -148,6 +151,7 @@ void CoreRooms::open_doors(engine::Quorum& quorum, const Hosts& hosts, std::stri
   doors_.belongings = &*fetch_sessions_;
   doors_.topic_creation = &*topic_creation_;
   doors_.status = &deps_.status;
+  doors_.memory = deps_.memory;
   doors_.log_levels = &deps_.log_levels;
   doors_.group_sources = deps_.security.group_sources();
   authorizer_ = make_authorizer(deps_.settings, doors_.group_sources, publisher_.image(), deps_.log, deps_.log_levels);
@@ -268,6 +272,7 @@ void CoreRooms::serve(engine::ProducerIdOwner owner) {
                                                         remote_storage_->store(), remote_storage_logger(deps_)},
                             *configs::resolve_tiering_settings(deps_.settings.text), doors_.cluster_id);
   server_->serve();
+  relief_.emplace(reactor_.ready()).spawn(relieve_memory(doors_, host_, *server_));
 }
 
 io::Task<void> CoreRooms::stop_serving(Duration patience) {
@@ -275,6 +280,7 @@ io::Task<void> CoreRooms::stop_serving(Duration patience) {
   coordination_.stop();
   if (remote_log_manager_) remote_log_manager_->stop();
   catalog_writer_.reset();
+  relief_.reset();
   if (share_persister_) share_persister_->stop();
   if (server_) co_await server_->stop(patience);
 }

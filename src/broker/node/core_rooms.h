@@ -84,6 +84,7 @@ struct CoreDeps {
   Instant (*metrics_clock)() = nullptr;
   engine::RemoteStorageDeps remote_storage = {};
   engine::RunOnThread (*make_validation_thread)() = nullptr;
+  const MemoryGauge* memory = &MemoryGauge::unlimited();
 };
 
 class CoreRooms {
@@ -177,7 +178,8 @@ class CoreRooms {
   std::unique_ptr<server::Authorizer> authorizer_;
   std::optional<server::CoreActivity> activity_;
   server::Doors doors_;
-  std::optional<server::Server> server_;  // last: its connections use all of the above
+  std::optional<server::Server> server_;  // its connections use all of the above
+  std::optional<io::TaskGroup> relief_;   // while it serves
 };
 
 }  // namespace highwater::node

@@ -122,6 +122,7 @@ struct Node::Body {
   Instant (*metrics_clock)();
   engine::RemoteStorageDeps remote_storage;
   engine::RunOnThread (*make_validation_thread)();
+  const MemoryGauge* memory;
   std::optional<recovery::ClockRecord> clock;
   bool listening = false;
   bool binds_late = false;
@@ -147,6 +148,7 @@ struct Node::Body {
         metrics_clock(deps.metrics_clock),
         remote_storage(std::move(deps.remote_storage)),
         make_validation_thread(deps.make_validation_thread),
+        memory(deps.memory),
         clock(deps.clock) {
     incarnation = random_incarnation(reactor().random());
     if (deps.volume_calls.allocate_file != nullptr)
@@ -346,7 +348,8 @@ io::Task<Result<void>> Node::Body::make_rooms() {
                                                   log,
                                                   metrics_clock,
                                                   remote_storage,
-                                                  make_validation_thread});
+                                                  make_validation_thread,
+                                                  memory});
       here->host().set_eager_logs_max(eager_logs_max / cores.owner_count());
       for (std::size_t i = first_away(); i < log_directories.size(); ++i) here->host().mark_directory_missing(i);
       for (std::size_t i = 0; i < first_away() && reserves; ++i)
@@ -416,7 +419,7 @@ void Node::Body::publish_probe_results(const replica::ProbeResults& results) {
 Result<void> Node::Body::serve_controllers() {
   controller_listeners.emplace(ControllerListeners::Deps{
       cores, settings, *security, *certificates, handlers, quotas, *connections, publisher(), *quorum,
-      log_sink.levels(), diagnostics, node_status, identity.cluster_id, log, metrics_clock});
+      log_sink.levels(), diagnostics, node_status, identity.cluster_id, log, metrics_clock, memory});
   auto serving = controller_listeners->start();
   if (serving) add_bound_listeners(listeners, settings, controller_listeners->bound());
   return serving;
@@ -731,6 +734,7 @@ Components Node::components() {
   Components all{
       body.identity.cluster_id, {}, &*body.quorum, &body.publisher(), body.directories ? &*body.directories : nullptr};
   all.process = body.diagnostics.process;
+  all.memory = body.memory;
   if (body.reserves) all.reserves = &*body.reserves;
   for (const auto& core : body.rooms) all.cores.push_back(core->components());
   if (all.cores.empty()) all.cores.emplace_back().reactor = &body.reactor();

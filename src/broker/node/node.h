@@ -19,6 +19,7 @@
 #include "broker/server/network/node_status.h"
 #include "broker/server/network/process_source.h"
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/result.h"
 #include "common/io/socket.h"
 #include "common/io/task.h"
@@ -47,6 +48,7 @@ struct NodeDeps {
   std::optional<recovery::ClockRecord> clock = {};         // with which this run begins; without it none is kept
   server::HostFacts host = {};
   engine::RunOnThread (*make_validation_thread)() = nullptr;  // for each core; null in the simulator
+  const MemoryGauge* memory = &MemoryGauge::unlimited();      // outlives the node
   std::size_t eager_logs_max = 2000;  // a start opens so many in a moment; more are opened lazily after a clean stop
 };
 

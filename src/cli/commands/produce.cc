@@ -346,10 +346,11 @@ Outcome<int> work_from_segment(const Arguments& arguments, const std::string& pa
   if (segment->aborted() > 0) complain("Skipping {} records of aborted transactions.\n", segment->aborted());
   const Outcome<int> status = work(arguments, nullptr, &*segment);
   if (!status || *status != 0 || segment->undecided() == 0) return status;
-  return terse(fmt::format("All committed records were written, but {} others were not: their transactions have no "
-                           "marker in '{}', so they may have been aborted. Keep the file until you have checked them "
-                           "with kafka-dump-log",
-                           segment->undecided(), shown(path)));
+  return terse(
+      fmt::format("All committed records were written, but {} others were not: their transactions have no "
+                  "marker in '{}', so they may have been aborted. Keep the file until you have checked them "
+                  "with kafka-dump-log",
+                  segment->undecided(), shown(path)));
 }
 
 }  // namespace

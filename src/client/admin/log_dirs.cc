@@ -32,6 +32,7 @@ io::Task<Result<BrokerReport>> report_broker(Client client, NodeId broker, const
   const auto parse = [](const auto& response, NodeId) {
     BrokerReport report{.facts = {{}, response.open_files_max, response.memory_bytes, response.clock_ms}};
     report.facts.throttled_percent = response.throttled_percent;
+    report.facts.memory_percent = response.memory_percent;
     for (const auto& topic : response.refused_topics) report.facts.refused_topics.push_back(topic.str());
     for (const auto& one : response.fencings) report.facts.fencings[one.broker_id] = {one.count, one.last_age_ms};
     std::vector<DescribedDirectory>& directories = report.directories;

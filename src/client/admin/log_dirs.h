@@ -46,6 +46,7 @@ struct BrokerFacts {
   std::int64_t memory_bytes = -1;
   std::int64_t clock_ms = -1;
   std::int32_t throttled_percent = 0;        // by a CPU quota; see docs/formats/wire.md
+  std::int32_t memory_percent = 0;           // in use, of memory_bytes
   std::map<NodeId, Fencings> fencings = {};  // that it has seen since its own start; not up to 1.2.0
 };
 

@@ -1,10 +1,11 @@
-// Coordinators that cannot start, open transactions, slow disks and CPU quotas.
+// Coordinators that cannot start, open transactions, slow disks, short memory and CPU quotas.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 
 #include "client/health/checks.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/protocol/activity/report.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/service_topics.h"
@@ -110,6 +111,16 @@ void check_sync_time(NodeId broker, const admin::DescribedDirectory& directory, 
   report(health, rule, fmt::format("{} on broker {} ({} ms)", directory.path, broker, directory.recent_sync_us / 1000));
 }
 
+void check_memory(NodeId broker, const admin::BrokerFacts& facts, Health& health) {
+  const MemoryGauge percent(100);
+  if (facts.memory_percent < percent.threshold(MemoryPressure::throttle)) return;
+  const bool refuses = facts.memory_percent >= percent.threshold(MemoryPressure::refuse_new);
+  const Rule rule{refuses ? Status::degraded : advice_only, "memory_short", "Brokers that are short of memory",
+                  "Their clients take turns, and from 80 % new topics, groups and transactional ids must wait. The "
+                  "broker's log names the largest users. Delete what is unused, or raise the memory limit."};
+  report(health, rule, fmt::format("{} ({} % of {} MiB)", broker, facts.memory_percent, facts.memory_bytes >> 20));
+}
+
 }  // namespace
 
 void check_applications(const Observation& seen, Health& health) {
@@ -123,9 +134,11 @@ void check_applications(const Observation& seen, Health& health) {
   for (const auto& [broker, directories] : seen.directories)
     if (directories)
       for (const admin::DescribedDirectory& directory : *directories) check_sync_time(broker, directory, health);
-  for (const auto& [broker, facts] : seen.facts)
+  for (const auto& [broker, facts] : seen.facts) {
+    check_memory(broker, facts, health);
     if (facts.throttled_percent >= activity::throttled_percent_min)
       report(health, cpu_throttled, fmt::format("{} (up to {} % of the time)", broker, facts.throttled_percent));
+  }
 }
 
 }  // namespace highwater::client::health

@@ -105,6 +105,16 @@ TEST_CASE("a broker that its CPU quota throttles for a fifth of the time is name
   CHECK(codes_of(seen) == "healthy +cpu_throttled");
 }
 
+TEST_CASE("a broker that is short of memory is named before it refuses anything") {
+  Observation seen = production_cluster();
+  seen.facts[2].memory_percent = 71;
+  CHECK(codes_of(seen) == "healthy");
+  seen.facts[2].memory_percent = 72;
+  CHECK(codes_of(seen) == "healthy +memory_short");
+  seen.facts[2].memory_percent = 80;
+  CHECK(codes_of(seen) == "degraded memory_short");
+}
+
 TEST_CASE("delays are advice first, and then a problem") {
   Observation seen = production_cluster();
   seen.directories[2]->front().recent_sync_us = 100'000;

@@ -56,6 +56,7 @@ class GroupCoordinator final : public Coordinator {
   // Null while the groups are loading.
   const group::GroupMachine* loaded_groups() { return why_not() == api::ErrorCode::none ? &groups() : nullptr; }
 
+  const MemoryGauge& memory() const { return deps().host.memory(); }
   void configure();
 
  private:

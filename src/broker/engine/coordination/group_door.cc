@@ -1,6 +1,7 @@
 #include "broker/engine/coordination/group_door.h"
 
 #include "broker/engine/coordination/coordination_host.h"
+#include "broker/machines/group/growth.h"
 #include "common/protocol/api/internal_topics.h"
 #include "common/protocol/messages/alter_share_group_offsets_request.h"
 #include "common/protocol/messages/consumer_group_heartbeat_request.h"
@@ -53,6 +54,19 @@ class Caller final : public GroupWaiter {
   Reply<Coordinated<Response>> reply_;
 };
 
+// Groups that are in use get the memory that new ones are refused.
+template <class Request>
+bool lacks_memory(GroupCoordinator& coordinator, const Request& request) {
+  const MemoryGauge& memory = coordinator.memory();
+  if constexpr (requires { group::growth_by(*coordinator.loaded_groups(), request); }) {
+    if (!memory.has_reached(MemoryPressure::refuse_new) || coordinator.loaded_groups() == nullptr) return false;
+    const group::Growth growth = group::growth_by(*coordinator.loaded_groups(), request);
+    return growth == group::Growth::lasting ||
+           (growth == group::Growth::in_group && memory.has_reached(MemoryPressure::exhausted));
+  }
+  return false;
+}
+
 // A request on its way to the machine. The coordinator adds the request's number and the time.
 struct Asking {
   group::GroupMachine& machine;
@@ -101,6 +115,8 @@ io::Future<Coordinated<Response>> GroupDoor::ask(std::string_view group, const R
                                          waiter = std::move(waiter)]() mutable {
           GroupCoordinator* coordinator = host->find_groups(partition);
           if (coordinator == nullptr) return waiter->refuse(ErrorCode::not_coordinator);
+          // Every client retries this error after a pause.
+          if (lacks_memory(*coordinator, *kept)) return waiter->refuse(ErrorCode::coordinator_load_in_progress);
           if constexpr (std::is_same_v<Request, TxnOffsetCommitRequest>) {
             const ErrorCode error = coordinator->check_write({kept->producer_id, kept->producer_epoch, caller.guard});
             if (error != ErrorCode::none) return waiter->refuse(error);

@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t records_per_slice = 500;
 // Read in pieces that stay in the processor's cache until they are replayed. A larger batch comes whole.
 constexpr std::size_t piece_bytes = 256 * 1024;
+constexpr Duration memory_pause = Duration::from_ms(100);
 constexpr Duration read_patience = Duration::from_ms(1000);  // for a watermark that still has to come
 
 // The bytes of one read, in one piece.
@@ -100,6 +101,13 @@ class Replay {
   coordination::Machine& machine_;
 };
 
+// A node that inherits more state than it can hold keeps serving its other partitions.
+bool must_wait_for_memory(const MemoryGauge& memory) {
+  using enum StateKind;
+  return memory.has_reached(MemoryPressure::exhausted) &&
+         counted_bytes(groups) + counted_bytes(offsets) + counted_bytes(transactions) > memory.limit() / 16;
+}
+
 }  // namespace
 
 io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self, ReplicaManager& host, LoadRange range,
@@ -109,6 +117,10 @@ io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self,
   const auto read_bytes = std::min(range.buffer_bytes, static_cast<decltype(range.buffer_bytes)>(piece_bytes));
   Offset next = range.from;
   while (next < range.to) {
+    if (must_wait_for_memory(host.memory())) {
+      co_await reactor.sleep_until(reactor.now() + memory_pause);
+      continue;
+    }
     std::vector<ReadPart> parts(1);
     parts.front().partition = range.partition;
     parts.front().offset = next;

@@ -36,6 +36,9 @@ void TxnCoordinator::configure() {
 
 void TxnCoordinator::ask(std::string transactional_id, txn::Request request, Answered answered) {
   if (const ErrorCode error = why_not(); error != ErrorCode::none) return answered(std::unexpected(error));
+  if (deps().host.memory().has_reached(MemoryPressure::refuse_new) &&
+      std::holds_alternative<txn::InitProducer>(request) && transactions().find(transactional_id) == nullptr)
+    return answered(std::unexpected(ErrorCode::coordinator_load_in_progress));
   const coordination::RequestId number = ++last_request_;
   waiting_.emplace(number, std::move(answered));
   transactions().on_request(number, std::move(transactional_id), std::move(request), now());

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,7 +30,7 @@ class Book {
   MemberLog log;
   metadata::ImageHandle image;  // the newest; null while the machine loads
   Timers timers;
-  std::map<std::string, std::unique_ptr<Group>, std::less<>> groups;
+  ById<std::unique_ptr<Group>> groups;
 
   Group* find(std::string_view id) const {
     const auto found = groups.find(id);

@@ -58,7 +58,7 @@ struct ClassicMember {
 class ClassicGroup final : public Group {
  public:
   enum class State : std::uint8_t { empty, preparing_rebalance, completing_rebalance, stable };
-  using Members = std::map<std::string, ClassicMember, std::less<>>;
+  using Members = ById<ClassicMember>;
 
   // What a new group begins with, whether it is new, loaded from the log, or was a consumer group before.
   struct Start {

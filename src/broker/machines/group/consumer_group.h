@@ -97,7 +97,7 @@ struct ResolvedPattern {
 
 class ConsumerGroup final : public Group {
  public:
-  using Members = std::map<std::string, ConsumerMember, std::less<>>;  // by member id
+  using Members = ById<ConsumerMember>;  // by member id
   using Target = std::shared_ptr<const Partitions>;
 
   explicit ConsumerGroup(std::string id);

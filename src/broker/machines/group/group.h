@@ -11,6 +11,7 @@
 
 #include "broker/machines/coordination/machine.h"
 #include "broker/machines/coordination/state_records.h"
+#include "common/foundation/base/counted.h"
 #include "common/foundation/base/invariants.h"
 #include "common/foundation/base/time.h"
 #include "common/foundation/base/uuid.h"
@@ -48,7 +49,10 @@ struct CommitTopic {
 
 class Timers;
 
-class Group {
+template <class Value>
+using ById = CountedMap<StateKind::groups, std::string, Value>;
+
+class Group : public CountedObject<StateKind::groups> {
  public:
   enum class Type : std::uint8_t { classic, consumer, share, streams };
 

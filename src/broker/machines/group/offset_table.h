@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "common/foundation/base/counted.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/uuid.h"
 
@@ -52,11 +52,11 @@ class OffsetTable {
 
  private:
   // Sorted, never empty, and short enough to be moved when a partition comes out of order.
-  using Chunk = std::vector<CommittedOffset>;
+  using Chunk = CountedVector<StateKind::offsets, CommittedOffset>;
   // Which chunk has the partition, or would have it; there is one.
   std::size_t chunk_of(std::int32_t partition) const;
 
-  std::vector<Chunk> chunks_;
+  CountedVector<StateKind::offsets, Chunk> chunks_;
   std::size_t size_ = 0;
   Uuid topic_id_;
 };

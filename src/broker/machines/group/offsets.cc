@@ -541,7 +541,7 @@ void Offsets::put_pending(ProducerId producer, Place place, Pending pending) {
 void Offsets::replay_marker(ProducerId producer, coordination::TransactionEnd end) {
   const auto found = pending_.find(producer);
   if (found == pending_.end()) return;
-  std::map<Place, Pending> places = std::move(found->second);
+  auto places = std::move(found->second);
   pending_.erase(found);
   for (const auto& [place, pending] : places) {
     const auto open = open_.find(place);

@@ -56,13 +56,13 @@ class Offsets {
 
   std::size_t size() const { return size_; }
   std::size_t count(std::string_view group) const;
-  // By topic; null if the group has no offsets.
-  const std::map<std::string, OffsetTable, std::less<>>* committed(std::string_view group) const { return find(group); }
+  using Topics = CountedMap<StateKind::offsets, std::string, OffsetTable>;
+  // Null if the group has no offsets.
+  const Topics* committed(std::string_view group) const { return find(group); }
 
  private:
   using Committed = CommittedOffset;
   using Partitions = OffsetTable;
-  using Topics = std::map<std::string, Partitions, std::less<>>;
 
   struct TextHash {
     using is_transparent = void;
@@ -114,8 +114,8 @@ class Offsets {
   Offset last_written_ = no_offset;
 
   // Of open transactions, by producer.
-  std::map<ProducerId, std::map<Place, Pending>> pending_;
-  std::map<Place, std::set<ProducerId>> open_;
+  CountedMap<StateKind::offsets, ProducerId, CountedMap<StateKind::offsets, Place, Pending>> pending_;
+  CountedMap<StateKind::offsets, Place, std::set<ProducerId>> open_;
 
   std::map<std::string, std::size_t, std::less<>> topic_uses_;  // by groups
   std::vector<GoneTopic> gone_;

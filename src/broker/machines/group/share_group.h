@@ -77,7 +77,7 @@ class ShareGroup final : public Group {
 
   const GroupEpochs& epochs() const { return epochs_; }
   std::int64_t metadata_hash() const { return metadata_hash_; }
-  const std::map<std::string, ShareMember, std::less<>>& members() const { return members_; }
+  const ById<ShareMember>& members() const { return members_; }
   const ShareMember* find(std::string_view member) const;
   const Partitions* target_of(std::string_view member) const;
   // Subscribed topics with their numbers of subscribers.
@@ -100,7 +100,7 @@ class ShareGroup final : public Group {
   GroupEpochs epochs_;  // Preserved: each member's epoch <= the assignment epoch <= the group epoch.
   std::int64_t metadata_hash_ = 0;
   // Invariant: each has a session timer. Preserved: one that is at the assignment epoch has nothing beyond its target.
-  std::map<std::string, ShareMember, std::less<>> members_;
+  ById<ShareMember> members_;
   // Preserved: only of members. Their partitions are initialized, unless the topic was deleted.
   std::map<std::string, Partitions, std::less<>> targets_;
   std::map<std::string, std::size_t, std::less<>> topics_;  // Invariant: it equals a count over `members_`.

@@ -113,7 +113,7 @@ class StreamsGroup final : public Group {
   const StreamsEpochInputs& inputs() const { return inputs_; }
   const DescriptionEpochs& description_epochs() const { return description_epochs_; }
   const std::shared_ptr<const StreamsTopology>& topology() const { return topology_; }  // null only in a partial log
-  const std::map<std::string, StreamsMember, std::less<>>& members() const { return members_; }
+  const ById<StreamsMember>& members() const { return members_; }
   const StreamsMember* find(std::string_view member) const;
   // The id of the member with this instance id, or null.
   const std::string* static_member(std::string_view instance) const;
@@ -153,7 +153,7 @@ class StreamsGroup final : public Group {
   std::shared_ptr<const StreamsTopology> topology_;  // Preserved: not null while there are members.
   // Invariant: each has a session timer, and a rebalance timer exactly if it must revoke tasks and has not left.
   // Preserved: only such a member has tasks in `revoking`, and none is assigned a task in two roles.
-  std::map<std::string, StreamsMember, std::less<>> members_;
+  ById<StreamsMember> members_;
   // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
   std::map<std::string, std::string, std::less<>> static_members_;
   std::map<std::string, StreamsTasks, std::less<>> targets_;  // Preserved: only of members; no task is active in two.

@@ -4,12 +4,12 @@
 
 #include <compare>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "common/foundation/base/counted.h"
 #include "common/foundation/base/time.h"
 
 namespace highwater::group {
@@ -49,8 +49,8 @@ class Timers {
 
  private:
   using Place = std::pair<Instant, std::uint64_t>;
-  std::map<Place, TimerKey> by_time_;
-  std::map<TimerKey, Place> by_key_;
+  CountedMap<StateKind::groups, Place, TimerKey> by_time_;
+  CountedMap<StateKind::groups, TimerKey, Place> by_key_;
   std::uint64_t last_ = 0;
 };
 

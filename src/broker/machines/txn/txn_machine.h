@@ -20,6 +20,7 @@
 
 #include "broker/machines/txn/answers.h"
 #include "broker/machines/txn/settings.h"
+#include "common/foundation/base/counted.h"
 #include "common/foundation/base/invariants.h"
 #include "common/foundation/base/log.h"
 
@@ -122,7 +123,7 @@ class TxnMachine final : public coordination::Machine {
   Logger log_;
   std::int16_t version_ = 0;  // the cluster's transaction.version
   Instant loaded_at_;
-  std::map<std::string, Entry, std::less<>> entries_;
+  CountedMap<StateKind::transactions, std::string, Entry> entries_;
   // Invariant: exactly the ongoing transactions that have a timeout, each with its Entry::open_until.
   std::set<std::pair<Instant, std::string>> open_until_;
   std::vector<StateRecord> records_;

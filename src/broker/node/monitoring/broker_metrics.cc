@@ -1,4 +1,7 @@
 #include <algorithm>
+#include <deque>
+#include <functional>
+#include <memory>
 
 #include "broker/node/monitoring/node_metrics.h"
 #include "common/io/address_text.h"
@@ -20,100 +23,130 @@ Labels directory_labels(const std::string& path, const Report& out) {
 void write_traffic(const Snapshot& node, Report& out) {
   using server::TopicTraffic;
   const std::string prefix = "kafka_server_brokertopicmetrics_";
-  const std::pair<Family&, std::uint64_t TopicTraffic::*> meters[] = {
-      {out.meter(prefix + "messagesin", "Records received from producers."), &TopicTraffic::records_in},
-      {out.meter(prefix + "bytesin", "Batch bytes received from producers."), &TopicTraffic::bytes_in},
-      {out.meter(prefix + "bytesout", "Batch bytes sent to consumers."), &TopicTraffic::bytes_out},
-      {out.meter(prefix + "totalproducerequests", "Produce requests, counted per partition."), &TopicTraffic::produces},
-      {out.meter(prefix + "totalfetchrequests", "Fetch requests, counted per partition."), &TopicTraffic::fetches},
-      {out.meter(prefix + "failedproducerequests", "Failed writes."), &TopicTraffic::failed_produces},
-      {out.meter(prefix + "failedfetchrequests", "Failed reads."), &TopicTraffic::failed_fetches}};
-  const auto write = [&](const Labels& labels, const TopicTraffic& traffic) {
-    for (const auto& [family, field] : meters) family.add(labels, traffic.*field);
+  const auto write = [&](const char* stem, const char* help, std::uint64_t TopicTraffic::* field) {
+    out.stream_meter(prefix + stem, help, [&node, field](SampleStream& samples) {
+      samples.add({}, node.all_topics.*field);
+      for (const auto& [id, traffic] : node.topics)
+        if (const metadata::TopicImage* topic = node.image->find_topic(id))
+          samples.add({{"topic", topic->name}}, traffic.*field);
+    });
   };
-  write({}, node.all_topics);
-  for (const auto& [id, traffic] : node.topics)
-    if (const metadata::TopicImage* topic = node.image->find_topic(id)) write({{"topic", topic->name}}, traffic);
+  write("messagesin", "Records received from producers.", &TopicTraffic::records_in);
+  write("bytesin", "Batch bytes received from producers.", &TopicTraffic::bytes_in);
+  write("bytesout", "Batch bytes sent to consumers.", &TopicTraffic::bytes_out);
+  write("totalproducerequests", "Produce requests, counted per partition.", &TopicTraffic::produces);
+  write("totalfetchrequests", "Fetch requests, counted per partition.", &TopicTraffic::fetches);
+  write("failedproducerequests", "Failed writes.", &TopicTraffic::failed_produces);
+  write("failedfetchrequests", "Failed reads.", &TopicTraffic::failed_fetches);
   out.meter(prefix + "replicationbytesin", "Batch bytes replicated from leaders.").add(node.replication_bytes_in);
   out.meter(prefix + "replicationbytesout", "Batch bytes replicated to followers.").add(node.replication_bytes_out);
 }
 
-// kafka_exporter's view of a partition.
-struct PlacementFamilies {
-  Report& out;
-  Family& leader = out.gauge("kafka_topic_partition_leader", "Broker id of the partition's leader, or -1.");
-  Family& preferred =
-      out.gauge("kafka_topic_partition_leader_is_preferred", "1 if the preferred replica is the leader.");
-  Family& replicas = out.gauge("kafka_topic_partition_replicas", "Replicas.");
-  Family& in_sync = out.gauge("kafka_topic_partition_in_sync_replica", "In-sync replicas.");
-  Family& under_replicated =
-      out.gauge("kafka_topic_partition_under_replicated_partition", "1 if a replica is not in sync.");
+// A partition that this broker reports.
+struct ReportedPartition {
+  Labels labels;
+  const metadata::PartitionImage& state;
+  const ReplicaSample* leader;  // null if it has none
 
-  void add(const Labels& labels, const metadata::PartitionImage& partition) const {
-    leader.add(labels, partition.leader);
-    preferred.add(labels, has_preferred_leader(partition));
-    replicas.add(labels, partition.replicas.size());
-    in_sync.add(labels, partition.isr.size());
-    under_replicated.add(labels, partition.isr.size() < partition.replicas.size());
-  }
+  std::size_t factor() const { return state.replicas.size() - state.adding.size(); }
+  std::size_t minimum() const { return std::min(static_cast<std::size_t>(leader->min_isr), state.replicas.size()); }
+  bool is_under_replicated() const { return state.isr.size() < factor(); }
+  bool is_at_minimum() const { return state.isr.size() == minimum(); }
+  bool is_under_minimum() const { return state.isr.size() < minimum(); }
 };
+using ReportedPartitions = std::shared_ptr<const std::deque<ReportedPartition>>;
 
-// A condition that is reported for each partition, and as a count for the broker.
-struct PartitionFlag {
-  Family& family;
-  std::size_t count = 0;
+// What no leader can report comes from the active broker with the lowest id.
+bool reports_cluster(const metadata::MetadataImage& image, NodeId self) {
+  for (const auto& [id, broker] : image.brokers())
+    if (broker.active()) return id == self;
+  return false;
+}
 
-  void add(const Labels& labels, bool holds) {
-    family.add(labels, holds);
-    if (holds) ++count;
-  }
-};
-
-void write_leaders(const Snapshot& node, NodeId self, Report& out) {
-  const PlacementFamilies placement{out};
-  Family& newest = out.gauge("kafka_topic_partition_current_offset", "The high watermark.");
-  Family& oldest = out.gauge("kafka_topic_partition_oldest_offset", "The leader's log start offset.");
-  Family& replicas = out.gauge("kafka_cluster_partition_replicascount", "Replicas.");
-  Family& in_sync = out.gauge("kafka_cluster_partition_insyncreplicascount", "In-sync replicas.");
-  PartitionFlag under_replicated{
-      out.gauge("kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replication factor.")};
-  PartitionFlag at_min{out.gauge("kafka_cluster_partition_atminisr", "1 if the ISR size equals min.insync.replicas.")};
-  PartitionFlag under_min{out.gauge("kafka_cluster_partition_underminisr", "1 if the ISR is too small for acks=all.")};
-  Family& unstable =
-      out.gauge("kafka_cluster_partition_laststableoffsetlag", "The high watermark minus the last stable offset.");
-  std::size_t leaders = 0, reassigning = 0, late = 0;
+ReportedPartitions reported_partitions(const Snapshot& node, NodeId self) {
+  auto all = std::make_shared<std::deque<ReportedPartition>>();
   for (const ReplicaSample& replica : node.replicas) {
     const metadata::PartitionImage* partition = node.image->find_partition(replica.id);
     if (!replica.leads || partition == nullptr || partition->leader != self) continue;
+    all->push_back(
+        {partition_labels(*node.image->find_topic(replica.id.topic_id), replica.id.index), *partition, &replica});
+  }
+  if (!reports_cluster(*node.image, self)) return all;
+  for (const auto& [id, topic] : node.image->topics_by_id())
+    for (const auto& [index, partition] : topic.partitions)
+      if (partition.leader == no_node) all->push_back({partition_labels(topic, index), partition, nullptr});
+  return all;
+}
+
+// kafka_exporter's view of a partition.
+void write_placement(const ReportedPartitions& partitions, Report& out) {
+  using State = const metadata::PartitionImage&;
+  const auto write = [&](const char* name, const char* help, std::int64_t (*value)(State)) {
+    out.stream_gauge(std::string("kafka_topic_partition_") + name, help, [partitions, value](SampleStream& samples) {
+      for (const ReportedPartition& one : *partitions) samples.add(one.labels, value(one.state));
+    });
+  };
+  write("leader", "Broker id of the partition's leader, or -1.", [](State one) -> std::int64_t { return one.leader; });
+  write("leader_is_preferred", "1 if the preferred replica is the leader.",
+        [](State one) -> std::int64_t { return has_preferred_leader(one); });
+  write("replicas", "Replicas.", [](State one) -> std::int64_t { return std::ssize(one.replicas); });
+  write("in_sync_replica", "In-sync replicas.", [](State one) -> std::int64_t { return std::ssize(one.isr); });
+  write("under_replicated_partition", "1 if a replica is not in sync.",
+        [](State one) -> std::int64_t { return one.isr.size() < one.replicas.size(); });
+}
+
+void write_led_partitions(const ReportedPartitions& partitions, Report& out) {
+  using Led = const ReportedPartition&;
+  const auto write = [&](const char* name, const char* help, auto value) {
+    out.stream_gauge(name, help, [partitions, value](SampleStream& samples) {
+      for (Led one : *partitions)
+        if (one.leader != nullptr) samples.add(one.labels, std::invoke(value, one));
+    });
+  };
+  write("kafka_topic_partition_current_offset", "The high watermark.",
+        [](Led one) { return one.leader->high_watermark; });
+  write("kafka_topic_partition_oldest_offset", "The leader's log start offset.",
+        [](Led one) { return one.leader->start; });
+  write("kafka_cluster_partition_replicascount", "Replicas.", &ReportedPartition::factor);
+  write("kafka_cluster_partition_insyncreplicascount", "In-sync replicas.",
+        [](Led one) { return one.state.isr.size(); });
+  write("kafka_cluster_partition_underreplicated", "1 if the ISR is smaller than the replication factor.",
+        &ReportedPartition::is_under_replicated);
+  write("kafka_cluster_partition_atminisr", "1 if the ISR size equals min.insync.replicas.",
+        &ReportedPartition::is_at_minimum);
+  write("kafka_cluster_partition_underminisr", "1 if the ISR is too small for acks=all.",
+        &ReportedPartition::is_under_minimum);
+  write("kafka_cluster_partition_laststableoffsetlag", "The high watermark minus the last stable offset.",
+        [](Led one) { return one.leader->high_watermark - one.leader->last_stable; });
+}
+
+void write_leaders(const Snapshot& node, NodeId self, Report& out) {
+  const ReportedPartitions partitions = reported_partitions(node, self);
+  write_placement(partitions, out);
+  write_led_partitions(partitions, out);
+  std::size_t leaders = 0, reassigning = 0, late = 0, under_replicated = 0, at_min = 0, under_min = 0;
+  for (const ReportedPartition& one : *partitions) {
+    if (one.leader == nullptr) continue;
     ++leaders;
-    if (!partition->adding.empty() || !partition->removing.empty()) ++reassigning;
-    const Labels labels = partition_labels(*node.image->find_topic(replica.id.topic_id), replica.id.index);
-    const std::size_t factor = partition->replicas.size() - partition->adding.size();
-    const std::size_t minimum = std::min(static_cast<std::size_t>(replica.min_isr), partition->replicas.size());
-    placement.add(labels, *partition);
-    newest.add(labels, replica.high_watermark);
-    oldest.add(labels, replica.start);
-    unstable.add(labels, replica.high_watermark - replica.last_stable);
-    const std::int64_t written = replica.open_transaction_timestamp.value_or(0);
+    if (!one.state.adding.empty() || !one.state.removing.empty()) ++reassigning;
+    const std::int64_t written = one.leader->open_transaction_timestamp.value_or(0);
     if (written > 0 && written < node.late_transaction_before) ++late;
-    replicas.add(labels, factor);
-    in_sync.add(labels, partition->isr.size());
-    under_replicated.add(labels, partition->isr.size() < factor);
-    at_min.add(labels, partition->isr.size() == minimum);
-    under_min.add(labels, partition->isr.size() < minimum);
+    if (one.is_under_replicated()) ++under_replicated;
+    if (one.is_at_minimum()) ++at_min;
+    if (one.is_under_minimum()) ++under_min;
   }
   const std::string prefix = "kafka_server_replicamanager_";
   out.gauge(prefix + "leadercount", "Partitions that this broker leads.").add(leaders);
   out.gauge(prefix + "reassigningpartitions", "Partitions that this broker leads and that are being reassigned.")
       .add(reassigning);
   out.gauge(prefix + "underreplicatedpartitions", "Under-replicated partitions that this broker leads.")
-      .add(under_replicated.count);
+      .add(under_replicated);
   out.gauge(prefix + "atminisrpartitioncount",
             "Partitions that this broker leads whose ISR size equals min.insync.replicas.")
-      .add(at_min.count);
+      .add(at_min);
   out.gauge(prefix + "underminisrpartitioncount",
             "Partitions that this broker leads whose ISR is too small for acks=all.")
-      .add(under_min.count);
+      .add(under_min);
   out.gauge(prefix + "partitionswithlatetransactionscount",
             "Partitions that this broker leads whose oldest open transaction has been idle for "
             "transaction.max.timeout.ms plus five minutes.")
@@ -124,21 +157,19 @@ void write_leaders(const Snapshot& node, NodeId self, Report& out) {
 }
 
 void write_logs(const Snapshot& node, Report& out) {
-  Family& size = out.gauge("kafka_log_log_size", "Bytes of a replica's segments.");
-  Family& segments = out.gauge("kafka_log_log_numlogsegments", "Segments of a replica.");
-  Family& start = out.gauge("kafka_log_log_logstartoffset", "The log start offset of a replica.");
-  Family& end = out.gauge("kafka_log_log_logendoffset", "The log end offset of a replica.");
+  const auto write = [&](const char* name, const char* help, auto ReplicaSample::* field) {
+    out.stream_gauge(name, help, [&node, field](SampleStream& samples) {
+      for (const ReplicaSample& replica : node.replicas)
+        if (const metadata::TopicImage* topic = node.image->find_topic(replica.id.topic_id))
+          samples.add(partition_labels(*topic, replica.id.index), replica.*field);
+    });
+  };
+  write("kafka_log_log_size", "Bytes of a replica's segments.", &ReplicaSample::bytes);
+  write("kafka_log_log_numlogsegments", "Segments of a replica.", &ReplicaSample::segments);
+  write("kafka_log_log_logstartoffset", "The log start offset of a replica.", &ReplicaSample::start);
+  write("kafka_log_log_logendoffset", "The log end offset of a replica.", &ReplicaSample::end);
   std::size_t producer_ids = 0;
-  for (const ReplicaSample& replica : node.replicas) {
-    producer_ids += replica.producer_ids;
-    const metadata::TopicImage* topic = node.image->find_topic(replica.id.topic_id);
-    if (topic == nullptr) continue;
-    const Labels labels = partition_labels(*topic, replica.id.index);
-    size.add(labels, replica.bytes);
-    segments.add(labels, replica.segments);
-    start.add(labels, replica.start);
-    end.add(labels, replica.end);
-  }
+  for (const ReplicaSample& replica : node.replicas) producer_ids += replica.producer_ids;
   out.gauge("kafka_server_replicamanager_partitioncount", "Replicas on this broker.")
       .add(node.replicas.size() + node.offline_replicas + node.unchecked_replicas);
   out.gauge("kafka_server_replicamanager_produceridcount", "Producer ids, summed over the replicas.").add(producer_ids);
@@ -197,20 +228,15 @@ void write_cleaner(const CleanerSample& cleaner, Report& out) {
   out.counter("highwater_log_compactions_total", "Completed compactions.").add(cleaner.passes);
 }
 
-// What no leader can report comes from the active broker with the lowest id.
 void write_cluster(const metadata::MetadataImage& image, NodeId self, Report& out) {
-  std::vector<NodeId> active;
+  if (!reports_cluster(image, self)) return;
+  std::size_t active = 0;
   for (const auto& [id, broker] : image.brokers())
-    if (broker.active()) active.push_back(id);
-  if (active.empty() || active.front() != self) return;
-  out.gauge("kafka_brokers", "Active brokers.").add(active.size());
-  const PlacementFamilies placement{out};
-  Family& partitions = out.gauge("kafka_topic_partitions", "Partitions of a topic.");
-  for (const auto& [id, topic] : image.topics_by_id()) {
-    partitions.add({{"topic", topic.name}}, topic.partitions.size());
-    for (const auto& [index, partition] : topic.partitions)
-      if (partition.leader == no_node) placement.add(partition_labels(topic, index), partition);
-  }
+    if (broker.active()) ++active;
+  out.gauge("kafka_brokers", "Active brokers.").add(active);
+  out.stream_gauge("kafka_topic_partitions", "Partitions of a topic.", [&image](SampleStream& samples) {
+    for (const auto& [id, topic] : image.topics_by_id()) samples.add({{"topic", topic.name}}, topic.partitions.size());
+  });
 }
 
 }  // namespace

@@ -23,6 +23,7 @@
 #include "broker/server/handlers/fetch_sessions.h"
 #include "broker/server/network/process_source.h"
 #include "broker/server/network/server.h"
+#include "common/foundation/base/counted_charge.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/metrics/process.h"
 
@@ -33,8 +34,6 @@ constexpr std::size_t slice_items = 256;
 // Clients choose these label values.
 constexpr std::size_t software_kinds_max = 1000;
 constexpr std::size_t software_name_bytes_max = 100;
-constexpr std::size_t group_label_bytes_max = std::size_t{64} << 20;
-constexpr std::size_t series_overhead_bytes = 80;
 // Kafka: ProducerStateManager.LATE_TRANSACTION_BUFFER_MS.
 constexpr std::int64_t late_transaction_margin_ms = 300'000;
 
@@ -130,10 +129,14 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   if (core.tiering != nullptr) add_tiering_counters(core, out.tiering ? *out.tiering : out.tiering.emplace());
 }
 
+bool take_group_bytes(std::size_t bytes, Snapshot& out) {
+  if (bytes > out.group_bytes_left) return false;
+  out.group_bytes_left -= bytes;
+  return true;
+}
+
 std::size_t add_share_partition(const share_state::Key& key, const engine::ShareDriver& driver, Snapshot& out) {
-  const std::size_t label_bytes = 3 * (key.group.size() + 2 * series_overhead_bytes);
-  if (out.group_label_bytes + label_bytes > group_label_bytes_max) return 1;
-  out.group_label_bytes += label_bytes;
+  if (!take_group_bytes(sizeof(SharePartitionEntry) + key.group.size(), out)) return 1;
   out.share_partitions.push_back({key.group, key.partition, driver.sample()});
   return 1;
 }
@@ -176,23 +179,23 @@ std::size_t add_group(const group::Group& source, const group::Offsets& offsets,
   if (source.type() == group::Group::Type::share) return 1;
   GroupSample sample{source.id(), source.member_count(), {}};
   std::size_t cost = 1;
-  std::size_t label_bytes = sample.id.size() + series_overhead_bytes;
+  std::size_t bytes = sizeof sample + sample.id.size();
   if (const auto* topics = offsets.committed(sample.id)) {
     for (const auto& [name, table] : *topics) {
       GroupSample::Topic& topic = sample.topics.emplace_back();
       topic.name = name;
+      topic.committed.reserve(table.size());
       table.each([&](const group::CommittedOffset& each) {
         if (each.offset >= 0) topic.committed.emplace_back(each.partition, each.offset);
       });
-      label_bytes += table.size() * (sample.id.size() + name.size() + series_overhead_bytes);
+      bytes += sizeof topic + name.size() + capacity_bytes(topic.committed);
       cost += 1 + table.size() / 16;
     }
   }
-  if (out.group_label_bytes + label_bytes > group_label_bytes_max) {
-    ++out.omitted_groups;
-  } else {
-    out.group_label_bytes += label_bytes;
+  if (take_group_bytes(bytes, out)) {
     out.groups.push_back(std::move(sample));
+  } else {
+    ++out.omitted_groups;
   }
   return cost;
 }
@@ -230,6 +233,7 @@ void Collector::on_image(const metadata::ImageHandle& image, const metadata::Met
 
 std::optional<Snapshot> Collector::collect() {
   Snapshot out;
+  out.group_bytes_left = node_.memory->limit() != 0 ? static_cast<std::size_t>(node_.memory->limit() / 16) : SIZE_MAX;
   // Committed offsets are read before end offsets, so that a consumer never seems to be ahead.
   for (const CoreComponents& core : node_.cores)
     if (settings_.is_broker && !copy_groups(core, out)) return std::nullopt;

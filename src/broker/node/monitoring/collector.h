@@ -20,6 +20,7 @@ class Collector final : private engine::MetadataListener {
   Result<void> check_ready();
   Result<void> check_in_sync();  // implies check_ready()
 
+  const MemoryGauge& memory() const { return *node_.memory; }
   const std::string& cluster_id() const { return node_.cluster_id; }
 
  private:

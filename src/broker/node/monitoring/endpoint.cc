@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <expected>
 #include <fstream>
 #include <system_error>
 
@@ -16,7 +17,6 @@
 #include "common/http/server/server.h"
 #include "common/io/address_text.h"
 #include "common/io/linux/clock.h"
-#include "common/io/linux/resource_limits.h"
 
 namespace highwater::node::monitoring {
 namespace {
@@ -116,8 +116,8 @@ class HttpEndpoint final : public Endpoint {
     router.add("GET", "/readyz", [this](const http::Request&) { return get_readiness(); });
     router.add("GET", "/readyz/in-sync",
                [this](const http::Request&) { return probe_response(check_running(&Collector::check_in_sync)); });
-    router.add("GET", "/metrics", [this](const http::Request& request) { return get_metrics(request); },
-               {.accepts = {"dialect"}});
+    router.add_async("GET", "/metrics", [this](const http::ExchangePtr& exchange) { get_metrics(*exchange); },
+                     {.accepts = {"dialect"}});
     server_->start();
   }
 
@@ -135,11 +135,17 @@ class HttpEndpoint final : public Endpoint {
   }
 
   std::string metrics_text() override {
-    http::Response response = scrape(Dialect::strimzi);
-    if (response.status != 200) return "# " + response.body;
-    if (server_ == nullptr)
-      response.body.insert(0, "# Requests and traffic are measured only if highwater.http.listeners is set.\n");
-    return std::move(response.body);
+    constexpr std::size_t bytes_max = 16 << 20;
+    const auto taken = scrape(Dialect::strimzi);
+    if (!taken) return "# " + taken.error().body;
+    std::string text =
+        server_ == nullptr ? "# Requests and traffic are measured only if highwater.http.listeners is set.\n" : "";
+    const bool is_whole = (*taken)->report.send([&text](std::string_view piece) {
+      text += piece;
+      return text.size() < bytes_max;
+    });
+    if (!is_whole) text += "# The remaining output was truncated.\n";
+    return text;
   }
 
  private:
@@ -175,7 +181,13 @@ class HttpEndpoint final : public Endpoint {
     return own.quorum_trouble.empty() ? state : state + ". " + own.quorum_trouble;
   }
 
-  http::Response get_metrics(const http::Request& request) {
+  // The report's streams read the snapshot.
+  struct Scrape {
+    std::optional<Snapshot> snapshot;
+    Report report;
+  };
+
+  std::optional<http::Response> refusal_of(const http::Request& request) const {
     if (!options_.allows_anonymous && options_.token.empty()) return plain_line(403, secured_node_advice);
     if (!options_.allows_anonymous && !has_token(request, options_.token)) {
       http::Response denied = plain_line(401, "Send the value of highwater.http.token as a bearer token.");
@@ -185,21 +197,38 @@ class HttpEndpoint final : public Endpoint {
     const std::string_view dialect = request.query("dialect").value_or("strimzi");
     if (dialect != "strimzi" && dialect != "confluent")
       return plain_line(400, "The dialect must be strimzi or confluent.");
-    const auto release = [](std::atomic<int>* count) { --*count; };
-    const std::unique_ptr<std::atomic<int>, decltype(release)> slot(&scrapes_, release);
-    if (++scrapes_ > scrapes_max) return plain_line(429, "Too many scrapes are in progress.");
-    http::Response response = scrape(dialect == "confluent" ? Dialect::confluent : Dialect::strimzi);
-    release_thread_memory();  // a scrape frees megabytes, which no other thread would reuse
-    return response;
+    return std::nullopt;
   }
 
-  http::Response scrape(Dialect dialect) {
+  void get_metrics(http::Exchange& exchange) {
+    if (auto refusal = refusal_of(exchange.request())) return exchange.respond(std::move(*refusal));
+    const auto release = [](std::atomic<int>* count) { --*count; };
+    const std::unique_ptr<std::atomic<int>, decltype(release)> slot(&scrapes_, release);
+    if (++scrapes_ > scrapes_max) return exchange.respond(plain_line(429, "Too many scrapes are in progress."));
+    send_metrics(exchange.request().query("dialect") == "confluent" ? Dialect::confluent : Dialect::strimzi, exchange);
+    release_thread_memory();  // a scrape frees megabytes, which no other thread would reuse
+  }
+
+  void send_metrics(Dialect dialect, http::Exchange& exchange) {
+    const auto taken = scrape(dialect);
+    if (!taken) return exchange.respond(taken.error());
+    exchange.begin({200, std::string(metrics::content_type), {}, {}});
+    const auto write = [&](std::string_view piece) { return exchange.wait_writable() && exchange.write(piece); };
+    if ((*taken)->report.send(write)) exchange.finish();
+  }
+
+  std::expected<std::shared_ptr<const Scrape>, http::Response> scrape(Dialect dialect) {
     const std::lock_guard lock(scrape_mutex_);
     const NodeState state = state_;
-    const std::optional<Snapshot> snapshot = state == NodeState::running ? collector_->collect() : std::nullopt;
+    std::erase_if(unsent_, [](const auto& one) { return one.expired(); });
+    if (state == NodeState::running && unsent_.size() > 1 && collector_->memory().has_reached(MemoryPressure::throttle))
+      return std::unexpected(plain_line(429, "Memory is short, and two scrapes are in progress."));
+    const auto taken = std::make_shared<Scrape>(state == NodeState::running ? collector_->collect() : std::nullopt,
+                                                Report(dialect, baselines_, io::read_monotonic() - started_));
+    auto& [snapshot, out] = *taken;
     if (state == NodeState::running && !snapshot)
-      return plain_line(503, "The node is stopping, or an event loop does not respond.");
-    Report out(dialect, baselines_, io::read_monotonic() - started_);
+      return std::unexpected(plain_line(503, "The node is stopping, or an event loop does not respond."));
+    unsent_.push_back(taken);
     if (snapshot) write_snapshot(*snapshot, out);
     write_process_metrics(out);
     write_disk_transfers(out);
@@ -210,13 +239,13 @@ class HttpEndpoint final : public Endpoint {
     if (settings_.is_broker)
       out.gauge("kafka_server_kafkaserver_brokerstate", "The broker state. 1: starting, 3: running, 7: shutting down.")
           .add(static_cast<int>(state));
-    return {200, std::string(metrics::content_type), out.text(), {}};
+    return taken;
   }
 
   void write_snapshot(const Snapshot& snapshot, Report& out) {
     out.gauge("highwater_cluster_info", "The id of the cluster.").add({{"cluster_id", collector_->cluster_id()}}, 1);
     write_network_metrics(snapshot, out);
-    write_memory_metrics(snapshot, memory_limit_, out);
+    write_memory_metrics(snapshot, collector_->memory(), out);
     write_raft_metrics(snapshot.quorum, out);
     if (settings_.is_controller) write_controller_metrics(snapshot, io::read_wall(), out);
     if (settings_.is_broker) {
@@ -235,15 +264,15 @@ class HttpEndpoint final : public Endpoint {
   const std::shared_ptr<const NodeSecurity> security_;
   const Instant started_ = io::read_monotonic();
   const WallTime started_wall_ = io::read_wall();
-  const std::uint64_t memory_limit_ = io::usable_memory_bytes();
   std::vector<std::string> urls_;
   std::atomic<NodeState> state_ = NodeState::starting;
   std::atomic<const server::NodeStatus*> status_ = nullptr;  // set before the state becomes running
   std::unique_ptr<Collector> collector_;                     // likewise
   std::atomic<int> scrapes_ = 0;
-  std::mutex scrape_mutex_;  // guards the next two
+  std::mutex scrape_mutex_;  // guards the next three
   Baselines baselines_;
   OffsetHistories histories_;
+  std::vector<std::weak_ptr<const Scrape>> unsent_;
   std::unique_ptr<http::Server> server_;  // last: its handlers use all of the above
 };
 

@@ -26,7 +26,7 @@ class Endpoint {
   virtual void on_started(Components components) = 0;
   // Call before Node::stop().
   virtual void on_stopping() = 0;
-  // As GET /metrics; a failure is a comment line. It blocks, so no core may call it.
+  // As GET /metrics, up to 16 MiB; a failure is a comment line. It blocks, so no core may call it.
   virtual std::string metrics_text() = 0;
 };
 

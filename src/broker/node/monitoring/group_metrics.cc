@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <cmath>
+#include <optional>
+#include <utility>
 
 #include "broker/node/monitoring/node_metrics.h"
 #include "common/protocol/api/internal_topics.h"
@@ -62,45 +64,81 @@ void write_group_states(const Snapshot& node, Report& out) {
       .add(count("CompletingRebalance") + count("Reconciling"));
 }
 
-struct LagWriter {
-  const Snapshot& node;
-  const OffsetHistories& histories;
-  Report& out;
-  metrics::Family& offset = out.gauge("kafka_consumergroup_current_offset", "The committed offset.");
-  metrics::Family& offset_sum = out.gauge("kafka_consumergroup_current_offset_sum",
-                                          "A group's committed offsets, summed over a topic's partitions.");
-  metrics::Family& lag = out.gauge("kafka_consumergroup_lag", "The high watermark minus the committed offset.");
-  metrics::Family& lag_sum =
-      out.gauge("kafka_consumergroup_lag_sum",
-                "A group's lag, summed over a topic's partitions; reported only if every partition's lag is known.");
-  metrics::Family& age = out.gauge("highwater_consumergroup_lag_seconds",
-                                   "Estimated time since the oldest uncommitted record was written.");
-  std::size_t unknown = 0;
-
-  void add(const metrics::Labels& group, const GroupSample::Topic& topic) {
-    const metadata::TopicImage* known = node.image->find_topic(topic.name);
-    if (known == nullptr) return;
-    const metrics::Labels of_topic = group.with("topic", topic.name);
-    const std::size_t unknown_before = unknown;
-    double sum = 0, committed_sum = 0;
-    for (const auto& [index, committed] : topic.committed) {
-      const metrics::Labels labels = of_topic.with("partition", std::to_string(index));
-      offset.add(labels, committed);
-      committed_sum += static_cast<double>(committed);
-      const auto end = node.end_offsets.find({known->id, index});
-      if (end == node.end_offsets.end() || end->second < 0) {
-        ++unknown;
-        continue;
-      }
-      const Offset records = std::max<Offset>(end->second - committed, 0);
-      lag.add(labels, records);
-      age.add(labels, std::round(1000 * histories.at(end->first).age_seconds(committed)) / 1000);
-      sum += static_cast<double>(records);
-    }
-    if (!topic.committed.empty()) offset_sum.add(of_topic, committed_sum);
-    if (unknown == unknown_before) lag_sum.add(of_topic, sum);
+// Calls `visit` with the labels of each group's topic that exists, its offsets and its id.
+void each_topic(const Snapshot& node, const auto& visit) {
+  for (const GroupSample& group : node.groups) {
+    const metrics::Labels labels{{"consumergroup", group.id}};
+    for (const GroupSample::Topic& topic : group.topics)
+      if (const metadata::TopicImage* known = node.image->find_topic(topic.name))
+        visit(labels.with("topic", topic.name), topic.committed, known->id);
   }
-};
+}
+
+std::optional<Offset> lag_of(const Snapshot& node, const TopicPartition& partition, Offset committed) {
+  const auto end = node.end_offsets.find(partition);
+  if (end == node.end_offsets.end() || end->second < 0) return std::nullopt;
+  return std::max<Offset>(end->second - committed, 0);
+}
+
+// `value` takes a partition and its committed offset, and returns an optional.
+Report::Samples for_each_offset(const Snapshot& node, auto value) {
+  return [&node, value = std::move(value)](SampleStream& out) {
+    each_topic(node, [&](const metrics::Labels& labels, const auto& offsets, const Uuid& topic) {
+      for (const auto& [index, committed] : offsets)
+        if (const auto known = value(TopicPartition{topic, index}, committed))
+          out.add(labels.with("partition", std::to_string(index)), *known);
+    });
+  };
+}
+
+// A sum is left out unless all of its values are known.
+Report::Samples summed_by_topic(const Snapshot& node, auto value) {
+  return [&node, value](SampleStream& out) {
+    each_topic(node, [&](const metrics::Labels& labels, const auto& offsets, const Uuid& topic) {
+      double sum = 0;
+      for (const auto& [index, committed] : offsets) {
+        const std::optional<Offset> known = value(TopicPartition{topic, index}, committed);
+        if (!known) return;
+        sum += static_cast<double>(*known);
+      }
+      if (!offsets.empty()) out.add(labels, sum);
+    });
+  };
+}
+
+// The histories are copied, because the next scrape changes them while this one is sent.
+void write_lags(const Snapshot& node, const OffsetHistories& histories, Report& out) {
+  const auto offset = [](const TopicPartition&, Offset committed) { return std::optional(committed); };
+  const auto lag = [&node](const TopicPartition& partition, Offset committed) {
+    return lag_of(node, partition, committed);
+  };
+  auto age = [lag, histories](const TopicPartition& partition, Offset committed) {
+    return lag(partition, committed).transform([&](Offset) {
+      return std::round(1000 * histories.at(partition).age_seconds(committed)) / 1000;
+    });
+  };
+  out.stream_gauge("kafka_consumergroup_members", "Members of a group.", [&node](SampleStream& members) {
+    for (const GroupSample& group : node.groups) members.add({{"consumergroup", group.id}}, group.members);
+  });
+  out.stream_gauge("kafka_consumergroup_current_offset_sum",
+                   "A group's committed offsets, summed over a topic's partitions.", summed_by_topic(node, offset));
+  out.stream_gauge("kafka_consumergroup_lag_sum",
+                   "A group's lag, summed over a topic's partitions; reported only if every partition's lag is known.",
+                   summed_by_topic(node, lag));
+  out.stream_gauge("kafka_consumergroup_current_offset", "The committed offset.", for_each_offset(node, offset));
+  out.stream_gauge("kafka_consumergroup_lag", "The high watermark minus the committed offset.",
+                   for_each_offset(node, lag));
+  out.stream_gauge("highwater_consumergroup_lag_seconds",
+                   "Estimated time since the oldest uncommitted record was written.",
+                   for_each_offset(node, std::move(age)));
+  std::size_t unknown = 0;
+  each_topic(node, [&](const metrics::Labels&, const auto& offsets, const Uuid& topic) {
+    for (const auto& [index, committed] : offsets) unknown += lag({topic, index}, committed) ? 0U : 1U;
+  });
+  out.gauge("highwater_consumergroup_unknown_lags",
+            "Committed offsets whose lag is unknown because no leader returned a high watermark.")
+      .add(unknown);
+}
 
 }  // namespace
 
@@ -111,16 +149,7 @@ void write_group_metrics(const Snapshot& node, OffsetHistories& histories, Insta
 
   write_group_states(node, out);
   write_group_protocols(node, out);
-  LagWriter lags{node, histories, out};
-  metrics::Family& members = out.gauge("kafka_consumergroup_members", "Members of a group.");
-  for (const GroupSample& group : node.groups) {
-    const metrics::Labels labels{{"consumergroup", group.id}};
-    members.add(labels, group.members);
-    for (const GroupSample::Topic& topic : group.topics) lags.add(labels, topic);
-  }
-  out.gauge("highwater_consumergroup_unknown_lags",
-            "Committed offsets whose lag is unknown because no leader returned a high watermark.")
-      .add(lags.unknown);
+  write_lags(node, histories, out);
   out.gauge("highwater_consumergroups_omitted", "Groups omitted because a scrape reached its size limit.")
       .add(node.omitted_groups);
   const metadata::TopicImage* offsets = node.image->find_topic(api::group_offsets_topic);

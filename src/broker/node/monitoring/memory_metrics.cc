@@ -1,4 +1,5 @@
 #include <cstdint>
+#include <utility>
 
 #include "broker/node/monitoring/node_metrics.h"
 #include "common/foundation/base/allocator.h"
@@ -21,10 +22,19 @@ void write_allocator(Report& out) {
 
 }  // namespace
 
-void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out) {
+void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out) {
   out.gauge("highwater_memory_limit_bytes",
             "Memory of the cgroup or the machine, from which the memory budget is derived.")
-      .add(limit);
+      .add(memory.limit());
+  out.gauge("highwater_memory_total_bytes", "Memory that counts against the limit and cannot be reclaimed.")
+      .add(memory.used());
+  out.gauge("highwater_memory_pressure",
+            "0: none, 1: caches shrink, 2: idle state is evicted, 3: clients take turns, 4: new state is refused, 5: "
+            "new members are refused too.")
+      .add(std::to_underlying(memory.pressure()));
+  for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
+    out.gauge("highwater_memory_state_bytes", "Memory that the containers of a kind of client state have allocated.")
+        .add({{"kind", state_kind_names[kind]}}, counted_bytes(static_cast<StateKind>(kind)).load());
   for (const auto& [part, use] : node.memory) {
     const metrics::Labels labels{{"part", part}};
     out.gauge("highwater_memory_used_bytes", "Memory that a component uses or has reserved.").add(labels, use.bytes);

@@ -1,10 +1,11 @@
 // Names and writes the values of a Snapshot. Runs on an HTTP thread. A cluster-wide value of kafka_exporter comes from
-// exactly one broker, so that sums over all nodes are right.
+// exactly one broker, so that sums over all nodes are right. The snapshot must last until Report::send() returns.
 #pragma once
 
 #include "broker/node/monitoring/offset_history.h"
 #include "broker/node/monitoring/report.h"
 #include "broker/node/monitoring/snapshot.h"
+#include "common/foundation/base/memory_gauge.h"
 
 namespace highwater::node::monitoring {
 
@@ -14,7 +15,7 @@ inline bool has_preferred_leader(const metadata::PartitionImage& partition) {
 
 // Every node.
 void write_network_metrics(const Snapshot& node, Report& out);
-void write_memory_metrics(const Snapshot& node, std::uint64_t limit, Report& out);
+void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out);
 void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out);
 
 void write_controller_metrics(const Snapshot& node, WallTime now, Report& out);

@@ -1,8 +1,36 @@
 #include "broker/node/monitoring/report.h"
 
 #include <cmath>
+#include <utility>
 
 namespace highwater::node::monitoring {
+
+void SampleStream::begin_piece() {
+  piece_ = {};
+  family_ =
+      metric_.is_counter ? &piece_.counter(metric_.name, metric_.help) : &piece_.gauge(metric_.name, metric_.help);
+  bytes_ = 0;
+}
+
+bool SampleStream::flush() {
+  if (bytes_ == 0) return is_wanted_;
+  const std::string text = piece_.text();
+  // The header has two lines, HELP and TYPE.
+  const std::size_t header_bytes = text.find('\n', text.find('\n') + 1) + 1;
+  is_wanted_ = sink_(std::string_view(text).substr(std::exchange(has_sent_header_, true) ? header_bytes : 0));
+  begin_piece();
+  return is_wanted_;
+}
+
+bool Report::send(const TextSink& sink) const {
+  if (!sink(text())) return false;
+  for (const auto& [metric, samples] : streams_) {
+    SampleStream stream(metric, sink);
+    samples(stream);
+    if (!stream.flush()) return false;
+  }
+  return true;
+}
 
 double Report::recent_rate(const std::string& series, double total) {
   const auto& base = baselines_.counters[series].update(uptime_, total);

@@ -54,21 +54,24 @@ void write_pending_dead_letters(const Snapshot& node, Report& out) {
 
 void write_share_partitions(const Snapshot& node, Report& out) {
   const std::string prefix = "kafka_server_sharepartitionmetrics_";
-  metrics::Family& records =
-      out.gauge(prefix + "inflightmessagecount",
-                "Number of offsets from the share partition's start offset to the last delivered record.");
-  metrics::Family& ranges = out.gauge(prefix + "inflightbatchcount",
-                                      "Number of offset ranges in which a share partition tracks in-flight records.");
-  metrics::Family& expired = out.meter(prefix + "acquisitionlocktimeout", "Records whose acquisition lock expired.");
-  for (const SharePartitionEntry& entry : node.share_partitions) {
-    const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id);
-    if (topic == nullptr) continue;
-    const metrics::Labels labels{
-        {"group", entry.group}, {"topic", topic->name}, {"partition", std::to_string(entry.partition.index)}};
-    records.add(labels, entry.sample.records_in_flight);
-    ranges.add(labels, entry.sample.ranges);
-    expired.add(labels, entry.sample.expired_locks);
-  }
+  using Sample = engine::SharePartitionSample;
+  const auto samples_of = [&node](auto Sample::* field) {
+    return [&node, field](SampleStream& samples) {
+      for (const SharePartitionEntry& entry : node.share_partitions)
+        if (const metadata::TopicImage* topic = node.image->find_topic(entry.partition.topic_id))
+          samples.add(
+              {{"group", entry.group}, {"topic", topic->name}, {"partition", std::to_string(entry.partition.index)}},
+              entry.sample.*field);
+    };
+  };
+  out.stream_gauge(prefix + "inflightmessagecount",
+                   "Number of offsets from the share partition's start offset to the last delivered record.",
+                   samples_of(&Sample::records_in_flight));
+  out.stream_gauge(prefix + "inflightbatchcount",
+                   "Number of offset ranges in which a share partition tracks in-flight records.",
+                   samples_of(&Sample::ranges));
+  out.stream_meter(prefix + "acquisitionlocktimeout", "Records whose acquisition lock expired.",
+                   samples_of(&Sample::expired_locks));
 }
 
 }  // namespace

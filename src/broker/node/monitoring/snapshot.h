@@ -154,7 +154,7 @@ struct Snapshot {
   std::uint64_t streams_rebalances = 0;
   std::uint64_t consumer_rebalances = 0;
   std::uint64_t classic_rebalances = 0;
-  std::size_t group_label_bytes = 0;
+  std::size_t group_bytes_left = 0;  // for `groups` and `share_partitions`
   std::size_t omitted_groups = 0;
   std::size_t loaded_group_partitions = 0;  // of __consumer_offsets, whose groups were all visited
   EndOffsets end_offsets;  // of the partitions with committed offsets; no_offset if the leader did not respond

@@ -8,9 +8,6 @@ namespace highwater::node {
 namespace {
 
 void complete_scrape(server::ProcessSource::Scrape& scrape, std::string text) {
-  constexpr std::size_t bytes_max = 16 << 20;
-  if (text.size() > bytes_max)
-    text = text.substr(0, text.rfind('\n', bytes_max) + 1) + "# The remaining output was truncated.\n";
   scrape.text = std::move(text);
   scrape.is_done = true;
 }

@@ -36,6 +36,7 @@
 #include "common/io/address_text.h"
 #include "common/io/linux/cores.h"
 #include "common/io/linux/identity/blocking_worker.h"
+#include "common/io/linux/memory_governor.h"
 #include "common/io/linux/resource_limits.h"
 #include "common/io/linux/volume_calls.h"
 #include "common/io/linux/volume_table.h"
@@ -95,7 +96,7 @@ class NodeProcess final : public program::SignalListener {
   NodeProcess(const LoadedConfig& config, io::Cores& cores, program::LogWriter& log,
               const program::Supervisor& supervisor, std::size_t descriptors,
               std::shared_ptr<const NodeSecurity> security, Instant (*metrics_clock)(),
-              engine::RemoteStorageDeps remote_storage, const StartClock& clock)
+              engine::RemoteStorageDeps remote_storage, const StartClock& clock, const MemoryGauge& memory)
       : config_(config),
         cores_(cores),
         reactor_(cores.reactor(0)),
@@ -108,7 +109,7 @@ class NodeProcess final : public program::SignalListener {
               NodeDeps{reactors_of(cores), log, program::log_files_per_core(descriptors, cores.size()),
                        program::connections_max(descriptors), precise_now, std::move(security), metrics_clock,
                        std::move(remote_storage), VolumeCalls{io::allocate_file, io::device_of}, clock.record, host_,
-                       make_validation_thread}),
+                       make_validation_thread, &memory}),
         begun_(reactor_.now()),
         tasks_(reactor_.ready()) {}
 
@@ -365,8 +366,9 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   warn_of_large_batches(config.settings, memory_bytes, (*cores)->size(), logger);
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
+  const io::MemoryGovernor governor(logger.named("highwater.MemoryGovernor"));
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr,
-                      std::move(*remote_storage), clock);
+                      std::move(*remote_storage), clock, governor.gauge());
   const program::SignalWatch signals(process);
   // After the threads that a node cannot do without.
   const auto endpoint = start_monitoring(*http_settings, by_default, config.settings, *security, log);

@@ -18,6 +18,7 @@
 #include "broker/server/network/client_usage.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/counted_charge.h"
 #include "common/io/reactor.h"
 #include "common/machines/configs/broker_settings.h"
 #include "common/protocol/api/error_code.h"
@@ -35,6 +36,7 @@ using Naming = FetchSession::Naming;
 
 constexpr std::int8_t read_uncommitted_level = 0;
 constexpr std::int8_t read_committed_level = 1;
+constexpr Duration poll_pause_max = Duration::from_ms(500);
 
 // A negative size counts as zero, except where Kafka fails on one (negative_sizes.h).
 std::size_t size_of(std::int32_t size) { return static_cast<std::size_t>(std::max(size, 0)); }
@@ -472,6 +474,13 @@ FetchResponse unknown_server_error(const FetchRequest& request, std::int16_t ver
   return response;
 }
 
+// A waiting fetch holds 650 bytes for each partition that is not idle in a session. While memory is short, a wide one
+// polls instead: it does not wait, and after an empty response its connection is not read for a while.
+void pause_after_poll(const FetchRequest& request, RequestContext& context) {
+  const Duration pause = std::min(Duration::from_ms(request.max_wait_ms), poll_pause_max);
+  if (request.min_bytes > 0) context.peer.muted_until = std::max(context.peer.muted_until, context.received + pause);
+}
+
 }  // namespace
 
 io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& context) {
@@ -491,10 +500,14 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
   if (role == FetchRole::follower) context.exempt_from_request_quota();
   context.peer.is_follower = role == FetchRole::follower;
   Plan work = plan(partitions, session_request.naming, role, context);
+  const bool polls =
+      role == FetchRole::consumer && work.parts.size() >= wide_fetch_partitions && sessions.is_memory_short();
+  const CountedCharge<StateKind::waiting_fetches> charge(capacity_bytes(partitions, work.resolved));
   std::vector<engine::ReadOutcome> outcomes;
   if (!work.parts.empty() || (session != nullptr && partitions.size() < session->size())) {
     if (!knows_isolation(request)) co_return unknown_server_error(request, context.version());
     engine::ReadOptions options = read_options(request, replica, context);
+    if (polls) options.deadline = context.received;
     const std::vector<bool> negative = negative_sizes(request, work.resolved);
     engine::PartitionRouter& router = *context.doors.partitions;
     const bool has_idle_partitions = session != nullptr && partitions.size() < session->size();
@@ -521,6 +534,7 @@ io::Task<FetchResponse> fetch(const FetchRequest& request, RequestContext& conte
     add_changed(*session, session_request.naming, role, context, work, outcomes);
   }
   HW_CHECK(outcomes.size() == work.resolved.size());
+  if (polls && std::ranges::none_of(outcomes, &engine::ReadOutcome::size)) pause_after_poll(request, context);
   if (context.doors.authorizer != nullptr) drop_revoked(work, replica, outcomes, context);
   if (role == FetchRole::consumer && !charge_records(outcomes, context)) co_return failed(ErrorCode::none, session_id);
   if (context.doors.metrics != nullptr) count_fetched(work, outcomes, role, *context.doors.metrics);

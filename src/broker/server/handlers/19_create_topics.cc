@@ -1,5 +1,6 @@
 // CreateTopics: the controller decides the permitted topics; the answer comes when the records are committed.
 // v4 defaults for partitions and replication (KIP-464) · v5 configs in the answer (KIP-525) · v7 topic ids
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "broker/server/handlers/pace.h"
 #include "broker/server/handlers/topic_mutation.h"
 #include "common/machines/configs/broker_settings.h"
+#include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/quota_versions.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/create_topics_response.h"
@@ -43,17 +45,22 @@ io::Task<CreateTopicsResponse> screened(const CreateTopicsRequest& request, Requ
   admitted->timeout_ms = request.timeout_ms;
   admitted->validate_only = request.validate_only;
   std::vector<Result> rejected;
+  std::int64_t added = 0;
   const bool may_create_all = context.allows(Operation::create, Resource::cluster, cluster_resource, Audit::quiet);
   for (const auto& topic : request.topics) {
     if (pace.ends_turn(1)) co_await pace.next_turn();
     const std::string_view name = topic.name.view();
+    const std::int64_t partitions = new_partitions(topic, context);
     if (!may_create_all && !context.allows(Operation::create, Resource::topic, name)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::topic_authorization_failed));
       rejected.back().error_message = "Authorization failed.";
-    } else if (!charge.admit(name, new_partitions(topic, context))) {
+    } else if (partitions > 0 && !has_memory_for(added + partitions, context) && !api::is_internal_topic(name)) {
+      rejected.push_back(rejected_for_memory<Result>(name));
+    } else if (!charge.admit(name, partitions)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded));
     } else {
       admitted->topics.push_back(topic);
+      added += std::max<std::int64_t>(partitions, 0);
     }
   }
 
@@ -80,7 +87,8 @@ io::Task<CreateTopicsResponse> screened(const CreateTopicsRequest& request, Requ
 }  // namespace
 
 io::Task<CreateTopicsResponse> create_topics(const CreateTopicsRequest& request, RequestContext& context) {
-  if (needs_screening(context)) return screened(request, context);
+  if (needs_screening(context) || !has_memory_for(controller::partitions_per_request_max, context))
+    return screened(request, context);
   return hand_on<CreateTopicsResponse>(request, context,
                                        mutation_caller(context, request.timeout_ms, work_on_topics(request, context)));
 }

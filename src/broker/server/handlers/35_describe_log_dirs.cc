@@ -103,6 +103,9 @@ void add_node_status(const NodeStatus& status, const RequestContext& context, De
   const HostFacts& host = status.host();
   response.open_files_max = host.open_files_max;
   response.memory_bytes = host.memory_bytes;
+  if (const MemoryGauge& memory = *context.doors.memory; memory.limit() != 0)
+    response.memory_percent =
+        static_cast<std::int8_t>(std::clamp<std::int64_t>(memory.used() * 100 / memory.limit(), 0, 100));
   response.clock_ms = context.doors.reactor->wall_now().ms;
   response.throttled_percent = static_cast<std::int8_t>(host.throttled_percent->load());
   for (Directory& directory : response.results) {

@@ -1,4 +1,5 @@
 // CreatePartitions: handed to the controller. v2 flexible
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -34,15 +35,20 @@ io::Task<CreatePartitionsResponse> screened(const CreatePartitionsRequest& reque
   admitted->timeout_ms = request.timeout_ms;
   admitted->validate_only = request.validate_only;
   std::vector<Result> rejected;
+  std::int64_t added = 0;
   for (const auto& topic : request.topics) {
     if (pace.ends_turn(1)) co_await pace.next_turn();
     const std::string_view name = topic.name.view();
+    const std::int64_t partitions = new_partitions(topic, context);
     if (!context.allows(Operation::alter, Resource::topic, name)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::topic_authorization_failed));
-    } else if (!charge.admit(name, new_partitions(topic, context))) {
+    } else if (partitions > 0 && !has_memory_for(added + partitions, context)) {
+      rejected.push_back(rejected_for_memory<Result>(name));
+    } else if (!charge.admit(name, partitions)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded));
     } else {
       admitted->topics.push_back(topic);
+      added += std::max<std::int64_t>(partitions, 0);
     }
   }
 
@@ -65,7 +71,8 @@ io::Task<CreatePartitionsResponse> screened(const CreatePartitionsRequest& reque
 }  // namespace
 
 io::Task<CreatePartitionsResponse> create_partitions(const CreatePartitionsRequest& request, RequestContext& context) {
-  if (needs_screening(context)) return screened(request, context);
+  if (needs_screening(context) || !has_memory_for(controller::partitions_per_request_max, context))
+    return screened(request, context);
   return hand_on<CreatePartitionsResponse>(
       request, context, mutation_caller(context, request.timeout_ms, work_on_topics(request, context)));
 }

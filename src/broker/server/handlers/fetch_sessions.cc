@@ -16,6 +16,14 @@ constexpr std::int32_t final_epoch = -1;
 
 // Many clients never close their sessions. By default, the broker has closed an unused connection after this time.
 constexpr Duration abandoned_after = Duration::from_seconds(600);
+// Consumers ask again within a second, unless they are paused or gone.
+constexpr Duration unused_after = Duration::from_seconds(10);
+constexpr std::size_t evictions_per_call_max = 8;
+
+// A share of 0 is that of a process without a limit.
+bool fetches_hold(std::int64_t share) {
+  return share != 0 && counted_bytes(StateKind::fetch_sessions) + counted_bytes(StateKind::waiting_fetches) >= share;
+}
 
 bool is_full(const FetchSessions::Request& request) {
   return request.epoch == initial_epoch || request.epoch == final_epoch;
@@ -133,6 +141,7 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
   FetchSession& session = *found->second;
   if (session.epoch_ != request.epoch) return std::unexpected(api::ErrorCode::invalid_fetch_session_epoch);
   if (session.naming_ != request.naming) return std::unexpected(api::ErrorCode::fetch_session_topic_id_error);
+  const std::size_t size_before = session.size();
   for (const RequestedPartition& requested : request.partitions) {
     if (request.is_pipelined) {
       session.put_pipelined(requested);
@@ -145,6 +154,12 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
     remove(session.id_);
     return nullptr;
   }
+  const bool has_grown = session.size() > size_before && session.size() >= wide_fetch_partitions;
+  if (has_grown && session.owner_ == FetchSession::Owner::consumer && is_memory_short()) {
+    remove(session.id_);
+    ++evictions_;
+    return std::unexpected(api::ErrorCode::fetch_session_id_not_found);
+  }
   touch(session, now);
   session.epoch_ = epoch_after(session.epoch_);
   return &session;
@@ -152,7 +167,10 @@ std::expected<FetchSession*, api::ErrorCode> FetchSessions::resume(const Request
 
 std::int32_t FetchSessions::create(const Request& request, FetchSession::Owner owner, const std::vector<Entry>& entries,
                                    Instant now) {
-  if (request.epoch != initial_epoch || !free_slot(owner, entries.size(), now)) return no_session;
+  if (request.epoch != initial_epoch) return no_session;
+  evict_for_memory(now);
+  if (owner == FetchSession::Owner::consumer && is_memory_short()) return no_session;
+  if (!free_slot(owner, entries.size(), now)) return no_session;
   auto session = std::make_unique<FetchSession>();
   session->id_ = new_id();
   session->epoch_ = epoch_after(initial_epoch);
@@ -177,6 +195,27 @@ FetchSession* FetchSessions::find(std::int32_t id, std::int32_t next_epoch) {
 std::int32_t FetchSessions::epoch_after(std::int32_t epoch) {
   if (epoch < 0) return final_epoch;
   return epoch == std::numeric_limits<std::int32_t>::max() ? 1 : epoch + 1;
+}
+
+bool FetchSessions::is_memory_short() const {
+  const MemoryGauge& memory = *options_.memory;
+  return fetches_hold(memory.limit() / 4) || memory.has_reached(MemoryPressure::evict_idle);
+}
+
+void FetchSessions::evict_for_memory(Instant now) {
+  std::size_t evicted = 0;
+  for (auto at = by_last_use_.begin(); at != by_last_use_.end() && evicted < evictions_per_call_max;) {
+    const FetchSession& session = *(at++)->second;
+    const bool is_unused = now - session.last_used_ >= unused_after;
+    // A session doubles in size when its partitions become idle, so those in use can outgrow the share.
+    const bool is_urgent =
+        fetches_hold(options_.memory->limit() / 3) || options_.memory->has_reached(MemoryPressure::throttle);
+    if (!is_urgent && !(is_unused && is_memory_short())) return;
+    if (session.owner_ != FetchSession::Owner::consumer) continue;
+    remove(session.id_);
+    ++evicted;
+    ++evictions_;
+  }
 }
 
 bool FetchSessions::free_slot(FetchSession::Owner owner, std::size_t size, Instant now) {

@@ -1,14 +1,13 @@
 // Incremental fetch sessions (KIP-227). A session remembers a client's partitions, so that requests and responses name
 // only what has changed. Each core has a table, with its share of max.incremental.fetch.session.cache.slots. A session
 // moves with its connection to another core, and is found only on that core. Eviction follows Kafka: stale sessions
-// first, then smaller ones by larger ones, and never a replica's by a consumer's.
+// first, then smaller ones by larger ones, and never a replica's by a consumer's. While memory for fetches is short,
+// consumers get no new session, and their unused ones go.
 // Kafka: FetchSession, FetchSessionCacheShard, FetchManager.
 //
 // Partitions with nothing to read are idle: requests do not read them, and their cores report when they change
 // (PartitionRouter::read_in_session).
 #pragma once
-
-#include <absl/container/flat_hash_map.h>
 
 #include <cstdint>
 #include <expected>
@@ -23,7 +22,9 @@
 #include "broker/engine/replication/partition/outcomes.h"
 #include "broker/machines/replica/fetch_pipeline.h"
 #include "broker/server/network/belongings.h"
+#include "common/foundation/base/counted_hash_map.h"
 #include "common/foundation/base/ids.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/random.h"
 #include "common/foundation/base/time.h"
 #include "common/machines/metadata/acl_index.h"
@@ -122,7 +123,7 @@ class FetchSession final : public Belongings {
     std::optional<TopicPartition> idle_as = {};  // set in idle_, and only there
     Offset sent_end = no_offset;                 // of the records in pipelined responses, since the last restart
   };
-  using ByRank = std::map<std::uint64_t, CachedPartition>;
+  using ByRank = CountedMap<StateKind::fetch_sessions, std::uint64_t, CachedPartition>;
 
   CachedPartition& put(const RequestedPartition& requested);
   void put_pipelined(const RequestedPartition& requested);
@@ -140,7 +141,7 @@ class FetchSession final : public Belongings {
   std::uint64_t sent_bytes_ = 0;
   ByRank active_;
   ByRank idle_;
-  absl::flat_hash_map<FetchKey, CachedPartition*> by_key_;  // all of both
+  CountedHashMap<StateKind::fetch_sessions, FetchKey, CachedPartition*> by_key_;  // all of both
 
   engine::ReadSession reads_;
   FetchReader reader_;
@@ -155,7 +156,11 @@ struct FetchSessionOptions {
   std::uint32_t cores = 1;
   std::size_t slots = 1000;
   Duration stale_after = Duration::from_seconds(120);
+  const MemoryGauge* memory = &MemoryGauge::unlimited();
 };
+
+// A fetch of fewer partitions holds little more than its connection does.
+inline constexpr std::size_t wide_fetch_partitions = 16;
 
 class FetchSessions final : public BelongingsKeeper {
  public:
@@ -187,6 +192,11 @@ class FetchSessions final : public BelongingsKeeper {
 
   std::unique_ptr<Belongings> pack(const Peer& peer) override;
   void unpack(std::unique_ptr<Belongings> belongings, Instant now) override;
+
+  // Whether sessions and waiting fetches have used up their share of the process, or must make room for other state.
+  bool is_memory_short() const;
+  // Evicts a few sessions of consumers if memory is short: the unused ones, and under more pressure any.
+  void evict_for_memory(Instant now);
 
   // Those of the sessions that were removed since the last call. The caller ends them.
   std::vector<engine::ReadSession> take_ended_reads() { return std::exchange(ended_reads_, {}); }

@@ -16,7 +16,8 @@ RequestedPartition requested(std::int32_t partition, Offset offset = 0) {
 Instant at(std::int64_t seconds) { return Instant{} + Duration::from_seconds(seconds); }
 
 struct Table {
-  explicit Table(std::size_t slots) : sessions({.slots = slots}, Random(1)) {}
+  explicit Table(std::size_t slots, const MemoryGauge& memory = MemoryGauge::unlimited())
+      : sessions({.slots = slots, .memory = &memory}, Random(1)) {}
 
   std::int32_t create(std::int32_t partitions, Owner owner, Instant now) {
     FetchSessions::Request request;
@@ -59,6 +60,34 @@ TEST_CASE("a session goes on with the next epoch only, and each epoch once") {
   CHECK(table.sessions.find(id, 2) != nullptr);
   CHECK(table.resume(id, 2, at(1)).has_value());
   CHECK(table.sessions.find(id, 2) == nullptr);
+}
+
+TEST_CASE("short memory takes the sessions of consumers, the unused ones first, and never a follower's") {
+  MemoryGauge memory(std::int64_t{1} << 40);
+  Table table(10, memory);
+  const std::int32_t follower = table.create(20, Owner::replica, at(0));
+  const std::int32_t abandoned = table.create(20, Owner::consumer, at(0));
+  const std::int32_t growing = table.create(20, Owner::consumer, at(15));
+  const std::int32_t steady = table.create(20, Owner::consumer, at(15));
+  memory.record_total(memory.threshold(MemoryPressure::throttle) - (1 << 20));
+  CHECK(table.create(20, Owner::consumer, at(20)) == 0);
+  CHECK(table.sessions.find(abandoned, 1) == nullptr);
+  CHECK(table.resume(growing, 1, at(20), {requested(20)}).error() == api::ErrorCode::fetch_session_id_not_found);
+  CHECK(table.resume(steady, 1, at(20), {requested(3, 7)}).has_value());
+  CHECK(table.create(20, Owner::replica, at(20)) != 0);
+  memory.record_total(memory.limit());
+  table.sessions.evict_for_memory(at(20));
+  CHECK(table.sessions.find(steady, 2) == nullptr);
+  CHECK(table.sessions.find(follower, 1) != nullptr);
+}
+
+TEST_CASE("sessions stop at a quarter of the memory") {
+  const MemoryGauge memory(16 << 20);
+  Table table(1000, memory);
+  while (table.create(1000, Owner::consumer, at(0)) != 0) {
+  }
+  CHECK(table.sessions.size() > 5);
+  CHECK(counted_bytes(StateKind::fetch_sessions) < 5 << 20);
 }
 
 TEST_CASE("a pipelined session reads behind what it has sent, which acknowledges nothing") {

@@ -6,10 +6,12 @@
 #include "broker/engine/replication/replica_manager/partition_router.h"
 #include "broker/machines/controller/limits.h"
 #include "broker/server/handlers/controller_call.h"
+#include "broker/server/handlers/topic_mutation.h"
 #include "broker/server/handlers/wanted_topic.h"
 #include "broker/server/network/peer_text.h"
 #include "common/io/reactor.h"
 #include "common/protocol/api/error_code.h"
+#include "common/protocol/api/internal_topics.h"
 #include "common/protocol/api/topic_name.h"
 #include "common/protocol/messages/create_topics_request.h"
 #include "common/protocol/messages/create_topics_response.h"
@@ -33,6 +35,8 @@ io::Future<io::Done> TopicCreation::ask_for(const std::vector<std::string>& topi
   for (const std::string& topic : topics) {
     if (asked_for_.size() >= asked_for_max) break;
     if (asked_for_.contains(topic)) continue;
+    const auto under_way = static_cast<std::int64_t>(asked_for_.size() + 1) * settings_.topics.num_partitions;
+    if (!api::is_internal_topic(topic) && !has_memory_for(under_way, context)) continue;
     if (quota != nullptr && quota->try_record(settings_.topics.num_partitions, reactor_.now()) > Duration{}) break;
     asked_for_.insert(topic);
     fresh.push_back(topic);
@@ -72,6 +76,7 @@ std::vector<std::string> TopicCreation::ask_for_streams_topics(const std::vector
     const bool fits =
         request.topics.empty() || partitions + topic.num_partitions <= controller::partitions_per_request_max;
     if (!fits || asked_for_.size() >= asked_for_max || asked_for_.contains(name)) continue;
+    if (!has_memory_for(partitions + topic.num_partitions, context)) continue;
     const bool is_charged = quota != nullptr && topic.num_partitions <= controller::partitions_per_request_max;
     if (is_charged && quota->try_record(topic.num_partitions, now) > Duration{}) break;
     asked_for_.insert(name);

@@ -39,6 +39,13 @@ inline bool needs_screening(const RequestContext& context) {
   return context.doors.authorizer != nullptr || context.quota(QuotaType::mutation) != nullptr;
 }
 
+// Whether the node's memory allows so many more partitions. They do not exist yet, so their size is an estimate.
+inline bool has_memory_for(std::int64_t partitions, const RequestContext& context) {
+  constexpr std::int64_t partition_bytes = 4 << 10;
+  return partitions <= 0 ||
+         !context.doors.memory->has_reached(MemoryPressure::refuse_new, partitions * partition_bytes);
+}
+
 // Forwards in the client's version, from which the controller learns the client's Mode.
 inline engine::ControllerCaller mutation_caller(const RequestContext& context, std::int32_t timeout_ms, Work work) {
   engine::ControllerCaller caller = controller_caller(context, timeout_ms, work);
@@ -59,6 +66,14 @@ Result rejected_topic(std::string_view name, api::ErrorCode error) {
   result.name = wire::Text(name);
   result.error_code = api::wire_code(error);
   result.error_message = api::error_text(error);
+  return result;
+}
+
+// Clients retry this error.
+template <class Result>
+Result rejected_for_memory(std::string_view name) {
+  auto result = rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded);
+  result.error_message = "The node is short of memory. Delete topics or groups, or raise its memory limit.";
   return result;
 }
 

@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "common/foundation/base/memory_gauge.h"
+
 namespace highwater {
 class LogLevels;
 }
@@ -70,6 +72,7 @@ struct Doors {
   BelongingsKeeper* belongings = nullptr;  // null: nothing is kept for peers
   TopicCreation* topic_creation = nullptr;
   const NodeStatus* status = nullptr;
+  const MemoryGauge* memory = &MemoryGauge::unlimited();
   LogLevels* log_levels = nullptr;
   Authorizer* authorizer = nullptr;             // null: everything is allowed
   auth::GroupSources* group_sources = nullptr;  // null: nobody has groups

@@ -7,6 +7,13 @@ RequestMemory::RequestMemory(io::ReadyQueue& queue, RequestMemoryLimits limits) 
     const bool is_for_large_writes = static_cast<RequestClass>(i) == RequestClass::large_write;
     pools_.emplace_back(queue, is_for_large_writes ? limits.bytes / 4 * 3 : limits.bytes / 16);
   }
+  withheld_ = *pools_[static_cast<std::size_t>(RequestClass::large_write)].try_reserve(0);
+}
+
+void RequestMemory::set_throttled(bool is_throttled) {
+  is_throttled_ = is_throttled;
+  const std::size_t limit = pools_[static_cast<std::size_t>(RequestClass::large_write)].use().limit;
+  withheld_.resize(limit - for_clients(limit));
 }
 
 io::Future<io::MemoryPool::Lease> RequestMemory::reserve(RequestClass request_class, std::size_t bytes) {
@@ -19,6 +26,7 @@ io::Future<io::MemoryPool::Lease> RequestMemory::reserve(RequestClass request_cl
 io::MemoryUse RequestMemory::request_use() const {
   io::MemoryUse use{.bytes = used_.unreserved_bytes};
   for (const io::MemoryPool& each : pools_) use += each.use();
+  use.bytes -= withheld_.bytes();
   use.limit = limits_.bytes;
   return use;
 }

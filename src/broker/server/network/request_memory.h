@@ -45,7 +45,7 @@ class RequestMemory {
   // The largest block that a connection may allocate without a reservation. With a quarter of what is free, large
   // frames leave room for small ones.
   std::size_t block_bytes_max() const {
-    const std::size_t limit = limits_.bytes / 4;
+    const std::size_t limit = for_clients(limits_.bytes / 4);
     return std::max(frame_head_bytes, (limit - std::min(limit, used_.unreserved_bytes)) / 4);
   }
   bool unreserved_full() const { return block_bytes_max() == frame_head_bytes; }
@@ -53,15 +53,19 @@ class RequestMemory {
   bool has_waiters() const { return std::ranges::any_of(pools_, &io::MemoryPool::has_waiters); }
   bool has_waiters(RequestClass of) const { return pools_[static_cast<std::size_t>(of)].has_waiters(); }
   io::MemoryUse request_use() const;
+  // While it is set, clients have a quarter of the limits for writes, responses and send buffers.
+  void set_throttled(bool is_throttled);
 
   bool requests_full() const { return used_.waiting_requests >= limits_.waiting_requests; }
-  bool answers_full() const { return used_.answer_bytes >= limits_.answer_bytes; }
+  bool answers_full() const { return used_.answer_bytes >= for_clients(limits_.answer_bytes); }
   // Slow consumers fill the limit in routine operation. Other requests then still get a quarter of it.
-  bool other_answers_full() const { return answers_full() && used_.other_answer_bytes >= limits_.answer_bytes / 4; }
+  bool other_answers_full() const {
+    return answers_full() && used_.other_answer_bytes >= for_clients(limits_.answer_bytes / 4);
+  }
   bool follower_answers_full() const { return used_.follower_answer_bytes >= limits_.answer_bytes; }
   // Below three quarters the pressure is over.
-  bool answers_relaxed() const { return used_.answer_bytes < limits_.answer_bytes / 4 * 3; }
-  bool send_buffers_full() const { return used_.send_buffer_bytes >= limits_.send_buffer_bytes; }
+  bool answers_relaxed() const { return used_.answer_bytes < for_clients(limits_.answer_bytes / 4 * 3); }
+  bool send_buffers_full() const { return used_.send_buffer_bytes >= for_clients(limits_.send_buffer_bytes); }
   const Held& used() const { return used_; }
 
   // One connection held `before` and holds `after`.
@@ -77,6 +81,7 @@ class RequestMemory {
   }
 
  private:
+  std::size_t for_clients(std::size_t limit) const { return is_throttled_ ? limit / 4 : limit; }
   // One bit for each.
   unsigned reached_limits() const {
     return (requests_full() ? 1U : 0U) | (answers_full() ? 2U : 0U) | (other_answers_full() ? 4U : 0U);
@@ -85,6 +90,8 @@ class RequestMemory {
   RequestMemoryLimits limits_;
   Held used_;                         // the sum over the connections
   std::deque<io::MemoryPool> pools_;  // by RequestClass
+  io::MemoryPool::Lease withheld_;    // of the pool for large writes
+  bool is_throttled_ = false;
 };
 
 }  // namespace highwater::server

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/server/network/limits.h"
+#include "common/foundation/base/counted_charge.h"
 #include "common/io/address_text.h"
 
 namespace highwater::server {
@@ -170,6 +171,7 @@ io::Task<void> Server::admit(std::unique_ptr<io::Socket> socket, const ListenerS
 
 void Server::take(std::unique_ptr<io::Socket> socket, const ListenerSpec& listener) {
   ++room_.counters.accepted;
+  if (room_.doors.memory->has_reached(MemoryPressure::exhausted)) shed_idle_connection();
   if (metrics_) ++metrics_->listeners[listener.info.name].opened;
   if (listener.tls != nullptr) return serving_.spawn(serve_tls(std::move(socket), listener));
   serving_.spawn(serve_one(Connection::accepted(room_, std::move(socket), listener.info), listener));
@@ -185,6 +187,7 @@ io::Task<void> Server::hold(std::unique_ptr<io::Socket> socket, Duration time) {
 
 io::Task<void> Server::serve_one(ConnectionParts parts, const ListenerSpec& listener) {
   Connection connection(room_, std::move(parts));
+  const CountedCharge<StateKind::connections> charge(sizeof connection);
   connection.index = seats_.size();
   seats_.push_back({&connection, &listener});
   co_await connection.run();
@@ -269,6 +272,24 @@ io::Task<void> Server::watch_deadlines() {
     if (room_.memory.answers_full()) shed_stuck_answers();
     if (room_.listings.has_waiters()) shed_stuck_listings();
   }
+}
+
+void Server::set_throttled(bool is_throttled) {
+  room_.memory.set_throttled(is_throttled);
+  reactor_.request_turn_end(*this);
+}
+
+// A new connection replaces an idle one, because it may be a follower's, or an operator's who comes to free memory.
+void Server::shed_idle_connection() {
+  constexpr std::size_t seats_min = 256;  // fewer hold too little to matter
+  constexpr std::size_t sample_size = 32;
+  if (seats_.size() < seats_min) return;
+  Connection* idlest = nullptr;
+  for (std::size_t i = 0; i < sample_size; ++i) {
+    Connection* const one = seats_[reactor_.random().below(seats_.size())].connection;
+    if (!one->peer().is_follower && (idlest == nullptr || one->last_active() < idlest->last_active())) idlest = one;
+  }
+  if (idlest != nullptr) idlest->shed("this node is short of memory, and a new connection takes the place of this one");
 }
 
 // Requests that were begun and do not end may not keep the others out. A follower is never closed for clients.

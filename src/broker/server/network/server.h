@@ -87,6 +87,7 @@ class Server final : private RoomMaker,
     return {room_.memory.used().send_buffer_bytes, options_.limits.memory.send_buffer_bytes};
   }
   io::MemoryUse listing_memory() const { return room_.listings.use(); }
+  void set_throttled(bool is_throttled);
 
  private:
   struct Listening {
@@ -122,6 +123,7 @@ class Server final : private RoomMaker,
   std::vector<ConnectionOwner*> owners() const;
   void at_turn_end() override;
   void on_image(const metadata::ImageHandle& image, const metadata::MetadataDelta& delta) override;
+  void shed_idle_connection();
   void shed_stalled_requests();
   void shed_stuck_answers();
   void shed_stuck_listings();

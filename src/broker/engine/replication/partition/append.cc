@@ -22,6 +22,20 @@ constexpr std::uint64_t unwritten_max = std::uint64_t{4} << 20;
 // Queued records up to this size are copied, so that they do not pin a large shared buffer.
 constexpr std::size_t shared_records_max = std::size_t{16} << 10;
 
+// Longer than the batches that a producer has sent at once take to arrive.
+constexpr Duration in_flight_time = Duration::from_seconds(30);
+constexpr std::string_view new_producer_refusal =
+    "The broker has no memory for further producers. Reuse producers, lower producer.id.expiration.ms, or raise the "
+    "broker's memory limit.";
+
+// Producers get half of the limit, because a start holds their snapshots beside them. Where they are few, other state
+// must not keep out an application that restarts.
+bool has_memory_for_producers(const MemoryGauge& memory) {
+  const std::int64_t used = counted_bytes(StateKind::producers);
+  if (memory.limit() != 0 && used >= memory.limit() / 2) return false;
+  return !memory.has_reached(used >= memory.limit() / 8 ? MemoryPressure::refuse_new : MemoryPressure::exhausted);
+}
+
 Slice lasting(const Slice& records) {
   return records.size() <= shared_records_max ? Slice::copy_of(records.view()) : records;
 }
@@ -176,6 +190,15 @@ void Partition::finish(AppendJob& job, ByteView batch, const records::Verdict& v
   admit(job, own, verdict);
 }
 
+// An unknown producer may begin at any sequence, so a batch could overtake an earlier one that was refused.
+bool Partition::lacks_memory_for_producer(const log::BatchFacts& batch) {
+  if (!batch.has_producer_id() || store_.admission().producers().find(batch.producer_id) != nullptr) return false;
+  if (has_memory_for_producers(validation_thread_.memory()))
+    return batch.base_sequence != 0 && reactor_.now() < only_first_batches_until_;
+  only_first_batches_until_ = reactor_.now() + in_flight_time;
+  return true;
+}
+
 void Partition::admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict) {
   // The state may have changed during a sliced validation.
   const ErrorCode error = check_append(job);
@@ -190,6 +213,8 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
     appends_.on_completed(skipped, ErrorCode::none);
     return;
   }
+  if (job.right.origin == records::AppendOrigin::client && lacks_memory_for_producer(facts))
+    return refuse(job, ErrorCode::not_enough_replicas, std::string(new_producer_refusal));
   log::LeaderWrite write;
   write.leader_epoch = leader_epoch_;
   write.segment_bytes_max = store_.settings().segment_bytes;

@@ -19,7 +19,8 @@ FetchMemory::FetchMemory(io::ReadyQueue& queue, std::size_t limit)
     : consumers_(queue, limit),
       followers_(queue, limit),
       all_unsent_(*consumers_.try_reserve(0)),
-      followers_unsent_(*followers_.try_reserve(0)) {}
+      followers_unsent_(*followers_.try_reserve(0)),
+      withheld_(*consumers_.try_reserve(0)) {}
 
 std::size_t FetchMemory::wanted_by(std::span<const ReadPart> parts, const ReadOptions& options) {
   std::size_t sum = options.session != 0 ? std::max(idle_partitions_allowance, options.min_bytes) : 0;
@@ -40,7 +41,8 @@ void FetchMemory::set_unsent(std::size_t all, std::size_t for_followers) {
 }
 
 std::size_t FetchMemory::reserved() const {
-  return consumers_.use().bytes - all_unsent_.bytes() + followers_.use().bytes - followers_unsent_.bytes();
+  return consumers_.use().bytes - all_unsent_.bytes() - withheld_.bytes() + followers_.use().bytes -
+         followers_unsent_.bytes();
 }
 
 }  // namespace highwater::engine

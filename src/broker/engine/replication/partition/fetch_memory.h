@@ -32,6 +32,8 @@ class FetchMemory {
 
   // The bytes of this core's responses that are not sent yet, and the part of them that is for followers.
   void set_unsent(std::size_t all, std::size_t for_followers);
+  // While it is set, consumers have a quarter of their pool.
+  void set_throttled(bool is_throttled) { withheld_.resize(is_throttled ? consumers_.use().limit / 4 * 3 : 0); }
   // Without the unsent bytes.
   std::size_t reserved() const;
 
@@ -42,6 +44,7 @@ class FetchMemory {
   io::MemoryPool followers_;
   Lease all_unsent_;        // of consumers_
   Lease followers_unsent_;  // of followers_
+  Lease withheld_;          // of consumers_
 };
 
 }  // namespace highwater::engine

@@ -309,6 +309,7 @@ class Partition final : private StoreListener {
   bool try_finish(AppendJob& job, records::BatchValidation& validation, const records::ProduceTerms& terms);
   bool has_known_schemas(const records::BatchValidation& validation);
   void finish(AppendJob& job, ByteView batch, const records::Verdict& verdict);
+  bool lacks_memory_for_producer(const log::BatchFacts& batch);
   void admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict);
   void refuse(const AppendJob& job, ErrorCode error, std::string message = {});
   void note_acks_one(Offset end);
@@ -342,7 +343,8 @@ class Partition final : private StoreListener {
   enum class Where : std::uint8_t { loop, worker };
   void start_slowly(AppendJob job, const records::TopicRules& topic_rules, records::ProduceTerms terms);
   io::Task<void> append_slowly(std::shared_ptr<Slow> slow, Where where);
-  io::Task<void> validate_slowly(std::shared_ptr<Slow> slow, Where where);
+  // False if the process has no memory for the batch's window.
+  io::Task<bool> validate_slowly(std::shared_ptr<Slow> slow, Where where);
   // Returns false if the batch must get a retriable error. A rejection is in the verdict.
   io::Task<bool> check_schemas(std::shared_ptr<Slow> slow, Where where);
   void settle();
@@ -366,6 +368,7 @@ class Partition final : private StoreListener {
   std::shared_ptr<const ValidatedTopic> validated_topic_;  // null without schema validation
   compress::ContextShelf& shelf_;
   ValidationThread& validation_thread_;
+  Instant only_first_batches_until_;  // of unknown producers
   LogStore store_;
   const replica::Brokers& brokers_;
   Duration lag_max_;

@@ -1,6 +1,8 @@
 // Appends that are too slow for one loop iteration (rule L1). Large batches are validated in slices or on the
 // validation thread, recompression runs on a worker, and unknown schema ids are looked up. Later appends to the
 // partition queue up, so offsets follow arrival order.
+#include <algorithm>
+#include <bit>
 #include <optional>
 #include <string>
 #include <utility>
@@ -9,10 +11,19 @@
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/partition/validation_thread.h"
+#include "common/foundation/base/counted_charge.h"
 #include "common/io/on_worker.h"
 #include "common/protocol/records/batch_rewrite.h"
 
 namespace highwater::engine {
+namespace {
+
+// zstd's usual levels need no more. A batch within it is validated however short memory is.
+constexpr std::size_t usual_window_bytes = std::size_t{8} << 20;
+constexpr std::string_view window_refusal =
+    "The broker has too little free memory to decompress this batch. Use a lower compression level or smaller batches.";
+
+}  // namespace
 
 // The state of validation and rewriting. Shared with the worker, which may outlive the partition.
 struct Partition::Slow {
@@ -32,8 +43,14 @@ struct Partition::Slow {
     while (validation->step() == records::Progress::more) {
     }
   }
+  // Frees the codec's window.
+  void end_validation() {
+    verdict = validation->take_verdict();
+    if (!verdict.reject) batch = validation->batch().bytes();
+    validation.reset();
+  }
   void rewrite() {
-    records::BatchRewrite anew(validation->batch(), rules, verdict);
+    records::BatchRewrite anew(records::BatchView(batch), rules, verdict);
     while (anew.step() == records::Progress::more) {
     }
     verdict.reject = anew.reject();
@@ -48,6 +65,7 @@ struct Partition::Slow {
   std::vector<records::RefusedSchema> refused;
   std::optional<records::BatchValidation> validation;
   records::Verdict verdict;
+  ByteView batch;  // inside the job's records, unless they are rejected
   std::vector<std::uint8_t> rewritten;
 };
 
@@ -108,18 +126,47 @@ void Partition::start_slowly(AppendJob job, const records::TopicRules& topic_rul
   tasks_.spawn(append_slowly(std::move(slow), elsewhere ? Where::worker : Where::loop));
 }
 
-io::Task<void> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where where) {
+io::Task<bool> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where where) {
   if (where == Where::worker) {
     co_await io::on_worker(reactor_, slow, &Slow::validate);
-  } else {
-    while (slow->validation->step() == records::Progress::more) co_await reactor_.sleep_until(reactor_.now());
+    slow->end_validation();
+    co_return true;
   }
-  slow->verdict = slow->validation->take_verdict();
+  io::MemoryPool& windows = validation_thread_.windows();
+  io::MemoryPool::Lease lease;
+  CountedCharge<StateKind::decompression> charge;
+  for (std::size_t worked = 0;;) {
+    const std::size_t window = slow->validation->window_bytes();
+    if (window > lease.bytes()) {
+      lease = {};
+      const std::size_t wanted = std::bit_ceil(window);
+      if (auto free = windows.try_reserve(wanted)) {
+        lease = std::move(*free);
+      } else {
+        // It starts again, so that it holds no window while it waits.
+        slow->validation.reset();
+        charge.set(worked = 0);
+        lease = co_await windows.reserve(wanted);
+        slow->begin_validation();
+      }
+    }
+    // A window takes memory only as far as it is filled.
+    const std::size_t filled = std::min(lease.bytes(), worked += records::validation_slice_bytes);
+    charge.set(filled);
+    if (filled > usual_window_bytes && validation_thread_.memory().has_reached(MemoryPressure::exhausted)) {
+      slow->validation.reset();
+      co_return false;
+    }
+    co_await reactor_.sleep_until(reactor_.now());
+    if (slow->validation->step() != records::Progress::more) break;
+  }
+  slow->end_validation();
+  co_return true;
 }
 
 io::Task<bool> Partition::check_schemas(std::shared_ptr<Slow> slow, Where where) {
-  const schema::Batch batch =
-      schema_batch(*slow->topic, identity_.id.index, slow->validation->batch(), slow->verdict.schemas, reactor_.now());
+  const schema::Batch batch = schema_batch(*slow->topic, identity_.id.index, records::BatchView(slow->batch),
+                                           slow->verdict.schemas, reactor_.now());
   const schema::Decision decision = co_await schemas_.decide(slow->topic, batch);
   if (decision.action != schema::Action::reject) co_return decision.action == schema::Action::accept;
   // A second pass finds the records with these ids.
@@ -127,29 +174,29 @@ io::Task<bool> Partition::check_schemas(std::shared_ptr<Slow> slow, Where where)
     slow->refused.push_back({use, schema::refusal_of(slow->topic->policy, use)});
   slow->terms.schemas.refused = slow->refused;
   slow->begin_validation();
-  co_await validate_slowly(slow, where);
-  co_return true;
+  const bool is_validated = co_await validate_slowly(slow, where);
+  co_return is_validated;
 }
 
 io::Task<void> Partition::append_slowly(std::shared_ptr<Slow> slow, Where where) {
-  // Without a pause, a queue of batches that need just one more step would be handled recursively.
-  if (where == Where::loop) co_await reactor_.sleep_until(reactor_.now());
-  co_await validate_slowly(slow, where);
+  // This always suspends, so a queue of batches that need just one more step is not handled recursively.
+  const bool is_validated = co_await validate_slowly(slow, where);
   records::Verdict& verdict = slow->verdict;
-  bool is_decided = true;
-  if (!verdict.reject && slow->terms.schemas.checks_any()) is_decided = co_await check_schemas(slow, where);
+  bool is_decided = is_validated;
+  if (is_validated && !verdict.reject && slow->terms.schemas.checks_any())
+    is_decided = co_await check_schemas(slow, where);
   if (is_decided && !verdict.reject && verdict.keeping == records::Keeping::rewrite) {
     ++counters_.batches_rewritten;
     co_await io::on_worker(reactor_, slow, &Slow::rewrite);
   }
   if (!is_decided) {
     // Every client retries this error and knows that nothing was written.
-    refuse(slow->job, ErrorCode::not_enough_replicas, std::string(schemas_.deferral_message()));
+    refuse(slow->job, ErrorCode::not_enough_replicas,
+           std::string(is_validated ? schemas_.deferral_message() : window_refusal));
   } else if (verdict.reject) {
     finish(slow->job, {}, verdict);
   } else if (verdict.keeping == records::Keeping::as_is) {
-    const ByteView batch = slow->validation->batch().bytes();
-    finish(slow->job, batch, verdict);
+    finish(slow->job, slow->batch, verdict);
   } else {
     admit(slow->job, MutableBytes(slow->rewritten), verdict);
   }

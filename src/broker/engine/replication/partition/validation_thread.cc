@@ -15,6 +15,8 @@ constexpr std::size_t loop_budget_bytes = std::size_t{64} << 10;
 constexpr std::size_t offloaded_bytes_min = std::size_t{2} << 10;
 constexpr std::size_t group_bytes_max = std::size_t{128} << 10;
 constexpr std::size_t offloaded_work_max = std::size_t{16} << 20;  // decompressed
+// The loop gains no speed from more of them at once. One larger window is admitted too.
+constexpr std::size_t window_pool_bytes = std::size_t{16} << 20;
 constexpr Duration context_period = Duration::from_seconds(10);
 
 }  // namespace
@@ -37,9 +39,11 @@ struct ValidationThread::Group {
   }
 };
 
-ValidationThread::ValidationThread(io::Reactor& reactor, RunOnThread run)
+ValidationThread::ValidationThread(io::Reactor& reactor, RunOnThread run, const MemoryGauge& memory)
     : reactor_(reactor),
       run_(std::move(run)),
+      memory_(memory),
+      windows_(reactor.ready(), window_pool_bytes),
       contexts_(std::make_shared<compress::ContextShelf>()),
       tasks_(reactor.ready()) {}
 

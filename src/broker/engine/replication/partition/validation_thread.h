@@ -8,7 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/slice.h"
+#include "common/io/memory_pool.h"
 #include "common/io/reactor.h"
 #include "common/protocol/records/batch_validation.h"
 
@@ -37,12 +39,17 @@ struct OffloadedValidation {
 class ValidationThread final : private io::TurnEndHook {
  public:
   // Without `run`, as in the simulator, the core's worker stands in for the thread.
-  ValidationThread(io::Reactor& reactor, RunOnThread run);
+  ValidationThread(io::Reactor& reactor, RunOnThread run, const MemoryGauge& memory = MemoryGauge::unlimited());
   ~ValidationThread();
 
   // False if the loop should validate these records, which then count against its budget.
   bool should_offload(ByteView records, const records::TopicRules& rules);
   OffloadedValidation start(OffloadedBatch batch);
+
+  // For the validations that stay on the loop, whose slices interleave: the pool of their codecs' windows.
+  io::MemoryPool& windows() { return windows_; }
+  // That of the process.
+  const MemoryGauge& memory() const { return memory_; }
 
  private:
   struct Group;
@@ -52,6 +59,8 @@ class ValidationThread final : private io::TurnEndHook {
 
   io::Reactor& reactor_;
   RunOnThread run_;
+  const MemoryGauge& memory_;
+  io::MemoryPool windows_;
   std::shared_ptr<compress::ContextShelf> contexts_;  // used by the thread alone
   Instant budget_renewed_;
   std::size_t loop_bytes_ = 0;  // since then

@@ -283,8 +283,13 @@ bool DelayedFetches::park(Fetch& fetch, Instant until) {
       return false;
     }
   }
-  for (Source& source : fetch.sources)
+  std::size_t bytes = 0;
+  for (Source& source : fetch.sources) {
+    bytes +=
+        capacity_bytes(source.read.parts, source.read.outcomes) + (source.read.parts.size() * sizeof(SeenPartition));
     if (source.watch == 0 && !source.is_idle) watch(fetch, source);
+  }
+  fetch.charge.set(bytes);
   fetch.lease = {};
   if (std::exchange(fetch.until, until) != until) deps_.deadlines.set(until, fetch);
   return true;

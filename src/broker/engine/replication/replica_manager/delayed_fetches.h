@@ -18,6 +18,7 @@
 #include "broker/engine/replication/replica_manager/read_processor.h"
 #include "broker/engine/routing/cores.h"
 #include "broker/machines/replica/fetch_wait.h"
+#include "common/foundation/base/counted_charge.h"
 
 namespace highwater::engine {
 
@@ -78,6 +79,7 @@ class DelayedFetches final : private WatchListener {
     Instant until;             // of the wait, while the Deadline is set for that
     bool has_begun = false;    // its first step was taken
     io::Promise<std::vector<ReadOutcome>> promise;
+    CountedCharge<StateKind::waiting_fetches> charge;  // the lists of its sources, from its first wait on
   };
 
   void on_watched_change(CoreIndex core, WatchId id, const replica::FetchWait::Change& change) override;

@@ -4,8 +4,6 @@
 // Kafka has no counterpart: it reads every partition of a session in every fetch.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -18,6 +16,7 @@
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/replica_manager/core_read.h"
 #include "broker/engine/replication/replica_manager/session_watch.h"
+#include "common/foundation/base/counted_hash_map.h"
 
 namespace highwater::engine {
 
@@ -67,7 +66,7 @@ class IdleReads {
   NodeId replica_ = no_node;
   bool has_rack_ = false;
   Instant fetched_at_;
-  absl::flat_hash_map<TopicPartition, Entry, TopicPartitionHash> entries_;
+  CountedHashMap<StateKind::fetch_sessions, TopicPartition, Entry, TopicPartitionHash> entries_;
   std::vector<TopicPartition> changed_;  // may name entries that were removed since
   std::size_t returned_ = 0;             // of changed_, by next_changed()
 };

@@ -191,7 +191,7 @@ struct ReplicaManager::Impl final : PartitionEvents, ReplicaRemover::Listener {
   quota::ReplicationThrottle follower_throttle;
   replica::DiskState disk_state = replica::DiskState::unchecked;
   SchemaValidator schemas{reactor, logger};
-  ValidationThread validation_thread{reactor, options.validation_thread};
+  ValidationThread validation_thread{reactor, options.validation_thread, *options.memory};
   HostedPartitions partitions;
   LeaderLease lease{reactor, partitions};
   Deadlines deadlines{reactor};
@@ -266,6 +266,17 @@ io::Task<void> ReplicaManager::Impl::collect_positions(Reply<std::vector<LogPosi
 ReplicaManager::ReplicaManager(Deps deps, ReplicaManagerOptions options)
     : impl_(std::make_unique<Impl>(*this, deps, std::move(options))) {}
 ReplicaManager::~ReplicaManager() = default;
+
+// -- Memory
+
+const MemoryGauge& ReplicaManager::memory() const { return *impl_->options.memory; }
+
+void ReplicaManager::fit_to(MemoryPressure pressure) {
+  const std::size_t divisor = pressure >= MemoryPressure::shrink_caches ? 4 : 1;
+  impl_->store.tails.set_limit(impl_->options.tail_bytes / divisor);
+  impl_->store.indexes.set_limit(impl_->options.index_bytes / divisor);
+  impl_->fetch_memory.set_throttled(pressure >= MemoryPressure::throttle);
+}
 
 // -- Lifecycle
 

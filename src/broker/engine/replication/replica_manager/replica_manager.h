@@ -24,6 +24,7 @@
 #include "broker/machines/replica/disk_health.h"
 #include "broker/machines/replica/pulse.h"
 #include "common/foundation/base/log.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/io/memory_pool.h"
 #include "common/io/task.h"
 #include "common/machines/configs/topic_settings.h"
@@ -59,6 +60,7 @@ struct ReplicaManagerOptions {
   Duration follower_silence_max = Duration::from_ms(500);          // highwater.follower.silence.max.ms
   Duration set_aside_retention = Duration::from_seconds(604'800);  // highwater.set.aside.retention.ms
   RunOnThread validation_thread = {};
+  const MemoryGauge* memory = &MemoryGauge::unlimited();  // of the process
 };
 
 class CleanerSlots;
@@ -216,6 +218,10 @@ class ReplicaManager {
   Partition* find(const TopicPartition& partition);
 
   void set_compaction(const CompactionSettings& settings);
+
+  const MemoryGauge& memory() const;
+  // Shrinks the caches and the consumers' pool, or restores them.
+  void fit_to(MemoryPressure pressure);
 
   // See PartitionRouter for the requests.
   void append(std::vector<AppendPart> parts, AppendOptions options, Reply<std::vector<AppendOutcome>> reply);

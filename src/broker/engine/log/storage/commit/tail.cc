@@ -53,6 +53,17 @@ void TailMemory::appended(Tail& tail) {
   make_newest(tail);
   while (tail.bytes_ > per_log_ && tail.drop_oldest_written()) {
   }
+  trim();
+}
+
+void TailMemory::set_limit(std::size_t limit) {
+  const bool shrinks = limit < limit_;
+  limit_ = limit;
+  trim();
+  if (shrinks) spare_.clear();
+}
+
+void TailMemory::trim() {
   // A tail without anything to give up leaves the list until its next write, so that no append visits all logs.
   while (oldest_ != nullptr && used_ > limit_) {
     if (!oldest_->drop_oldest_written()) forget(*oldest_);

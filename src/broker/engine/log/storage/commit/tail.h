@@ -29,6 +29,7 @@ class TailMemory {
   std::size_t used() const { return used_; }
   // With the chunks that it keeps for reuse, and the lists of batches.
   std::size_t held() const;
+  void set_limit(std::size_t limit);
 
  private:
   friend class Tail;
@@ -36,6 +37,7 @@ class TailMemory {
   void give(Slice chunk);
   void make_newest(Tail& tail);
   void appended(Tail& tail);
+  void trim();
   void forget(Tail& tail);
 
   std::size_t limit_;

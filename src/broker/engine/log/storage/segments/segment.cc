@@ -12,6 +12,11 @@ void IndexMemory::loaded(Segment& segment) {
   segment.counted_ = segment.offsets.memory() + segment.times.memory();
   used_ += segment.counted_;
   in_order_.push_back(&segment);
+  set_limit(limit_);
+}
+
+void IndexMemory::set_limit(std::size_t limit) {
+  limit_ = limit;
   while (used_ > limit_ && in_order_.size() > 1) in_order_.front()->drop_indexes();
 }
 

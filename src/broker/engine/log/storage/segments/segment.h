@@ -29,6 +29,7 @@ class IndexMemory {
   explicit IndexMemory(std::size_t limit) : limit_(limit) {}
 
   std::size_t used() const { return used_; }
+  void set_limit(std::size_t limit);
 
  private:
   friend class Segment;
