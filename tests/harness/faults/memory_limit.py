@@ -31,6 +31,13 @@ def in_full_cgroup(folder: Path, limit: int) -> list[str]:
     return with_cgroup_files(folder)
 
 
+def state_memory_use(folder: Path, used: int) -> None:
+    """Changes what the files of `in_full_cgroup` say that the processes hold."""
+    for kind, group in stated_groups(folder):
+        (group / "next").write_text(f"{'total_rss' if kind == 'cgroup' else 'anon'} {used}\n")
+        (group / "next").replace(group / "memory.stat")
+
+
 def in_throttled_cgroup(folder: Path, periods: int) -> list[str]:
     """The same, with files that say that a CPU quota has stopped the group for that many periods of 100 ms. Call it again to raise them."""
     times = {"cgroup": f"throttled_time {periods * 100_000_000}", "cgroup2": f"throttled_usec {periods * 100_000}"}

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
+from tests.broker.hosts.memory_limit.abandoned import ABANDONED
 from tests.broker.hosts.memory_limit.applications import applications
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
@@ -28,6 +29,7 @@ LOADS: dict[str, Load] = {
     "3000-topics-15000-clients": partial(burst, topics=3000, clients=15_000),
     "30000-topics-1500-clients": partial(burst, topics=30_000, clients=1500),
     **EXAMPLES,
+    **ABANDONED,
     "applications": applications,
 }
 KEPT_LOGS = ROOT / "build/memory-limit"
