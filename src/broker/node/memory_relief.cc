@@ -28,12 +28,13 @@ io::Task<void> relieve_memory(const server::Doors& doors, engine::ReplicaManager
       confirmed_at = reactor.now();
       if (std::exchange(applied, pressure) != pressure) {
         replicas.fit_to(pressure);
-        server.set_throttled(pressure >= MemoryPressure::throttle);
+        server.fit_to(pressure);
       }
     }
     doors.fetch_sessions->evict_for_memory(reactor.now());
     for (const engine::ReadSession& ended : doors.fetch_sessions->take_ended_reads()) doors.partitions->end(ended);
-    co_await reactor.next_tick(memory.used() < memory.limit() / 3 ? calm_interval : alert_interval);
+    const Duration interval = memory.used() < memory.limit() / 3 ? calm_interval : alert_interval;
+    co_await reactor.next_tick(interval);
   }
 }
 

@@ -105,7 +105,7 @@ io::Task<void> Coordinator::load(std::uint64_t life) {
   const Instant begun = reactor_.now();
   const std::string name = partition_directory_name(partition_.identity().topic, partition_.identity().id.index);
   deps_.logger.info("Started loading metadata from {} with epoch {}", name, partition_.leader_epoch());
-  for (;;) {
+  for (bool has_lacked_memory = false;;) {
     LoadRange range{partition_.identity().id, partition_.store().start(), partition_.store().end(),
                     load_buffer_bytes()};
     machine_ = make_machine();
@@ -125,6 +125,15 @@ io::Task<void> Coordinator::load(std::uint64_t life) {
       while (!partition_.integrity.damaged.empty()) co_await reactor_.sleep_until(reactor_.now() + pause);
       if (life != life_) co_return;
       state_ = State::loading;
+    }
+    if (loaded.error() == ErrorCode::coordinator_load_in_progress) {
+      machine_.reset();  // its memory lets the other partitions finish
+      if (!std::exchange(has_lacked_memory, true))
+        deps_.logger.warn("The {} of {} are not served until this node has memory for them; raise its limit", what_,
+                          name);
+      const Duration delay = Duration::from_ms(1000 + static_cast<std::int64_t>(reactor_.random().below(9000)));
+      co_await reactor_.sleep_until(reactor_.now() + delay);
+      if (life != life_) co_return;
     }
     // Other failures may pass: the start of the log may have moved, or there is no room for a moment.
     co_await reactor_.sleep_until(reactor_.now() + pause);

@@ -19,7 +19,6 @@ namespace {
 constexpr std::size_t records_per_slice = 500;
 // Read in pieces that stay in the processor's cache until they are replayed. A larger batch comes whole.
 constexpr std::size_t piece_bytes = 256 * 1024;
-constexpr Duration memory_pause = Duration::from_ms(100);
 constexpr Duration read_patience = Duration::from_ms(1000);  // for a watermark that still has to come
 
 // The bytes of one read, in one piece.
@@ -101,11 +100,14 @@ class Replay {
   coordination::Machine& machine_;
 };
 
-// A node that inherits more state than it can hold keeps serving its other partitions.
-bool must_wait_for_memory(const MemoryGauge& memory) {
+std::int64_t coordinator_bytes() {
   using enum StateKind;
-  return memory.has_reached(MemoryPressure::exhausted) &&
-         counted_bytes(groups) + counted_bytes(offsets) + counted_bytes(transactions) > memory.limit() / 16;
+  return counted_bytes(groups) + counted_bytes(offsets) + counted_bytes(transactions);
+}
+
+// A node that inherits more state than it can hold keeps serving its other partitions. A small state always loads.
+bool lacks_memory(const MemoryGauge& memory, std::int64_t bytes_before) {
+  return memory.has_reached(MemoryPressure::exhausted) && coordinator_bytes() - bytes_before > memory.limit() / 1024;
 }
 
 }  // namespace
@@ -115,12 +117,10 @@ io::Task<Result<LoadReport, ErrorCode>> load_state(Cores& cores, CoreIndex self,
   io::Reactor& reactor = cores.reactor(self);
   LoadReport report;
   const auto read_bytes = std::min(range.buffer_bytes, static_cast<decltype(range.buffer_bytes)>(piece_bytes));
+  const std::int64_t bytes_before = coordinator_bytes();
   Offset next = range.from;
   while (next < range.to) {
-    if (must_wait_for_memory(host.memory())) {
-      co_await reactor.sleep_until(reactor.now() + memory_pause);
-      continue;
-    }
+    if (lacks_memory(host.memory(), bytes_before)) co_return std::unexpected(ErrorCode::coordinator_load_in_progress);
     std::vector<ReadPart> parts(1);
     parts.front().partition = range.partition;
     parts.front().offset = next;

@@ -25,7 +25,8 @@ struct LoadRange {
   std::size_t buffer_bytes = 5 << 20;  // offsets.load.buffer.size
 };
 
-// All arguments must outlive the task. Fails with the error of a read, or with CORRUPT_MESSAGE.
+// All arguments must outlive the task. Fails with the error of a read, with CORRUPT_MESSAGE, or for lack of memory with
+// COORDINATOR_LOAD_IN_PROGRESS.
 io::Task<Result<LoadReport, api::ErrorCode>> load_state(Cores& cores, CoreIndex self, ReplicaManager& host,
                                                         LoadRange range, coordination::Machine& machine);
 

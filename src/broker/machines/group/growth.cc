@@ -18,13 +18,14 @@ Growth growth_by_member(const GroupMachine& machine, std::string_view group, boo
   return machine.groups().contains(group) ? Growth::in_group : Growth::lasting;
 }
 
-// A longer metadata text counts as a new offset.
+// Members commit what they have processed, whatever it takes. A longer metadata text counts as a new offset.
 template <class Request>
 Growth growth_by_commit(const GroupMachine& machine, const Request& request) {
   const std::string_view group = request.group_id.view();
   const Offsets::Topics* const topics = machine.offsets().committed(group);
   const auto found = machine.groups().find(group);
-  const bool has_members = found != machine.groups().end() && !found->second->is_empty();
+  if (found == machine.groups().end()) return Growth::lasting;
+  if (!found->second->is_empty()) return Growth::none;
   for (const auto& topic : request.topics) {
     const auto table = topics != nullptr ? topics->find(topic.name.view()) : Offsets::Topics::const_iterator();
     for (const auto& partition : topic.partitions) {
@@ -32,8 +33,7 @@ Growth growth_by_commit(const GroupMachine& machine, const Request& request) {
       const CommittedOffset* const before = has_table ? table->second.find(partition.partition_index) : nullptr;
       const std::size_t metadata = partition.committed_metadata ? partition.committed_metadata->view().size() : 0;
       constexpr std::size_t slack_bytes = 64;  // Kafka Streams' metadata varies a little
-      if (before == nullptr || metadata > before->metadata().size() + slack_bytes)
-        return has_members ? Growth::in_group : Growth::lasting;
+      if (before == nullptr || metadata > before->metadata().size() + slack_bytes) return Growth::in_group;
     }
   }
   return Growth::none;

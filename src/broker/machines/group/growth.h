@@ -10,8 +10,8 @@ namespace highwater::group {
 
 enum class Growth : std::uint8_t {
   none,
-  in_group,  // a member of a known group, or a member's first offset in a partition
-  lasting    // a group, or a first offset that is not a member's
+  in_group,  // a member of a known group, or its first offset in a partition while it has no members
+  lasting    // a group
 };
 
 Growth growth_by(const GroupMachine& machine, const messages::JoinGroupRequest& request);

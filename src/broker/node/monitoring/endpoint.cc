@@ -97,6 +97,20 @@ void write_reserve(const ReserveSample& reserve, metrics::TextWriter& out) {
         .add(labels, static_cast<double>(reserve.time_until_full->ms()) / 1000);
 }
 
+struct ResponseSink final : TextSink {
+  explicit ResponseSink(http::Exchange& to) : exchange(to) {}
+  bool write(std::string_view piece) override { return exchange.wait_writable() && exchange.write(piece); }
+
+  http::Exchange& exchange;
+};
+
+struct StringSink final : TextSink {
+  static constexpr std::size_t bytes_max = 16 << 20;
+  bool write(std::string_view piece) override { return text.append(piece).size() < bytes_max; }
+
+  std::string text;
+};
+
 class HttpEndpoint final : public Endpoint {
  public:
   HttpEndpoint(EndpointSettings options, const configs::BrokerSettings& settings,
@@ -135,17 +149,13 @@ class HttpEndpoint final : public Endpoint {
   }
 
   std::string metrics_text() override {
-    constexpr std::size_t bytes_max = 16 << 20;
     const auto taken = scrape(Dialect::strimzi);
     if (!taken) return "# " + taken.error().body;
-    std::string text =
-        server_ == nullptr ? "# Requests and traffic are measured only if highwater.http.listeners is set.\n" : "";
-    const bool is_whole = (*taken)->report.send([&text](std::string_view piece) {
-      text += piece;
-      return text.size() < bytes_max;
-    });
-    if (!is_whole) text += "# The remaining output was truncated.\n";
-    return text;
+    StringSink sink;
+    if (server_ == nullptr)
+      sink.text = "# Requests and traffic are measured only if highwater.http.listeners is set.\n";
+    if (!(*taken)->report.send(sink)) sink.text += "# The remaining output was truncated.\n";
+    return std::move(sink.text);
   }
 
  private:
@@ -213,8 +223,8 @@ class HttpEndpoint final : public Endpoint {
     const auto taken = scrape(dialect);
     if (!taken) return exchange.respond(taken.error());
     exchange.begin({200, std::string(metrics::content_type), {}, {}});
-    const auto write = [&](std::string_view piece) { return exchange.wait_writable() && exchange.write(piece); };
-    if ((*taken)->report.send(write)) exchange.finish();
+    ResponseSink sink(exchange);
+    if ((*taken)->report.send(sink)) exchange.finish();
   }
 
   std::expected<std::shared_ptr<const Scrape>, http::Response> scrape(Dialect dialect) {

@@ -81,7 +81,7 @@ std::optional<Offset> lag_of(const Snapshot& node, const TopicPartition& partiti
 }
 
 // `value` takes a partition and its committed offset, and returns an optional.
-Report::Samples for_each_offset(const Snapshot& node, auto value) {
+auto for_each_offset(const Snapshot& node, auto value) {
   return [&node, value = std::move(value)](SampleStream& out) {
     each_topic(node, [&](const metrics::Labels& labels, const auto& offsets, const Uuid& topic) {
       for (const auto& [index, committed] : offsets)
@@ -92,7 +92,7 @@ Report::Samples for_each_offset(const Snapshot& node, auto value) {
 }
 
 // A sum is left out unless all of its values are known.
-Report::Samples summed_by_topic(const Snapshot& node, auto value) {
+auto summed_by_topic(const Snapshot& node, auto value) {
   return [&node, value](SampleStream& out) {
     each_topic(node, [&](const metrics::Labels& labels, const auto& offsets, const Uuid& topic) {
       double sum = 0;

@@ -17,16 +17,16 @@ bool SampleStream::flush() {
   const std::string text = piece_.text();
   // The header has two lines, HELP and TYPE.
   const std::size_t header_bytes = text.find('\n', text.find('\n') + 1) + 1;
-  is_wanted_ = sink_(std::string_view(text).substr(std::exchange(has_sent_header_, true) ? header_bytes : 0));
+  is_wanted_ = sink_.write(std::string_view(text).substr(std::exchange(has_sent_header_, true) ? header_bytes : 0));
   begin_piece();
   return is_wanted_;
 }
 
-bool Report::send(const TextSink& sink) const {
-  if (!sink(text())) return false;
-  for (const auto& [metric, samples] : streams_) {
+bool Report::send(TextSink& sink) const {
+  if (!sink.write(text())) return false;
+  for (const auto& [metric, source] : streams_) {
     SampleStream stream(metric, sink);
-    samples(stream);
+    source->add_to(stream);
     if (!stream.flush()) return false;
   }
   return true;

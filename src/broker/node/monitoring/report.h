@@ -3,10 +3,11 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/foundation/metrics/text_writer.h"
@@ -42,8 +43,14 @@ struct Baselines {
   std::map<std::string, Baseline<metrics::Histogram>> histograms;
 };
 
-// Takes the next piece of a scrape. Returns false if its reader has gone.
-using TextSink = std::function<bool(std::string_view)>;
+class TextSink {
+ public:
+  // Takes the next piece of a scrape. Returns false if its reader has gone.
+  virtual bool write(std::string_view piece) = 0;
+
+ protected:
+  ~TextSink() = default;
+};
 
 // The samples of one metric, which leave in pieces while they are added.
 class SampleStream {
@@ -53,7 +60,7 @@ class SampleStream {
     std::string help;
     bool is_counter = false;
   };
-  SampleStream(const Metric& metric, const TextSink& sink) : metric_(metric), sink_(sink) { begin_piece(); }
+  SampleStream(const Metric& metric, TextSink& sink) : metric_(metric), sink_(sink) { begin_piece(); }
 
   void add(const metrics::Labels& labels, auto value) {
     if (!is_wanted_) return;
@@ -69,7 +76,7 @@ class SampleStream {
   void begin_piece();
 
   const Metric& metric_;
-  const TextSink& sink_;
+  TextSink& sink_;
   metrics::TextWriter piece_;
   metrics::Family* family_ = nullptr;  // of piece_
   std::size_t bytes_ = 0;              // likewise, without the values
@@ -90,17 +97,16 @@ class Report : public metrics::TextWriter {
     return counter(stem + name("_total", "persec"), help);
   }
 
-  // For a metric with a series for each partition, topic or group. `samples` runs in send(), so the text of such
-  // metrics is never in memory whole.
-  using Samples = std::function<void(SampleStream&)>;
-  void stream_gauge(std::string metric, std::string help, Samples samples) {
-    streams_.push_back({{std::move(metric), std::move(help), false}, std::move(samples)});
+  // For a metric with a series for each partition, topic or group. send() calls `samples` with a SampleStream, so the
+  // text of such metrics is never in memory whole.
+  void stream_gauge(std::string metric, std::string help, auto samples) {
+    add_source({std::move(metric), std::move(help), false}, std::move(samples));
   }
-  void stream_meter(const std::string& stem, std::string help, Samples samples) {
-    streams_.push_back({{stem + name("_total", "persec"), std::move(help), true}, std::move(samples)});
+  void stream_meter(const std::string& stem, std::string help, auto samples) {
+    add_source({stem + name("_total", "persec"), std::move(help), true}, std::move(samples));
   }
   // Does not use the baselines. Returns false if the reader has gone.
-  bool send(const TextSink& sink) const;
+  bool send(TextSink& sink) const;
 
   double recent_rate(const std::string& series, double total);
   metrics::Histogram recent(const std::string& series, const metrics::Histogram& total);
@@ -110,10 +116,25 @@ class Report : public metrics::TextWriter {
                      const metrics::Histogram& total);
 
  private:
+  struct Source {
+    virtual ~Source() = default;
+    virtual void add_to(SampleStream& stream) const = 0;
+  };
+  template <class Samples>
+  struct SourceOf final : Source {
+    explicit SourceOf(Samples from) : samples(std::move(from)) {}
+    void add_to(SampleStream& stream) const override { samples(stream); }
+    Samples samples;
+  };
+  template <class Samples>
+  void add_source(SampleStream::Metric metric, Samples samples) {
+    streams_.emplace_back(std::move(metric), std::make_unique<SourceOf<Samples>>(std::move(samples)));
+  }
+
   Dialect dialect_;
   Baselines& baselines_;
   Duration uptime_;
-  std::vector<std::pair<SampleStream::Metric, Samples>> streams_;
+  std::vector<std::pair<SampleStream::Metric, std::unique_ptr<const Source>>> streams_;
 };
 
 }  // namespace highwater::node::monitoring

@@ -55,7 +55,7 @@ io::Task<CreateTopicsResponse> screened(const CreateTopicsRequest& request, Requ
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::topic_authorization_failed));
       rejected.back().error_message = "Authorization failed.";
     } else if (partitions > 0 && !has_memory_for(added + partitions, context) && !api::is_internal_topic(name)) {
-      rejected.push_back(rejected_for_memory<Result>(name));
+      rejected.push_back(rejected_for_memory<Result>(name, context));
     } else if (!charge.admit(name, partitions)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded));
     } else {

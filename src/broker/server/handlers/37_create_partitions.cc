@@ -43,7 +43,7 @@ io::Task<CreatePartitionsResponse> screened(const CreatePartitionsRequest& reque
     if (!context.allows(Operation::alter, Resource::topic, name)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::topic_authorization_failed));
     } else if (partitions > 0 && !has_memory_for(added + partitions, context)) {
-      rejected.push_back(rejected_for_memory<Result>(name));
+      rejected.push_back(rejected_for_memory<Result>(name, context));
     } else if (!charge.admit(name, partitions)) {
       rejected.push_back(rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded));
     } else {

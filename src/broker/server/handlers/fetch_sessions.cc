@@ -169,7 +169,9 @@ std::int32_t FetchSessions::create(const Request& request, FetchSession::Owner o
                                    Instant now) {
   if (request.epoch != initial_epoch) return no_session;
   evict_for_memory(now);
-  if (owner == FetchSession::Owner::consumer && is_memory_short()) return no_session;
+  // franz-go never asks again after a refusal, so small sessions are spared.
+  const bool is_wide = entries.size() >= wide_fetch_partitions;
+  if (owner == FetchSession::Owner::consumer && is_wide && is_memory_short()) return no_session;
   if (!free_slot(owner, entries.size(), now)) return no_session;
   auto session = std::make_unique<FetchSession>();
   session->id_ = new_id();
@@ -211,7 +213,8 @@ void FetchSessions::evict_for_memory(Instant now) {
     const bool is_urgent =
         fetches_hold(options_.memory->limit() / 3) || options_.memory->has_reached(MemoryPressure::throttle);
     if (!is_urgent && !(is_unused && is_memory_short())) return;
-    if (session.owner_ != FetchSession::Owner::consumer) continue;
+    if (session.owner_ != FetchSession::Owner::consumer || (!is_unused && session.size() < wide_fetch_partitions))
+      continue;
     remove(session.id_);
     ++evicted;
     ++evictions_;

@@ -2,6 +2,7 @@
 // (KIP-599), and only the admitted ones reach the controller. Kafka: ControllerApis, ControllerMutationQuota.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -69,9 +70,10 @@ Result rejected_topic(std::string_view name, api::ErrorCode error) {
   return result;
 }
 
-// Clients retry this error.
+// Java's admin client retries this error at once, so its connection pauses.
 template <class Result>
-Result rejected_for_memory(std::string_view name) {
+Result rejected_for_memory(std::string_view name, RequestContext& context) {
+  context.peer.muted_until = std::max(context.peer.muted_until, context.received + Duration::from_seconds(1));
   auto result = rejected_topic<Result>(name, api::ErrorCode::throttling_quota_exceeded);
   result.error_message = "The node is short of memory. Delete topics or groups, or raise its memory limit.";
   return result;

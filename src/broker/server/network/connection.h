@@ -109,6 +109,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
 
   Instant last_active() const { return last_active_; }
   const Peer& peer() const { return peer_; }
+  bool has_work() const { return in_flight_ > 0 || !waiting_.empty() || unsent_.bytes() > 0; }
   std::size_t queued_requests() const { return waiting_.size(); }
   // Those behind an unfinished request, and one if the socket is full.
   std::size_t queued_responses() const;

@@ -10,8 +10,8 @@ RequestMemory::RequestMemory(io::ReadyQueue& queue, RequestMemoryLimits limits) 
   withheld_ = *pools_[static_cast<std::size_t>(RequestClass::large_write)].try_reserve(0);
 }
 
-void RequestMemory::set_throttled(bool is_throttled) {
-  is_throttled_ = is_throttled;
+void RequestMemory::fit_to(MemoryPressure pressure) {
+  is_throttled_ = pressure >= MemoryPressure::throttle;
   const std::size_t limit = pools_[static_cast<std::size_t>(RequestClass::large_write)].use().limit;
   withheld_.resize(limit - for_clients(limit));
 }

@@ -16,6 +16,7 @@
 
 #include "broker/server/network/limits.h"
 #include "broker/server/network/request_class.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/io/memory_pool.h"
 
 namespace highwater::server {
@@ -53,8 +54,8 @@ class RequestMemory {
   bool has_waiters() const { return std::ranges::any_of(pools_, &io::MemoryPool::has_waiters); }
   bool has_waiters(RequestClass of) const { return pools_[static_cast<std::size_t>(of)].has_waiters(); }
   io::MemoryUse request_use() const;
-  // While it is set, clients have a quarter of the limits for writes, responses and send buffers.
-  void set_throttled(bool is_throttled);
+  // Throttled clients have a quarter of the limits for writes, responses and send buffers.
+  void fit_to(MemoryPressure pressure);
 
   bool requests_full() const { return used_.waiting_requests >= limits_.waiting_requests; }
   bool answers_full() const { return used_.answer_bytes >= for_clients(limits_.answer_bytes); }

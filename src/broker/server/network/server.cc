@@ -274,8 +274,8 @@ io::Task<void> Server::watch_deadlines() {
   }
 }
 
-void Server::set_throttled(bool is_throttled) {
-  room_.memory.set_throttled(is_throttled);
+void Server::fit_to(MemoryPressure pressure) {
+  room_.memory.fit_to(pressure);
   reactor_.request_turn_end(*this);
 }
 
@@ -283,11 +283,14 @@ void Server::set_throttled(bool is_throttled) {
 void Server::shed_idle_connection() {
   constexpr std::size_t seats_min = 256;  // fewer hold too little to matter
   constexpr std::size_t sample_size = 32;
-  if (seats_.size() < seats_min) return;
+  constexpr Duration idle_time_min = Duration::from_seconds(10);
+  // A closed connection tells a controller that its broker is lost.
+  if (seats_.size() < seats_min || room_.doors.partitions == nullptr) return;
   Connection* idlest = nullptr;
   for (std::size_t i = 0; i < sample_size; ++i) {
     Connection* const one = seats_[reactor_.random().below(seats_.size())].connection;
-    if (!one->peer().is_follower && (idlest == nullptr || one->last_active() < idlest->last_active())) idlest = one;
+    if (one->peer().is_follower || one->has_work() || reactor_.now() - one->last_active() < idle_time_min) continue;
+    if (idlest == nullptr || one->last_active() < idlest->last_active()) idlest = one;
   }
   if (idlest != nullptr) idlest->shed("this node is short of memory, and a new connection takes the place of this one");
 }

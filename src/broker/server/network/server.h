@@ -87,7 +87,7 @@ class Server final : private RoomMaker,
     return {room_.memory.used().send_buffer_bytes, options_.limits.memory.send_buffer_bytes};
   }
   io::MemoryUse listing_memory() const { return room_.listings.use(); }
-  void set_throttled(bool is_throttled);
+  void fit_to(MemoryPressure pressure);
 
  private:
   struct Listening {

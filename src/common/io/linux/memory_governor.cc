@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ namespace {
 
 // A process that stays near a threshold logs it once, and not at each crossing.
 constexpr Duration relief_time = Duration::from_seconds(60);
+constexpr std::int64_t ample_room_bytes = 256 << 20;
 
 // The pages that hold allocations, so fragmentation counts. Returns 0 with another allocator than jemalloc.
 std::int64_t allocator_bytes() {
@@ -35,11 +37,17 @@ void release_free_pages() {
 
 }  // namespace
 
+struct MemoryGovernor::Thread {
+  std::jthread thread;
+};
+
 MemoryGovernor::MemoryGovernor(Logger logger)
     : logger_(std::move(logger)), gauge_(static_cast<std::int64_t>(usable_memory_bytes())) {
   measure();
-  thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+  thread_ = std::make_unique<Thread>(std::jthread([this](const std::stop_token& stop) { run(stop); }));
 }
+
+MemoryGovernor::~MemoryGovernor() = default;
 
 void MemoryGovernor::run(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "hw-memory");
@@ -56,6 +64,9 @@ void MemoryGovernor::measure() {
   if (cgroup_ && total >= gauge_.threshold(MemoryPressure::shrink_caches)) {
     release_free_pages();
     total = cgroup_->read_unreclaimable_bytes();
+    // In a large group that others fill, a small process still has room.
+    const std::int64_t own = allocator_bytes();
+    if (own > 0 && gauge_.limit() - total > std::max(own, ample_room_bytes)) total = std::min(total, own);
   }
   // The cgroup's figure includes the allocator's, but not the untouched part of a large buffer, which costs nothing.
   gauge_.record_total(total > 0 ? total : allocator_bytes());

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
 
 #include "common/foundation/base/log.h"
 #include "common/foundation/base/memory_gauge.h"
@@ -20,10 +20,12 @@ class MemoryGovernor {
  public:
   // The gauge has its first measurement when this returns. Throws std::system_error if no thread can start.
   explicit MemoryGovernor(Logger logger);
+  ~MemoryGovernor();
 
   const MemoryGauge& gauge() const { return gauge_; }
 
  private:
+  struct Thread;
   void run(const std::stop_token& stop);
   void measure();
   void report(Instant now);
@@ -33,7 +35,7 @@ class MemoryGovernor {
   MemoryGauge gauge_;
   MemoryPressure reported_ = MemoryPressure::none;  // the highest since the last relief was logged
   Instant pressed_at_;                              // of the last measurement with any pressure
-  std::jthread thread_;                             // last: it uses all of the above
+  std::unique_ptr<Thread> thread_;                  // last: it uses all of the above
 };
 
 // The time in which a process that allocates at full speed could reach its limit, within bounds.

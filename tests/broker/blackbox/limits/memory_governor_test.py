@@ -112,6 +112,18 @@ class MemoryGovernor(NodeTest):
         self.press(0)
         self.assertEqual([write(2, 1)[0], write(2, 0), write(2, 1)], [NOT_ENOUGH_REPLICAS, (0, 2), (0, 3)])
 
+    def test_a_coordinator_whose_state_does_not_fit_says_so_and_loads_it_later(self):
+        self.start()
+        commit(self.speaker, "known", {"wide": {0: 0}})
+        for number in range(300):
+            self.assertEqual(self.commit_once(f"group-{number}", range(PARTITIONS)), 0)
+        self.node.stop()
+        state_memory_use(self.cgroups, LIMIT * PERCENT_OF_PRESSURE[5] // 100)
+        self.node.start()
+        self.node.process.wait_for("are not served until this node has memory for them")
+        self.press(0)
+        until(PATIENCE, "the offsets", lambda: Scrape(self.http).sum("kafka_server_group_coordinator_metrics_offset_count") == 30_001)
+
     def fetch_all(self, wait_ms):
         partitions = [{"Partition": index, "PartitionMaxBytes": MIB} for index in range(PARTITIONS)]
         return self.speaker.call(FETCH, 12, {"MaxWaitMs": wait_ms, "MinBytes": 1, "MaxBytes": MIB, "SessionEpoch": 0,

@@ -265,8 +265,8 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
 
   const std::size_t found_before = found.size();
   found.reserve(found_before + entries.size());
-  std::vector<std::string> deleted;
-  std::size_t deleted_count = 0;
+  std::vector<std::string> removed_first;
+  std::vector<std::string> removed_later;
   for (const io::DirectoryEntry& entry : entries) {
     std::string path = join_path(root, entry.name);
     if (!entry.is_directory) {
@@ -276,9 +276,7 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
       continue;
     }
     if (is_deleted_directory(entry.name)) {
-      deleted.push_back(std::move(path));
-      if (++deleted_count <= folders_removed_at_start)
-        co_await remove_folders(files, logger_, std::exchange(deleted, {}));
+      (removed_first.size() < folders_removed_at_start ? removed_first : removed_later).push_back(std::move(path));
       continue;
     }
     const bool is_copy = is_future_directory(entry.name);
@@ -300,7 +298,8 @@ io::Task<Result<std::optional<BrokerEpoch>>> LogDirs::open_one(std::size_t numbe
     add_checkpointed(log);
     found.push_back(std::move(log));
   }
-  if (!deleted.empty()) tasks_.spawn(remove_folders(files, logger_, std::move(deleted)));
+  co_await remove_folders(files, logger_, std::move(removed_first));
+  if (!removed_later.empty()) tasks_.spawn(remove_folders(files, logger_, std::move(removed_later)));
   const std::span<FoundLog> own = std::span(found).subspan(found_before);
   co_await match_closed_logs(files, last_stop.closed, own);
   auto identified = co_await read_topic_ids(files, own);

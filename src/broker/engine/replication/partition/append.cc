@@ -190,12 +190,17 @@ void Partition::finish(AppendJob& job, ByteView batch, const records::Verdict& v
   admit(job, own, verdict);
 }
 
-// An unknown producer may begin at any sequence, so a batch could overtake an earlier one that was refused.
+// An unknown producer may begin at any sequence, so its next batch could overtake one that has to be sent again.
+void Partition::note_deferred_batch(ProducerId producer) {
+  if (producer >= 0 && store_.admission().producers().find(producer) == nullptr)
+    only_first_batches_until_ = reactor_.now() + in_flight_time;
+}
+
 bool Partition::lacks_memory_for_producer(const log::BatchFacts& batch) {
   if (!batch.has_producer_id() || store_.admission().producers().find(batch.producer_id) != nullptr) return false;
   if (has_memory_for_producers(validation_thread_.memory()))
     return batch.base_sequence != 0 && reactor_.now() < only_first_batches_until_;
-  only_first_batches_until_ = reactor_.now() + in_flight_time;
+  note_deferred_batch(batch.producer_id);
   return true;
 }
 
@@ -229,6 +234,7 @@ void Partition::admit(const AppendJob& job, MutableBytes batch, const records::V
   outcome.log_start_offset = store_.start();
   switch (decision.answer) {
     case log::LeaderAnswer::reject:
+      if (decision.reject == log::AppendReject::too_many_producers) note_deferred_batch(facts.producer_id);
       outcome.error = log::kafka_error(decision.reject);
       outcome.message = log::explain(decision.reject);
       ++counters_.appends_refused;

@@ -10,6 +10,7 @@
 #include <span>
 
 #include "broker/engine/replication/partition/outcomes.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/io/memory_pool.h"
 
 namespace highwater::engine {
@@ -32,8 +33,10 @@ class FetchMemory {
 
   // The bytes of this core's responses that are not sent yet, and the part of them that is for followers.
   void set_unsent(std::size_t all, std::size_t for_followers);
-  // While it is set, consumers have a quarter of their pool.
-  void set_throttled(bool is_throttled) { withheld_.resize(is_throttled ? consumers_.use().limit / 4 * 3 : 0); }
+  // Throttled consumers have a quarter of their pool.
+  void fit_to(MemoryPressure pressure) {
+    withheld_.resize(pressure >= MemoryPressure::throttle ? consumers_.use().limit / 4 * 3 : 0);
+  }
   // Without the unsent bytes.
   std::size_t reserved() const;
 

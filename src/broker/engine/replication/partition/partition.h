@@ -309,6 +309,7 @@ class Partition final : private StoreListener {
   bool try_finish(AppendJob& job, records::BatchValidation& validation, const records::ProduceTerms& terms);
   bool has_known_schemas(const records::BatchValidation& validation);
   void finish(AppendJob& job, ByteView batch, const records::Verdict& verdict);
+  void note_deferred_batch(ProducerId producer);
   bool lacks_memory_for_producer(const log::BatchFacts& batch);
   void admit(const AppendJob& job, MutableBytes batch, const records::Verdict& verdict);
   void refuse(const AppendJob& job, ErrorCode error, std::string message = {});

@@ -190,6 +190,7 @@ io::Task<void> Partition::append_slowly(std::shared_ptr<Slow> slow, Where where)
     co_await io::on_worker(reactor_, slow, &Slow::rewrite);
   }
   if (!is_decided) {
+    if (!is_validated) note_deferred_batch(records::BatchView(slow->job.records.view()).producer_id());
     // Every client retries this error and knows that nothing was written.
     refuse(slow->job, ErrorCode::not_enough_replicas,
            std::string(is_validated ? schemas_.deferral_message() : window_refusal));

@@ -275,7 +275,7 @@ void ReplicaManager::fit_to(MemoryPressure pressure) {
   const std::size_t divisor = pressure >= MemoryPressure::shrink_caches ? 4 : 1;
   impl_->store.tails.set_limit(impl_->options.tail_bytes / divisor);
   impl_->store.indexes.set_limit(impl_->options.index_bytes / divisor);
-  impl_->fetch_memory.set_throttled(pressure >= MemoryPressure::throttle);
+  impl_->fetch_memory.fit_to(pressure);
 }
 
 // -- Lifecycle
