@@ -202,6 +202,7 @@ TaskResult<> Verification::verify_all() {
   }
   if (results_.empty()) report_omissions(survey);
   routes_ = &routes;
+  if (request_.repair && !request_.repair->is_dry_run) catch_up_behind_gaps(candidates);
   if (request_.repair) repair_copies(candidates, *this, *this, request_.settings, *request_.repair);
   close_renewed_gaps();
   for (std::size_t table = 0; table < routes.size() && !request_.repair && !cancellation_.stop_requested(); ++table) {
@@ -213,7 +214,23 @@ TaskResult<> Verification::verify_all() {
   return {};
 }
 
+void Verification::catch_up_behind_gaps(std::span<const repair::Candidate> candidates) {
+  const auto has_gap = [](const Feed& feed) { return !gaps_of(feed).empty() || !read_sink_gaps(feed).empty(); };
+  const Milliseconds timeout = request_.settings.timeout;
+  for (std::size_t table = 0; table < candidates.size(); ++table) {
+    TableRoute& route = (*routes_)[table];
+    if (!candidates[table].is_chosen || std::ranges::none_of(route.feeds(), has_gap)) continue;
+    on_table(table);
+    const TaskResult<> done = comparison::retrying(*this, timeout, [&] -> TaskResult<> {
+      HW_TRY(route.mark());
+      return wait_while(*this, timeout, [&](Milliseconds) { return route.obstacle(); });
+    });
+    if (!done) behind_[table] = done.error().text;
+  }
+}
+
 void Verification::on_table(std::size_t table) {
+  if (behind_.contains(table) && (*routes_)[table].obstacle() == "") behind_.erase(table);
   earlier_gaps_.clear();
   for (const Feed& feed : (*routes_)[table].feeds()) earlier_gaps_.push_back(gaps_of(feed));
   earlier_sink_gaps_.clear();
@@ -222,7 +239,10 @@ void Verification::on_table(std::size_t table) {
   table_ = (*routes_)[table].name();
 }
 
-void Verification::on_result(std::size_t table, const Outcome& outcome) {
+void Verification::on_result(std::size_t table, const Outcome& compared) {
+  Outcome outcome = compared;
+  if (const auto behind = behind_.find(table); behind != behind_.end() && outcome.verdict == comparison::Verdict::equal)
+    outcome.note(comparison::Verdict::unknown, "the gap stays until the sink has caught up: " + behind->second);
   const TableRoute& route = (*routes_)[table];
   // A gap that came during the comparison may not have shown in it.
   const bool closes_gaps = request_.repair && !request_.repair->is_dry_run &&

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -63,6 +64,8 @@ class Verification final : private comparison::Pace, private repair::Listener {
   TaskResult<> resume_for_repair(Connector& sink);
   bool is_chosen(const Feed& feed) const;
   void report_omissions(Survey& survey);
+  // Behind a gap, records that the sink has yet to apply can spoil rows that a comparison finds equal.
+  void catch_up_behind_gaps(std::span<const repair::Candidate> candidates);
   // A sink that catches up may find a gap again, which then is newer than the comparison that found the table equal.
   void close_renewed_gaps();
   // Whether each copy that the sink makes of the topic was found equal.
@@ -81,7 +84,7 @@ class Verification final : private comparison::Pace, private repair::Listener {
   void report(std::string activity) override;
 
   void on_table(std::size_t table) override;
-  void on_result(std::size_t table, const comparison::Outcome& outcome) override;
+  void on_result(std::size_t table, const comparison::Outcome& compared) override;
   void on_plan(std::size_t table, std::size_t stage, const std::string& text) override;
 
   const TaskEnvironment& environment_;
@@ -100,6 +103,7 @@ class Verification final : private comparison::Pace, private repair::Listener {
   std::vector<std::vector<SinkGaps::Gap>> earlier_sink_gaps_;  // the same for the feeds' sinks
   std::set<std::size_t> repaired_;                             // routes whose gaps may be closed
   std::map<std::size_t, comparison::Outcome> equal_;  // by route: results of a repair that closed a sink's gaps
+  std::map<std::size_t, std::string> behind_;         // by route: why a sink with a gap has not caught up
   std::set<Connector*> resumed_;                      // sinks, during verify_all()
   std::int64_t unpaced_bytes_ = 0;
   std::int64_t paced_until_us_ = 0;
