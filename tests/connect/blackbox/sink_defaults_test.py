@@ -131,8 +131,8 @@ class Defaults(VerifyTest):
         self.capture("k", **COPY)
         self.sink("k-copy", "k.public.k", self.postgres.change_event_sink("k_copy"))
         self.assertRegex(self.lab.wait_for_failure("k-copy"), "records of k.public.k that have none. Give the source table a primary key.*verify k-copy --repair")
-        self.postgres.run("INSERT INTO k VALUES (3)")
-        self.lab.wait_for_records("k.public.k", 3)
+        self.postgres.run("INSERT INTO k VALUES (3), (4); ALTER TABLE k REPLICA IDENTITY FULL; DELETE FROM k WHERE n = 4")
+        self.lab.wait_for_records("k.public.k", 6)
         self.postgres.run("ALTER TABLE k ADD id serial PRIMARY KEY")
         self.assertEqual(self.result("k-copy", "--repair")[0], "equal")
         wait_for_states(self.lab.worker, "k-copy", "RUNNING", "RUNNING")
@@ -144,9 +144,7 @@ class Defaults(VerifyTest):
         self.postgres.run("CREATE TABLE v (id int PRIMARY KEY, n int); INSERT INTO v SELECT n, 0 FROM generate_series(1, 30) n")
         self.capture("v", **COPY)
         self.lab.wait_for_records(topic, 30)
-        self.stop("v")
-        self.platform.tool("topics", "--alter", "--topic", topic, "--partitions", "3")
-        self.lab.worker.put(path_of("v", "resume"))
+        self.add_partitions("v", topic)
         self.postgres.run("UPDATE v SET n = 1")
         self.lab.wait_for_records(topic, 60)
         self.sink("v-copy", topic, self.postgres.change_event_sink("v_copy"))
@@ -155,6 +153,63 @@ class Defaults(VerifyTest):
         wait_for_states(self.lab.worker, "v-copy", "RUNNING", "RUNNING")
         self.postgres.run("DELETE FROM v WHERE id > 9")
         self.expect("TABLE v_copy", [(n, 1) for n in range(1, 10)])
+
+    def add_partitions(self, source, topic):
+        self.stop(source)
+        self.platform.tool("topics", "--alter", "--topic", topic, "--partitions", "4")
+        self.lab.worker.put(path_of(source, "resume"))
+
+    def test_a_repair_compares_only_after_the_backlog_whose_deletes_have_overtaken_it(self):
+        topic = "b.public.b"
+        self.postgres.run("CREATE TABLE b (id int PRIMARY KEY, n int); INSERT INTO b SELECT n, 0 FROM generate_series(1, 1000) n")
+        self.capture("b", **COPY)
+        self.sink("b-copy", topic, self.postgres.change_event_sink("b_copy"))
+        self.expect("SELECT count(*) FROM b_copy", [(1000,)])
+        # The slow target lets a comparison that starts at once end before the backlog's inserts.
+        self.postgres.run("""CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.1); RETURN NEW; END';
+                             CREATE TRIGGER slow BEFORE UPDATE ON b_copy FOR EACH ROW WHEN (NEW.id % 200 = 0) EXECUTE FUNCTION slow()""")
+        self.wait_for_commit("b-copy", topic)
+        self.stop("b-copy")
+        self.postgres.run("UPDATE b SET n = n + 1;" * 5 + "INSERT INTO b SELECT n, -1 FROM generate_series(9001, 9050) n")
+        self.lab.wait_for_records(topic, 6050)
+        self.add_partitions("b", topic)
+        self.postgres.run("DELETE FROM b WHERE n < 0")
+        self.lab.wait_for_records(topic, 6150)
+        self.lab.worker.put(path_of("b-copy", "resume"))
+        self.lab.wait_for_failure("b-copy")
+        self.assertEqual(self.result("b-copy", "--repair")[0], "equal")
+        self.wait_for_commit("b-copy", topic)
+        self.assertEqual([tuple(row.values()) for row in self.postgres.rows("SELECT n, count(*) FROM b_copy GROUP BY n")], [(5, 1000)])
+
+    def test_a_new_sink_applies_a_truncate_from_before_the_topic_got_more_partitions(self):
+        topic = "w.public.w"
+        self.postgres.run("CREATE TABLE w (id int PRIMARY KEY, n int); INSERT INTO w SELECT n, 0 FROM generate_series(1, 30) n")
+        self.capture("w", **COPY)
+        self.lab.wait_for_records(topic, 30)
+        self.postgres.run("TRUNCATE w; INSERT INTO w SELECT n, 1 FROM generate_series(21, 40) n")
+        self.lab.wait_for_records(topic, 51)
+        self.add_partitions("w", topic)
+        self.postgres.run("UPDATE w SET n = 2")
+        self.lab.wait_for_records(topic, 71)
+        self.sink("w-copy", topic, self.postgres.change_event_sink("w_copy"))
+        self.lab.wait_for_failure("w-copy")
+        self.assertEqual(self.result("w-copy", "--repair")[0], "equal")
+        self.expect("TABLE w_copy", [(n, 2) for n in range(21, 41)])
+
+    def test_the_gap_of_a_topic_that_the_sink_no_longer_reads_does_not_stop_it(self):
+        self.postgres.run("CREATE TABLE x (id int PRIMARY KEY); CREATE TABLE y (LIKE x INCLUDING ALL); INSERT INTO x SELECT generate_series(1, 30); INSERT INTO y VALUES (1)")
+        self.capture("x", **COPY)
+        self.capture("y", **COPY)
+        self.lab.wait_for_records("x.public.x", 30)
+        self.add_partitions("x", "x.public.x")
+        self.postgres.run("DELETE FROM x")
+        self.lab.wait_for_records("x.public.x", 90)
+        self.sink("xy", "x.public.x", self.postgres.change_event_sink("x_copy"))
+        self.lab.wait_for_failure("xy")
+        self.stop("xy")
+        self.sink("xy", "y.public.y", self.postgres.change_event_sink("y_copy"))
+        self.lab.worker.put(path_of("xy", "resume"))
+        self.expect("TABLE y_copy", [(1,)])
 
     def test_plain_inserts_stop_at_an_update_unless_they_are_a_declared_history(self):
         self.mysql.sql("CREATE TABLE p (id int PRIMARY KEY, n int); INSERT INTO p VALUES (1, 0)")

@@ -255,9 +255,9 @@ TaskResult<> TableGaps::report_surplus(const std::string& table, const std::stri
   return store_once(
       {table, "surplus " + origin},
       fmt::format("The table may have more rows than {}, because the sink only adds rows, and {}. To correct this, "
-                  "configure the sink to upsert by primary key into a new table, and reset the offsets; take an "
-                  "incremental snapshot if the topic lacks rows. If a JDBC sink is meant to add a row for each change, "
-                  "set insert.mode=insert, without truncate.enabled",
+                  "give the source table a primary key if it lacks one, configure the sink to upsert by that key into "
+                  "a new table, and reset the offsets; take an incremental snapshot if the topic lacks rows. If a JDBC "
+                  "sink is meant to add a row for each change, set insert.mode=insert, without truncate.enabled",
                   origin.empty() ? "its source" : origin, cause));
 }
 

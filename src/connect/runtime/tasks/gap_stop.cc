@@ -7,6 +7,7 @@
 
 #include "common/foundation/regex/regex.h"
 #include "connect/api/capture_task.h"
+#include "connect/api/gap_causes.h"
 #include "connect/api/table_sink.h"
 #include "connect/runtime/config/topic_sets.h"
 
@@ -27,6 +28,13 @@ TaskResult<bool> lists_as_incomplete(const ConnectorConfig& config, const std::s
 bool is_tolerated(const ConnectorConfig& sink, std::string_view cause) {
   return cause == skipped_gap ||
          (cause == unread_gap && sink.common.text("highwater.missing.records.tolerance") == "all");
+}
+
+// Such a gap stays listed, and counts again if the topic returns.
+bool is_of_dropped_topic(const ConnectorConfig& sink, const SinkGaps::Gap& gap) {
+  const auto topics = sink.common.list("topics");
+  const bool names_topic = gap.cause == topic_gap || gap.cause == unread_gap || gap.cause == "source";
+  return names_topic && !topics.empty() && std::ranges::count(topics, gap.shown.table) == 0;
 }
 
 bool may_reach(const ConnectorConfig& source, const std::string& table, const std::string& topic) {
@@ -112,7 +120,7 @@ TaskResult<std::string> reason_to_stop(const TaskEnvironment& environment, const
                                        std::span<const SinkGaps::Gap> own, const std::set<std::string>& topics) {
   HW_ASSIGN(std::vector<TableGap> gaps, gaps_of_sources(environment, sink, topics));
   for (const SinkGaps::Gap& gap : own)
-    if (!is_tolerated(sink, gap.cause)) gaps.push_back(gap.shown);
+    if (!is_tolerated(sink, gap.cause) && !is_of_dropped_topic(sink, gap)) gaps.push_back(gap.shown);
   for (TableGap& gap : gaps) {
     std::erase_if(gap.table, [](char letter) { return letter == '"' || letter == '`'; });
     HW_ASSIGN(const bool is_accepted, lists_as_incomplete(sink, gap.table));

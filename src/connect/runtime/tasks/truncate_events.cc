@@ -60,7 +60,7 @@ TaskResult<TruncateEvents::Outcome> TruncateEvents::prepare(Record& record, Kind
   if (auto settings = admin_->describe_settings(kafka::Owner::topic, record.topic);
       settings && (*settings)["cleanup.policy"].value.value_or("").contains("compact"))
     return Outcome::compacted;
-  if (facts.partitions.size() == 1) return Outcome::ready;
+  // Also with one partition, since the topic may have more when a sink reads the event.
   const kafka::Partitions partitions = partitions_of_topic(record.topic, std::ssize(facts.partitions));
   std::string text = "topic:" + facts.id;
   if (!partitions.empty()) {

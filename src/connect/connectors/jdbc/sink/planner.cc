@@ -51,6 +51,8 @@ Result<std::optional<RowChange>> Planner::read(const Record& record) {
   const Action action = change->truncates() ? Action::truncate : change->removes() ? Action::remove : Action::write;
   if (action == Action::truncate && !options_.truncates) return std::nullopt;
   if (action == Action::remove) {
+    // The tombstone behind a delete event of a table without a key names no row.
+    if (options_.deletes && record.key.value.is_null() && record.value.value.is_null()) return std::nullopt;
     if (!options_.deletes && !options_.is_debezium) return failure("the value is null; see delete.enabled");
     const bool needs_row = options_.key_mode == KeyMode::record_value && !has_key_fields(record, options_);
     if (needs_row && !options_.is_debezium)
