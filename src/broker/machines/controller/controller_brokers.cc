@@ -97,11 +97,13 @@ void Controller::activate(metadata::ImageHandle image, Instant now) {
   if (settings_.compares_logs && !index_.leaderless().empty()) recovery_.examine_all();
   tokens_ = DelegationTokens(settings_.broker_configs, now);
   image_ = std::move(image);
-  // Without ELR, a last member that could lead and does not is one that the former controller has doubted.
+  // Without ELR, the former controller may have doubted any last member that has not asked to shut down. One that is
+  // fenced may have registered after a crash just before the change.
   for (const TopicPartition& where : index_.leaderless()) {
     const metadata::PartitionImage& partition = *image_->find_partition(where);
-    if (partition.isr.size() == 1 && Electorate{*image_}.accepts(partition.isr.front(), partition))
-      doubt_last_in_sync(partition.isr.front(), {where});
+    const metadata::BrokerImage* last =
+        partition.isr.size() == 1 ? image_->find_broker(partition.isr.front()) : nullptr;
+    if (last != nullptr && !last->in_controlled_shutdown) doubt_last_in_sync(partition.isr.front(), {where});
   }
   take_broker_configs();
   // What it knew may stand on records that were never written: without room for them it stands on an older image.

@@ -502,6 +502,19 @@ TEST_CASE("without ELR, a setting made after the crash does not make the last me
   CHECK(cluster.is_marked_unclean());
 }
 
+TEST_CASE("without ELR, a new controller doubts a last member that has registered after a crash and is still fenced") {
+  Cluster cluster(2, 0);
+  cluster.stop({1, 2, 3});
+  cluster.logs[3] = {{0, 50}};
+  REQUIRE(cluster.world.register_broker(cluster.registration(3, Cluster::Broker::fsync)).error_code == 0);
+  cluster.fail_over();
+  cluster.world.beat(3, World::Wish::serve);
+  cluster.settle();
+  CHECK(cluster.leader() == no_node);
+  for (const NodeId id : {1, 2}) cluster.start(id);
+  CHECK((cluster.leader() == 1 || cluster.leader() == 2));
+}
+
 TEST_CASE("the third replica is waited for wherever it may have more") {
   using Broker = Cluster::Broker;
   const auto elects = [](Cluster cluster, const auto& meanwhile, Start second = Start::crashed) {
