@@ -55,7 +55,7 @@ TEST_CASE("validating, admitting, stamping and applying an uncompressed batch of
     CHECK(done);
     CHECK_FALSE(validation.verdict().reject.has_value());
     CHECK(decision.answer == LeaderAnswer::append);
-    if (round > 0) CHECK(taken == 0);
+    if (round > 1) CHECK(taken == 0);  // the second batch makes room for the last five
   }
   CHECK(log.log_end() == 200);
 }

@@ -185,6 +185,8 @@ class NodeProcess final : public program::SignalListener {
     }
   }
 
+  void measure_on_loop(io::MemoryGovernor& governor) { tasks_.spawn(keep_measuring(governor)); }
+
   // SIGTERM, SIGINT, SIGHUP, or 0 when the node ended by itself.
   int stop_signal() const { return stop_signal_; }
 
@@ -206,6 +208,10 @@ class NodeProcess final : public program::SignalListener {
       outcome = co_await format_on_first_start(reactor_, config_.settings, supervisor_.state_directory(), log);
     if (outcome) outcome = co_await node_.start();
     started_.emplace(std::move(outcome));
+  }
+
+  io::Task<void> keep_measuring(io::MemoryGovernor& governor) {
+    for (;;) co_await reactor_.sleep_until(reactor_.now() + governor.step());
   }
 
   io::Task<void> watch() {
@@ -366,11 +372,12 @@ ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, con
   warn_of_large_batches(config.settings, memory_bytes, (*cores)->size(), logger);
   const auto by_default = manner.formats_empty == FormatsEmpty::any ? MonitoringDefault::on : MonitoringDefault::off;
   const bool measures = !http_settings->listeners.empty() || uses_default_endpoint(by_default, config.settings);
-  const io::MemoryGovernor governor(logger.named("highwater.MemoryGovernor"));
+  io::MemoryGovernor governor(logger.named("highwater.MemoryGovernor"));
   NodeProcess process(config, **cores, log, supervisor, descriptors, *security, measures ? precise_now : nullptr,
                       std::move(*remote_storage), clock, governor.gauge());
   const program::SignalWatch signals(process);
   // After the threads that a node cannot do without.
+  if (!governor.start_thread()) process.measure_on_loop(governor);
   const auto endpoint = start_monitoring(*http_settings, by_default, config.settings, *security, log);
   if (!endpoint) {
     print_to(stderr, "highwater: {}\n", endpoint.error().text);

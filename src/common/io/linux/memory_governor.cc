@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -44,18 +45,30 @@ struct MemoryGovernor::Thread {
 MemoryGovernor::MemoryGovernor(Logger logger)
     : logger_(std::move(logger)), gauge_(static_cast<std::int64_t>(usable_memory_bytes())) {
   measure();
-  thread_ = std::make_unique<Thread>(std::jthread([this](const std::stop_token& stop) { run(stop); }));
 }
 
 MemoryGovernor::~MemoryGovernor() = default;
 
+bool MemoryGovernor::start_thread() {
+  try {
+    thread_ = std::make_unique<Thread>(std::jthread([this](const std::stop_token& stop) { run(stop); }));
+  } catch (const std::system_error&) {
+    return false;
+  }
+  return true;
+}
+
 void MemoryGovernor::run(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "hw-memory");
   disable_thread_cache();
-  while (wait_until(read_monotonic() + measuring_interval(gauge_), stop)) {
-    measure();
-    report(read_monotonic());
+  while (wait_until(read_monotonic() + step(), stop)) {
   }
+}
+
+Duration MemoryGovernor::step() {
+  measure();
+  report(read_monotonic());
+  return measuring_interval(gauge_);
 }
 
 void MemoryGovernor::measure() {

@@ -18,9 +18,14 @@ namespace highwater::io {
 
 class MemoryGovernor {
  public:
-  // The gauge has its first measurement when this returns. Throws std::system_error if no thread can start.
+  // The gauge has its first measurement when this returns.
   explicit MemoryGovernor(Logger logger);
   ~MemoryGovernor();
+
+  // False at the process's limit of threads. The caller then calls step() itself.
+  bool start_thread();
+  // Measures once, and returns the time until the next call is due.
+  Duration step();
 
   const MemoryGauge& gauge() const { return gauge_; }
 
