@@ -156,6 +156,9 @@ class Balance(DocTest):
             failing[number].touch()
             lab.create_topic(f"probe-{number}", [[number]] * 8)
             poll("offline replicas", lambda: f"Offline replicas on broker {number}" in lab.balance().stdout)
+            # Its only replicas may lie in the failed directory, and then no run can balance the cluster.
+            lab.tool("topics", "--delete", "--topic", f"probe-{number}")
+            poll("the deletion", lambda: "probe" not in lab.balance().stdout)
             self.assertFalse(is_replicated())
 
         def has_log(number, index):
