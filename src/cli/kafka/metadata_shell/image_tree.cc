@@ -196,10 +196,18 @@ std::optional<metadata::ConfigResource> name_resource(std::string_view name) {
   return std::nullopt;
 }
 
+// As Apache's shell, it does not list the marks that are stored under the name of the metadata topic.
 TreeEntry configs_folder(const ImageHandle& image) {
-  return folder_of(
+  const TreeEntry all = folder_of(
       part_of(image, image->all_configs()), resource_name, name_resource,
       [](const metadata::ConfigResource&, const metadata::ConfigValues& values) { return texts_folder(values); });
+  return made(
+      [all] {
+        std::vector<std::string> names = all.folder->names();
+        std::erase(names, "TOPIC:__cluster_metadata");
+        return names;
+      },
+      [all](std::string_view name) { return all.find(name); });
 }
 
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> quota_types = {
