@@ -66,10 +66,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The node at {{ $labels.instance }} is short of memory."
+          summary: "The process at {{ $labels.instance }} is short of memory."
           description: >-
-            Its clients take turns, and from 80 % of the limit it refuses new topics, groups and transactional ids. Its log
-            names the largest users. Delete what is unused, or raise the memory limit.
+            From 80 % of the limit, a node refuses new topics, groups and transactional ids, and a SQL server new queries.
+            The log names the largest users. Delete what is unused, or raise the memory limit.
       # It counts intervals of five minutes, because one pause shrinks many ISRs. A rolling restart is no cause for it.
       - alert: HighwaterIsrShrinking
         expr: >-

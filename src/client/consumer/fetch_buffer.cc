@@ -189,7 +189,7 @@ std::optional<TopicEvent> FetchBuffer::reached_event() const {
 
 bool FetchBuffer::is_full() const {
   const std::lock_guard lock(mutex_);
-  return bytes_ >= bytes_max;
+  return was_full_ = bytes_ >= ReaderShare::fit(bytes_max, 4);
 }
 
 void FetchBuffer::block() {
@@ -212,7 +212,8 @@ std::optional<std::pair<GroupPartition, ConsumerError>> FetchBuffer::reached_err
 FetchBuffer::Drained FetchBuffer::drain(RecordSink& sink, std::size_t records_max) {
   const std::lock_guard lock(mutex_);
   if (blocked_) return {.has_event = true};
-  const bool was_full = bytes_ >= bytes_max;
+  const std::size_t limit = ReaderShare::fit(bytes_max, 4);
+  const bool was_full = was_full_ || bytes_ >= limit;
   Drained drained;
   while (!entries_.empty() && entries_.front().kind == Entry::Kind::batches) {
     drained.advanced = true;
@@ -220,7 +221,8 @@ FetchBuffer::Drained FetchBuffer::drain(RecordSink& sink, std::size_t records_ma
     erase(entries_.begin());
   }
   drained.has_event = !entries_.empty() && entries_.front().kind != Entry::Kind::batches;
-  drained.made_room = was_full && bytes_ < bytes_max;
+  drained.made_room = was_full && bytes_ < limit;
+  if (drained.made_room) was_full_ = false;
   return drained;
 }
 

@@ -17,6 +17,7 @@
 #include "client/consumer/fetched_records.h"
 #include "client/consumer/group_coordinator.h"
 #include "client/consumer/topic_event.h"
+#include "common/foundation/base/reader_share.h"
 
 namespace highwater::client {
 
@@ -36,7 +37,7 @@ ConsumerError corrupt_batch_error(const GroupPartition& partition, Offset offset
 
 class FetchBuffer {
  public:
-  // No new fetch starts while this much is buffered.
+  // No new fetch starts while this much is buffered, or a quarter of the consumer's share.
   static constexpr std::size_t bytes_max = 4 << 20;
 
   // New partitions have no position.
@@ -128,6 +129,8 @@ class FetchBuffer {
   std::vector<PartitionState*> moved_;  // since mark_processed()
   std::list<Entry> entries_;
   std::size_t bytes_ = 0;
+  mutable bool was_full_ = false;  // at the last is_full(); the share may have changed since
+  ReaderShare share_;
   bool blocked_ = false;
   compress::ContextShelf shelf_;
   std::optional<FetchedRecords> reader_;   // of the first entry

@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "client/consumer/fetcher.h"
+#include "common/foundation/base/reader_share.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
@@ -46,7 +47,9 @@ std::int32_t Fetcher::wait_ms_for(const Source& source) const {
 void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session& session) {
   request.max_wait_ms = wait_ms_for(sources_[node]);
   request.min_bytes = options_.min_bytes;
-  request.max_bytes = options_.max_bytes;
+  // The responses of all brokers may arrive at once.
+  const std::size_t share = ReaderShare::fit(INT32_MAX, 2 * std::max<std::int64_t>(std::ssize(sources_), 1));
+  request.max_bytes = std::min(options_.max_bytes, static_cast<std::int32_t>(share));
   request.rack_id = options_.rack;
   request.isolation_level = static_cast<std::int8_t>(options_.isolation);
   // A session omits a partition whose end it has already told, but one that was assigned again does not know it.

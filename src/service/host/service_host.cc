@@ -6,8 +6,10 @@
 
 #include "client/internal/runtime_body.h"
 #include "common/auth/providers/config_providers.h"
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/metrics/memory.h"
 #include "common/foundation/metrics/process.h"
 #include "common/http/server/usage.h"
 #include "service/host/client_settings.h"
@@ -169,6 +171,7 @@ class RunningService final : public ServiceHost, private Context {
         return std::move(*denied);
     metrics::TextWriter out;
     metrics::write_process_metrics(out);
+    metrics::write_memory_gauge(service_gauge(), out);
     request_metrics_.write(out);
     out.gauge("highwater_http_connections", "Open HTTP connections.").add(server_->open_connections());
     out.gauge("highwater_http_buffered_bytes", "Memory used by HTTP requests, their results and unsent responses.")

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/utf8.h"
 #include "common/program/daemon/descriptor_limit.h"
 
@@ -25,10 +26,14 @@ void print_error(std::string_view verb, std::string_view message) {
 }
 
 ServiceProcess::ServiceProcess(const program::LogOptions& log)
-    : supervisor_(prepare_process()), log_(log), signals_(*this) {}
+    : supervisor_(prepare_process()), log_(log), signals_(*this) {
+  // Without a thread the gauge would stay at its first value. The services then fail for lack of threads themselves.
+  if (governor_.start_thread()) service_memory = &governor_.gauge();
+}
 
 ServiceProcess::~ServiceProcess() {
   while (!services_.empty()) services_.pop_back();
+  service_memory = nullptr;
 }
 
 int ServiceProcess::start(const ServiceSpec& spec, Launch launch) {

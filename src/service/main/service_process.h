@@ -7,6 +7,7 @@
 #include <atomic>
 #include <list>
 
+#include "common/io/linux/memory_governor.h"
 #include "common/program/daemon/log_writer.h"
 #include "common/program/daemon/signals.h"
 #include "common/program/daemon/supervisor.h"
@@ -44,6 +45,7 @@ class ServiceProcess final : private program::SignalListener {
 
   program::Supervisor supervisor_;
   program::LogWriter log_;
+  io::MemoryGovernor governor_{Logger(log_, "highwater.MemoryGovernor")};
   std::atomic<int> stop_signal_ = 0;
   std::atomic<int> exit_status_ = 0;
   std::mutex mutex_;

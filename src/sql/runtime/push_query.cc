@@ -286,7 +286,9 @@ SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Pro
   for (const auto& [name, value] : properties)
     if (name.starts_with(prefix)) overrides[name.substr(prefix.size())] = value;
   using enum TopicReader::Mode;
-  return TopicReader::open(clients, inputs, is_bounded ? bounded : follow, overrides);
+  if (!is_bounded) return TopicReader::open(clients, inputs, follow, overrides);
+  HW_ASSIGN(std::unique_ptr<ScanSlot> slot, ScanSlot::take());
+  return TopicReader::open(clients, inputs, bounded, overrides, std::move(slot));
 }
 
 SqlResult<StreamedQueryPtr> start_push_query(PlanPtr plan, const std::optional<SortPlan>& sort,

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/io/linux/clock.h"
 #include "streams/operators/watermark.h"
 
@@ -30,9 +31,11 @@ SqlResult<void> checked(const kafka::Result<T>& result) {
 }  // namespace
 
 SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, const std::vector<Input>& inputs, Mode mode,
-                                                          const kafka::Config& overrides) {
+                                                          const kafka::Config& overrides,
+                                                          std::unique_ptr<ScanSlot> slot) {
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer(overrides));
   std::unique_ptr<TopicReader> reader(new TopicReader(std::move(consumer), mode));
+  reader->slot_ = std::move(slot);
   reader->consumer_.on_topic_event([self = reader.get()](const auto& event) { return self->on_topic_event(event); });
   for (const Input& input : inputs)
     if (!reader->indexes_.contains({input.topic, 0})) HW_TRY(reader->add_input(clients, input));
@@ -106,7 +109,7 @@ kafka::Result<void> TopicReader::on_topic_event(const kafka::TopicEvent& event) 
 }
 
 std::size_t TopicReader::queue_limit() const {
-  return std::clamp<std::size_t>(queued_bytes / (queues_.size() + 1), 64 << 10, 4 << 20);
+  return std::clamp<std::size_t>(ReaderShare::fit(queued_bytes, 2) / (queues_.size() + 1), 64 << 10, 4 << 20);
 }
 
 // A tombstone has no TIMESTAMP column, so it is no later than the next row. Nothing if that must be fetched first.

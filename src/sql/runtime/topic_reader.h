@@ -11,6 +11,7 @@
 #include <span>
 #include <vector>
 
+#include "sql/runtime/scan_slot.h"
 #include "sql/runtime/source_progress.h"
 #include "streams/runtime/input_progress.h"
 #include "streams/runtime/ordered_buffer.h"
@@ -37,7 +38,8 @@ class TopicReader {
 
   // Of records with equal timestamps, those of an earlier input come first.
   static SqlResult<std::unique_ptr<TopicReader>> open(Clients& clients, const std::vector<Input>& inputs, Mode mode,
-                                                      const kafka::Config& overrides = {});
+                                                      const kafka::Config& overrides = {},
+                                                      std::unique_ptr<ScanSlot> slot = {});
   TopicReader(const TopicReader&) = delete;
   TopicReader& operator=(const TopicReader&) = delete;
 
@@ -123,6 +125,7 @@ class TopicReader {
   bool may_pass(Queue& queue, std::int64_t time);
   SqlResult<bool> await_progress();
 
+  std::unique_ptr<ScanSlot> slot_;
   kafka::Consumer consumer_;
   Mode mode_;
   std::vector<Queue> queues_;

@@ -1,8 +1,8 @@
 #include <cstdint>
-#include <utility>
 
 #include "broker/node/monitoring/node_metrics.h"
 #include "common/foundation/base/allocator.h"
+#include "common/foundation/metrics/memory.h"
 
 namespace highwater::node::monitoring {
 namespace {
@@ -23,15 +23,7 @@ void write_allocator(Report& out) {
 }  // namespace
 
 void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out) {
-  out.gauge("highwater_memory_limit_bytes",
-            "Memory of the cgroup or the machine, from which the memory budget is derived.")
-      .add(memory.limit());
-  out.gauge("highwater_memory_total_bytes", "Memory that counts against the limit and cannot be reclaimed.")
-      .add(memory.used());
-  out.gauge("highwater_memory_pressure",
-            "0: none, 1: caches shrink, 2: idle state is evicted, 3: clients take turns, 4: new state is refused, 5: "
-            "new members are refused too.")
-      .add(std::to_underlying(memory.pressure()));
+  metrics::write_memory_gauge(memory, out);
   for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
     out.gauge("highwater_memory_state_bytes", "Memory that the containers of a kind of client state have allocated.")
         .add({{"kind", state_kind_names[kind]}}, counted_bytes(static_cast<StateKind>(kind)).load());

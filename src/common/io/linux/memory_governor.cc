@@ -100,7 +100,7 @@ void MemoryGovernor::report(Instant now) {
       "Memory is short: {} of {} MiB are in use, so {}. The largest users are {}. Raise the limit, or reduce "
       "the load",
       gauge_.used() >> 20, gauge_.limit() >> 20,
-      refuses ? "clients that need new state must try again" : "caches shrink and idle state is evicted",
+      refuses ? "clients that need new state must try again" : "caches and buffers shrink",
       largest_memory_users(gauge_));
 }
 

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from tests.broker.hosts.memory_limit.abandoned import ABANDONED
 from tests.broker.hosts.memory_limit.applications import applications
+from tests.broker.hosts.memory_limit.busy_services import BUSY_SERVICES
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
 from tests.broker.hosts.memory_limit.seeded import plan_of, seeded_crowd
@@ -30,6 +31,7 @@ LOADS: dict[str, Load] = {
     "30000-topics-1500-clients": partial(burst, topics=30_000, clients=1500),
     **EXAMPLES,
     **ABANDONED,
+    **BUSY_SERVICES,
     "applications": applications,
 }
 KEPT_LOGS = ROOT / "build/memory-limit"

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <map>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 #include "connect/connectors/files/writer/commit_log.h"
@@ -301,6 +302,7 @@ class FileSink final : public SinkTask {
   }
 
   TaskResult<> limit_memory() {
+    const std::size_t limit = ReaderShare::fit(std::max(min_buffer_bytes, buffered_parts * options_.part_bytes), 1);
     for (;;) {
       std::size_t total = 0;
       PartitionFiles* largest = nullptr;
@@ -308,7 +310,7 @@ class FileSink final : public SinkTask {
         total += partition.memory_bytes;
         if (largest == nullptr || partition.memory_bytes > largest->memory_bytes) largest = &partition;
       }
-      if (largest == nullptr || total <= std::max(min_buffer_bytes, buffered_parts * options_.part_bytes)) return {};
+      if (largest == nullptr || total <= limit) return {};
       if (auto committed = commit(*largest); !committed) return committed;
     }
   }
