@@ -16,7 +16,7 @@ import unittest
 from confluent_kafka import Producer
 
 from tests.harness import corpus
-from tests.harness.clusters import Cluster, placement_of
+from tests.harness.clusters import Cluster, placement_of, placements_on
 from tests.harness.connect.connect_api import create, status, wait_for_lines
 from tests.harness.databases.postgres import PASSWORD, USER, Postgres, literal
 from tests.harness.node import BOTH
@@ -123,9 +123,14 @@ class CapturedTable(Installation):
 
 
 class AbortedTransactions(Installation):
+    def create_topic(self, name):
+        """Brokers learn of a topic one by one, and the next tool may ask any of them."""
+        self.platform.tool("topic", "create", name)
+        until(PATIENCE, f"{name} on every broker", lambda: all(placements_on(node, name) for node in self.cluster.brokers()))
+
     def write_ledger(self):
         """Every third transaction is aborted, also the last. Returns the committed values."""
-        self.platform.tool("topic", "create", "ledger")
+        self.create_topic("ledger")
         producer = Producer({"bootstrap.servers": self.platform.bootstrap, "transactional.id": "ledger"})
         producer.init_transactions()
         names, committed = [fields["package"] for fields in corpus.packages(3000)][:2700], []
@@ -152,17 +157,17 @@ class AbortedTransactions(Installation):
         return until(PATIENCE, f"the copy {topic}", lambda: len(values := self.read(platform, topic, isolation)) >= len(self.committed) and values)
 
     def by_consume_and_produce(self):
-        self.platform.tool("topic", "create", "piped")
+        self.create_topic("piped")
         self.platform.tool("produce", "piped", "--input", "json", input=self.platform.tool("consume", "ledger", "-e", "--json"))
         return self.await_copy(self.platform, "piped")
 
     def by_export_and_import(self):
-        self.platform.tool("topic", "create", "imported")
+        self.create_topic("imported")
         ok(self.console.post("/api/topics/imported/import", self.console.get("/api/topics/ledger/export").body))
         return self.await_copy(self.platform, "imported")
 
     def by_the_consoles_copy(self):
-        self.platform.tool("topic", "create", "copied")
+        self.create_topic("copied")
         step = {}
         while (step := ok(self.console.post("/api/topics/ledger/copy", step | {"target": "copied"})))["cursor"]:
             step = {name: step[name] for name in ("cursor", "topic_id", "target_id")}
