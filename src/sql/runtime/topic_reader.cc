@@ -63,6 +63,7 @@ SqlResult<void> TopicReader::add_input(Clients& clients, const Input& input) {
 }
 
 void TopicReader::add_queue(Queue queue) {
+  if (queue.timestamp) extracts_time_ = true;
   indexes_[queue.partition] = queues_.size();
   queues_.push_back(std::move(queue));
   classify(queues_.size() - 1);
@@ -109,7 +110,9 @@ kafka::Result<void> TopicReader::on_topic_event(const kafka::TopicEvent& event) 
 }
 
 std::size_t TopicReader::queue_limit() const {
-  return std::clamp<std::size_t>(ReaderShare::fit(queued_bytes, 2) / (queues_.size() + 1), 64 << 10, 4 << 20);
+  // The limit is also the look-ahead for ordering by event time, and that order must not depend on the memory.
+  const std::size_t total = progress_ || extracts_time_ ? queued_bytes : ReaderShare::fit(queued_bytes, 2);
+  return std::clamp<std::size_t>(total / (queues_.size() + 1), 64 << 10, 4 << 20);
 }
 
 // A tombstone has no TIMESTAMP column, so it is no later than the next row. Nothing if that must be fetched first.

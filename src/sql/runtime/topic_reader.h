@@ -138,6 +138,7 @@ class TopicReader {
   Order order_;
   std::int64_t horizon_ = 0;  // later times were from the future when the clock was last read
   bool is_outlier_ = false;
+  bool extracts_time_ = false;  // a queue has a timestamp function
   std::int64_t last_time_ = -1;
 };
 

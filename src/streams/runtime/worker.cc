@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::streams {
@@ -65,8 +64,7 @@ void Worker::update_pauses() {
 }
 
 std::size_t Worker::queue_limit() const {
-  return std::clamp<std::size_t>(ReaderShare::fit(queued_bytes_per_worker, 2) / (active_inputs_.size() + 1), 256 << 10,
-                                 4 << 20);
+  return std::clamp<std::size_t>(queued_bytes_per_worker / (active_inputs_.size() + 1), 256 << 10, 4 << 20);
 }
 
 TimeSlice Worker::time_slice() const {
