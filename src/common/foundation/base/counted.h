@@ -14,6 +14,9 @@
 #include <utility>
 #include <vector>
 
+// Null in a program with another allocator than jemalloc.
+extern "C" [[gnu::weak]] std::size_t nallocx(std::size_t size, int flags);
+
 namespace highwater {
 
 enum class StateKind : std::uint8_t {
@@ -24,11 +27,12 @@ enum class StateKind : std::uint8_t {
   groups,
   offsets,
   connections,
-  decompression
+  decompression,
+  share_partitions
 };
 inline constexpr auto state_kind_names =
     std::to_array<std::string_view>({"producers", "transactions", "fetch_sessions", "waiting_fetches", "groups",
-                                     "offsets", "connections", "decompression"});
+                                     "offsets", "connections", "decompression", "share_partitions"});
 
 inline std::atomic<std::int64_t>& counted_bytes(StateKind kind) {
   struct alignas(64) Counter {
@@ -43,6 +47,11 @@ inline std::int64_t all_counted_bytes() {
   for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
     sum += counted_bytes(static_cast<StateKind>(kind)).load(std::memory_order_relaxed);
   return sum;
+}
+
+// The size of the block that the allocator gives out for a request.
+inline std::size_t block_bytes(std::size_t bytes) {
+  return bytes != 0 && nallocx != nullptr ? nallocx(bytes, 0) : bytes;
 }
 
 template <class T, StateKind kind>
@@ -68,7 +77,9 @@ struct Counted {
   bool operator==(const Counted&) const = default;
 
  private:
-  static std::int64_t bytes_of(std::size_t count) { return static_cast<std::int64_t>(count * sizeof(T)); }  // NOLINT
+  static std::int64_t bytes_of(std::size_t count) {
+    return static_cast<std::int64_t>(block_bytes(count * sizeof(T)));  // NOLINT: T may be a pointer
+  }
 };
 
 // A base class for objects that are created with `new`.
