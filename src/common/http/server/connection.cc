@@ -1,8 +1,16 @@
 #include "common/http/server/connection.h"
 
+#include <algorithm>
 #include <array>
 
+#include "common/foundation/base/reader_share.h"
+
 namespace highwater::http {
+namespace {
+
+constexpr Duration idle_timeout_under_pressure = Duration::from_seconds(10);
+
+}  // namespace
 
 Connection::Connection(io::ReactorThread& thread, Dispatcher& dispatcher, const ListenerScope& scope,
                        SessionFactory factory, std::function<void()> on_closed)
@@ -133,7 +141,9 @@ void Connection::at_turn_end() {
 Duration Connection::timeout() const {
   const Limits& limits = dispatcher_.limits();
   if (is_write_blocked_) return limits.write_timeout;
-  return has_shut_down_ ? limits.read_timeout : limits.idle_timeout;
+  if (has_shut_down_) return limits.read_timeout;
+  if (!service_gauge().has_reached(MemoryPressure::evict_idle)) return limits.idle_timeout;
+  return std::min(limits.idle_timeout, idle_timeout_under_pressure);
 }
 
 void Connection::flush() {

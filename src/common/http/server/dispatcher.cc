@@ -67,9 +67,7 @@ Rejection Dispatcher::headers_too_large() const {
 }
 
 Response Dispatcher::error(const Rejection& rejection) const {
-  Response response = options_.error_format(rejection.status, rejection.message);
-  if (rejection.status == 429 || rejection.status == 503) response.headers.push_back({"Retry-After", "1"});
-  return response;
+  return options_.error_format(rejection.status, rejection.message);
 }
 
 void Dispatcher::fail(Exchange& exchange, const Rejection& rejection) const {
@@ -147,8 +145,12 @@ std::optional<Response> Dispatcher::screen(const Request& request, OriginVerdict
   return std::nullopt;
 }
 
+std::size_t Dispatcher::body_limit(const Route& route) const {
+  return route.options.body_bytes != 0 ? route.options.body_bytes : limits().body_bytes;
+}
+
 std::optional<Rejection> Dispatcher::check_body_size(const Route& route, std::size_t bytes) const {
-  const std::size_t limit = route.options.body_bytes != 0 ? route.options.body_bytes : limits().body_bytes;
+  const std::size_t limit = body_limit(route);
   if (route.options.body == Body::streamed || bytes <= limit) return std::nullopt;
   return Rejection{413, fmt::format("The request body is larger than {} bytes.", limit)};
 }
@@ -210,6 +212,10 @@ void Dispatcher::advance(const StreamPtr& stream) {
   if (const auto status = stream->status(); !status.is_admitted || status.phase != Stream::Phase::pending) return;
   const Route& route = *progress.route;
   if (route.options.body == Body::buffered) {
+    if (!large_requests_.take_turn(stream, body_limit(route))) {
+      progress.body_deadline = Instant::never();
+      return;
+    }
     if (!progress.has_whole_body) {
       progress.body_deadline = std::min(progress.body_deadline, now_ + limits().read_timeout);
       if (now_ >= progress.body_deadline) fail(*stream, too_slow());
@@ -253,6 +259,9 @@ std::span<const FieldView> Dispatcher::begin_response(Stream& stream, const Stre
   const Response& head = stream.head();
   const Request& request = stream.request();
   fields_ = {{"Date", date()}, {"X-Content-Type-Options", "nosniff"}};
+  large_requests_.on_response(stream, status);
+  if ((head.status == 429 || head.status == 503) && !head.header("Retry-After"))
+    fields_.push_back({"Retry-After", "1"});
   if (!head.content_type.empty() && !head.header("Content-Type") && is_valid_header_value(head.content_type))
     fields_.push_back({"Content-Type", head.content_type});
   if (!status.is_streamed && status_has_body(head.status)) {

@@ -4,6 +4,7 @@
 
 #include <span>
 
+#include "common/http/server/large_requests.h"
 #include "common/http/server/origin_check.h"
 #include "common/http/server/stream.h"
 #include "common/http/server/thread_pool.h"
@@ -54,6 +55,7 @@ class Dispatcher {
  private:
   Response error(const Rejection& rejection) const;
   std::optional<Response> screen(const Request& request, OriginVerdict verdict, const Router::Match& match) const;
+  std::size_t body_limit(const Route& route) const;
   std::optional<Rejection> check_body_size(const Route& route, std::size_t bytes) const;
   bool needs_login(const Route* route) const;
   void authenticate(const StreamPtr& stream);
@@ -69,6 +71,7 @@ class Dispatcher {
   Logger log_;
   std::shared_ptr<MemoryBudget> budget_;
   std::shared_ptr<const OnOutcome> on_outcome_;
+  LargeRequests large_requests_;
   Instant now_;
   bool is_stopping_ = false;
   std::vector<FieldView> fields_;

@@ -32,7 +32,7 @@ class Reservation {
   ~Reservation();
 
   // Never waits, and changes nothing on failure: 413 if this request alone is too large, 429 if its user's requests
-  // are, and 503 if all requests together are. Shrinking always succeeds.
+  // are, and 503 if all requests together are, or the process is short of memory. Shrinking always succeeds.
   Result<void, Rejection> resize(std::size_t bytes);
   Result<void, Rejection> grow(std::size_t bytes) { return resize(bytes_ + bytes); }
   // Counts memory that is allocated already. Beyond a limit, other requests are refused.

@@ -9,7 +9,9 @@
 #include <deque>
 #include <latch>
 #include <map>
+#include <optional>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/http/server/connection.h"
 #include "common/http/server/other_protocol.h"
 #include "common/http/url.h"
@@ -23,6 +25,7 @@ constexpr Duration drain_poll = Duration::from_ms(5);
 constexpr std::size_t accepts_per_turn = 64;
 // Connections beyond the limit that get a 503. Further ones are closed at once.
 constexpr std::size_t refused_connections_max = 64;
+constexpr std::int64_t bytes_per_spare_connection = 4 << 20;  // of the memory limit
 
 int select_protocol(SSL*, const unsigned char** selected, unsigned char* selected_size, const unsigned char* offered,
                     unsigned offered_size, void*) {
@@ -87,8 +90,17 @@ class Acceptor {
     }
   }
 
+  // When memory runs out, some connections beyond the open ones are admitted, so that an operator gets in.
+  std::size_t connection_limit() {
+    const MemoryGauge& gauge = service_gauge();
+    if (!gauge.has_reached(MemoryPressure::refuse_new)) limit_under_pressure_.reset();
+    if (!limit_under_pressure_ && gauge.has_reached(MemoryPressure::exhausted))
+      limit_under_pressure_ = open_ + static_cast<std::size_t>(gauge.limit() / bytes_per_spare_connection);
+    return std::min(dispatcher_.limits().connections, limit_under_pressure_.value_or(SIZE_MAX));
+  }
+
   void add(std::unique_ptr<io::Socket> socket, const BoundListener& listener) {
-    const std::size_t limit = dispatcher_.limits().connections;
+    const std::size_t limit = connection_limit();
     if (open_ >= limit) close_longest_idle();
     if (open_ >= limit + refused_connections_max) return;
     const std::uint64_t id = next_id_++;
@@ -157,6 +169,7 @@ class Acceptor {
   std::deque<BoundListener> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   std::uint64_t next_id_ = 0;
+  std::optional<std::size_t> limit_under_pressure_;
   bool is_checking_timeouts_ = false;
   io::TaskGroup tasks_;
 };

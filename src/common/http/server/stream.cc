@@ -141,9 +141,14 @@ void Stream::admit(std::shared_ptr<const Identity> identity, Authenticator* auth
 
 Stream::Status Stream::status() const {
   const std::lock_guard lock(mutex_);
-  const bool has_room =
-      is_admitted_ && (progress_.route->options.body == Body::buffered || input_.size() < stream_window_bytes);
+  const bool has_room = is_admitted_ && progress_.turn != Turn::waiting &&
+                        (progress_.route->options.body == Body::buffered || input_.size() < stream_window_bytes);
   return {phase_, is_admitted_, has_room || !is_open(), is_streamed_, output_.size()};
+}
+
+void Stream::wake_listener() {
+  const std::lock_guard lock(mutex_);
+  notify();
 }
 
 void Stream::append_body(std::string_view bytes) {

@@ -28,6 +28,7 @@ class StreamListener {
 class Stream final : public Exchange {
  public:
   enum class Phase : std::uint8_t { pending, streaming, finished, aborted };
+  enum class Turn : std::uint8_t { none, waiting, running };  // see LargeRequests
   struct Status {
     Phase phase;
     bool is_admitted;
@@ -42,6 +43,8 @@ class Stream final : public Exchange {
     Instant login_checked;
     Instant body_deadline = Instant::never();
     std::size_t body_bytes = 0;
+    std::size_t turn_bytes = 0;
+    Turn turn = Turn::none;
     bool has_whole_body = false;
     bool is_dispatched = false;
     bool is_cross_origin = false;
@@ -74,6 +77,7 @@ class Stream final : public Exchange {
   std::shared_ptr<const Request> login_request() const;
   Status status() const;
   Progress& progress() { return progress_; }
+  void wake_listener();
   // Drops the bytes if the response is complete.
   void append_body(std::string_view bytes);
   void end_body();

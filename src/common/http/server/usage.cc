@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "common/foundation/base/allocator.h"
+#include "common/foundation/base/reader_share.h"
+#include "common/http/server/memory_pressure.h"
 
 namespace highwater::http {
 namespace {
@@ -15,6 +17,16 @@ bool add_up_to(std::atomic<std::size_t>& counter, std::size_t bytes, std::size_t
   while (before <= limit && bytes <= limit - before)
     if (counter.compare_exchange_weak(before, before + bytes)) return true;
   return false;
+}
+
+// A request of up to this size goes on under any pressure, so that an operator can read and delete.
+constexpr std::size_t small_request_bytes = 256 << 10;
+
+// What is reserved may not be allocated yet, so the gauge is taken to lack all of it.
+bool fits_in_process(std::size_t reserved) {
+  const MemoryGauge& gauge = service_gauge();
+  const auto bytes = static_cast<std::int64_t>(reserved);
+  return gauge.limit() == 0 || gauge.used() + bytes <= gauge.limit() / 100 * 95;
 }
 
 }  // namespace
@@ -101,6 +113,7 @@ Result<void, Rejection> RequestUsage::try_add(std::size_t bytes) {
 }
 
 bool RequestUsage::has_headroom() const {
+  if (service_gauge().has_reached(MemoryPressure::shrink_caches)) return false;
   const std::lock_guard lock(mutex_);
   return budget_->used() < budget_->limits().memory_bytes / 2 && (!user_bytes_ || *user_bytes_ < limit() / 2);
 }
@@ -116,6 +129,8 @@ Result<void, Rejection> RequestUsage::try_grow(std::size_t& share, std::size_t b
     return std::unexpected(Rejection{
         413, fmt::format("The request needs more than {} bytes of memory (highwater.http.max.memory.bytes{}).", limit,
                          user_bytes_ ? " and highwater.http.max.user.percent" : "")});
+  if (bytes > 0 && bytes_ + bytes > small_request_bytes && !fits_in_process(budget_->used() + bytes))
+    return std::unexpected(short_of_memory());
   if (user_bytes_ && !add_up_to(*user_bytes_, bytes, limit)) return std::unexpected(user_overloaded());
   if (!budget_->try_add(bytes)) {
     if (user_bytes_) *user_bytes_ -= bytes;

@@ -61,7 +61,8 @@ class RequestUsage {
   void end_request();
   // Fails if a limit is exceeded already.
   Result<void, Rejection> check() { return try_add(0); }
-  // Whether less than half of the memory and of the user's share is in use, so that a cache may keep some.
+  // Whether a cache may keep some memory: the process has no pressure, and less than half of the server's memory and of
+  // the user's share is in use.
   bool has_headroom() const;
 
   // Whether the handler has written the request's line of the audit log.
