@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/base/try.h"
 #include "common/io/linux/clock.h"
 
@@ -28,8 +29,15 @@ void AdminPool::close_idle() {
   std::list<Idle> closing;  // destroyed after the lock is released
   const Instant now = io::read_monotonic();
   const std::lock_guard lock(mutex_);
-  while (!idle_.empty() && (idle_.size() > idle_clients_max || now - idle_.back().since > client_idle_time))
+  while (!idle_.empty() &&
+         (idle_.size() > cache_capacity(idle_clients_max) || now - idle_.back().since > client_idle_time))
     closing.splice(closing.end(), idle_, std::prev(idle_.end()));
+}
+
+void AdminPool::close_unused() {
+  std::list<Idle> closing;  // destroyed after the lock is released
+  const std::lock_guard lock(mutex_);
+  closing.swap(idle_);
 }
 
 std::unique_ptr<kafka::Admin> AdminPool::take(const std::string& user_id) {

@@ -22,7 +22,9 @@ class AdminPool {
 
   // The client returns to the pool when it is released, which must be before the pool is destroyed.
   kafka::Result<AdminPtr> acquire(const std::string& user_id, const kafka::Config& config);
+  // Those that have been idle for long, or are too many.
   void close_idle();
+  void close_unused();
 
  private:
   struct Idle {

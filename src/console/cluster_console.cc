@@ -47,6 +47,11 @@ ClusterConsole::ClusterConsole(services::Context& context, Mount mount)
                                {.run = http::Run::thread, .access = http::Access::open, .accepts = {"*", "*"}});
 }
 
+void ClusterConsole::evict_idle() {
+  api_.clients().close_unused();
+  schemas_.clear();
+}
+
 void ClusterConsole::stop() {
   traffic_.cancel();
   background_.stop();

@@ -19,6 +19,7 @@ class ClusterConsole {
   const Mount& mount() const { return api_.mount(); }
   Sessions& sessions() { return api_.sessions(); }
   void start() { background_.wake(); }
+  void evict_idle();
   void stop();
 
  private:

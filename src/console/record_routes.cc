@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "common/http/server/memory_pressure.h"
 #include "common/io/linux/clock.h"
 #include "console/browse.h"
 #include "console/record_search.h"
@@ -129,6 +130,9 @@ OffsetRanges find_late_partitions(AdminPool& clients, Call& call, Browse& browse
 
 // One line of JSON per tick, with the newest matches and the number of those left out. A cursor continues at its ends.
 Outcome<void> tail_records(Api& api, Registries& registries, Call& call, http::Exchange& exchange) {
+  // It keeps a consumer for as long as the page is open.
+  if (const auto admitted = http::admit_new_state(); !admitted)
+    return refuse(admitted.error().status, admitted.error().message);
   const OffsetRanges cursor = read_cursor(call).value_or(OffsetRanges());
   auto browse = begin_browse(registries, call, BrowsePurpose::tail);
   if (!browse) return std::unexpected(browse.error());

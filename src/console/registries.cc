@@ -1,5 +1,6 @@
 #include "console/registries.h"
 
+#include "common/foundation/base/cache_capacity.h"
 #include "serde/registry/http_registry.h"
 
 namespace highwater::console {
@@ -23,7 +24,7 @@ std::shared_ptr<serde::Registry> Registries::of(const Caller& caller) {
   if (urls_.empty()) return nullptr;
   const std::lock_guard lock(mutex_);
   if (const auto found = clients_.find(caller.client_key()); found != clients_.end()) return found->second;
-  if (clients_.size() >= registry_clients_max) clients_.clear();
+  if (clients_.size() >= cache_capacity(registry_clients_max)) clients_.clear();
   http::ClientOptions options = options_;
   if (!caller.authorization.empty()) {
     options.authorization = caller.authorization;
@@ -31,6 +32,11 @@ std::shared_ptr<serde::Registry> Registries::of(const Caller& caller) {
   }
   if (caller.renew) options.authorize = [renew = caller.renew](const std::atomic<bool>&) { return renew(); };
   return clients_[caller.client_key()] = serde::open_http_registry(urls_, std::move(options)).value_or(nullptr);
+}
+
+void Registries::clear() {
+  const std::lock_guard lock(mutex_);
+  clients_.clear();
 }
 
 }  // namespace highwater::console

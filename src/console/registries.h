@@ -20,6 +20,8 @@ class Registries {
 
   // Null if no registry is configured.
   std::shared_ptr<serde::Registry> of(const Caller& caller);
+  // Requests keep the clients that they have.
+  void clear();
   // Before a lookup that the caller's rights on a topic do not cover. Blocks.
   Result<void, http::Response> require_own_rights(const Caller& caller) const {
     return upstream_.require_own_rights(caller);

@@ -17,7 +17,13 @@ namespace {
 // The probes and metrics also stay at the root. Without this, a probe through the proxy would get the page, with 200.
 void repeat_routes_below(const std::string& base, http::Router& router) {
   const std::vector<http::Route> routes = router.routes();
-  for (const http::Route& route : routes) router.add(route.method, base + route.pattern, route.handler, route.options);
+  for (const http::Route& route : routes) {
+    if (route.handler) {
+      router.add(route.method, base + route.pattern, route.handler, route.options);
+    } else {
+      router.add_async(route.method, base + route.pattern, route.async_handler, route.options);
+    }
+  }
 }
 
 class Console final : public services::Service {
@@ -44,6 +50,10 @@ class Console final : public services::Service {
     for (ClusterConsole& cluster : clusters_) cluster.start();
     if (!contexts_.empty()) maintenance_.wake();
     return {};
+  }
+
+  void evict_idle() override {
+    for (ClusterConsole& cluster : clusters_) cluster.evict_idle();
   }
 
   void stop() override {

@@ -2,12 +2,14 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/auth/client/renewable_login.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/http/server/memory_pressure.h"
 #include "common/http/url.h"
 #include "common/io/linux/clock.h"
 #include "console/input.h"
@@ -22,6 +24,7 @@ using AuditOutcome = services::AuditEvent::Outcome;
 
 constexpr std::size_t sessions_max = 10'000;
 constexpr std::size_t sessions_per_user_max = 100;
+constexpr std::size_t sessions_under_pressure = 32;
 
 // Browsers share cookies between the ports of a host, and each console needs its own.
 std::string cookie_name(const http::Request& request) {
@@ -251,7 +254,13 @@ std::optional<http::Field> Sessions::add(const http::Request& request, Session s
   std::map<Instant, std::string> own;
   for (const auto& [key, other] : sessions_)
     if (other.principal == session.principal) own.emplace(other.expiry, key);
-  if (own.size() >= sessions_per_user_max) sessions_.erase(own.begin()->second);
+  // An operator must be able to log in while memory is short, so the new session replaces an old one.
+  const bool must_replace = sessions_.size() >= sessions_under_pressure && !http::admit_new_state();
+  if (own.size() >= (must_replace ? 1 : sessions_per_user_max)) {
+    sessions_.erase(own.begin()->second);
+  } else if (must_replace) {
+    sessions_.erase(std::ranges::min_element(sessions_, {}, [](const auto& entry) { return entry.second.expiry; }));
+  }
   if (sessions_.size() >= sessions_max) return std::nullopt;
   sessions_.emplace(token_hash(token), std::move(session));
   return session_cookie(request, token);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/resource_limits.h"
 #include "common/protocol/api/internal_topics.h"
@@ -15,7 +16,6 @@
 namespace highwater::rest {
 namespace {
 
-constexpr Duration client_idle_limit = Duration::from_seconds(300);
 constexpr Duration registry_timeout = Duration::from_seconds(30);
 
 }  // namespace
@@ -94,7 +94,7 @@ Outcome<ClientPtr> ClientPool::client_of(const http::Request& request) {
             Code::too_many_requests,
             fmt::format("{} is using too many different credentials (highwater.rest.max.users).", user->principal()));
     }
-    if (clients_.size() >= max_users_) evicted = remove_least_recent({});
+    if (!evicted && clients_.size() >= cache_capacity(max_users_)) evicted = remove_least_recent({});
     if (clients_.size() >= max_users_)
       return refuse(Code::unavailable,
                     fmt::format("The limit of {} active users is reached (highwater.rest.max.users).", max_users_));
@@ -117,12 +117,12 @@ Outcome<ClientPtr> ClientPool::writer_of(const http::Request& request, const std
   return client_of(request);
 }
 
-void ClientPool::close_idle() {
+void ClientPool::close_idle(Duration idle_time) {
   std::vector<ClientPtr> idle;
   const std::lock_guard lock(mutex_);
   const Instant now = io::read_monotonic();
   for (const auto& [id, entry] : clients_)
-    if (entry.is_unused() && entry.last_used + client_idle_limit < now) idle.push_back(entry.client);
+    if (entry.is_unused() && entry.last_used + idle_time <= now) idle.push_back(entry.client);
   std::erase_if(clients_, [&](const auto& each) { return std::ranges::count(idle, each.second.client) > 0; });
 }
 

@@ -18,7 +18,8 @@ class ClientPool {
   Outcome<ClientPtr> client_of(const http::Request& request);
   // The same for a request that writes to the topic: its permission is checked before any schema is registered.
   Outcome<ClientPtr> writer_of(const http::Request& request, const std::string& topic);
-  void close_idle();
+  // Those that have not been used for that long.
+  void close_idle(Duration idle_time);
   // Ends the calls to the registry, for shutdown.
   void cancel();
   void write_metrics(metrics::TextWriter& out);

@@ -218,6 +218,13 @@ void ConsumerInstance::keep_or_drop_prefetched(const http::Request& request) {
   pause_all();
 }
 
+void ConsumerInstance::drop_prefetched() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock || prefetched_.bytes() == 0) return;
+  prefetched_.force(0);
+  pause_all();
+}
+
 kafka::Partitions ConsumerInstance::pause_all() {
   kafka::Partitions assigned = consumer_.assignment();
   static_cast<void>(consumer_.pause(assigned));  // only a poll, which needs the lock, takes partitions away

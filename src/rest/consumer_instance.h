@@ -51,6 +51,8 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
 
   // Call it after a change of the assignment: from then on, the consumer fetches ahead if there is memory for that.
   void reserve_prefetch(const http::Request& request);
+  // Does nothing during a request.
+  void drop_prefetched();
   // Returns as soon as there are records. With little memory it returns fewer, or fails with 413, 429 or 503.
   Outcome<Fetched> fetch(const Fetch& wanted, http::Exchange& exchange);
   Instant last_fetch_end() const { return last_fetch_end_; }

@@ -13,6 +13,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/http/server/memory_pressure.h"
 #include "common/io/linux/clock.h"
 #include "service/host/cluster_user.h"
 #include "service/host/credentials.h"
@@ -150,6 +151,7 @@ Outcome<void> ConsumerInstances::check_limits(const services::User& user) const 
   if (instances_.size() >= max_instances_)
     return refuse(Code::unavailable,
                   fmt::format("The limit of {} consumers is reached (highwater.rest.max.consumers).", max_instances_));
+  if (const auto admitted = http::admit_new_state(); !admitted) return refuse(admitted.error());
   return {};
 }
 
@@ -242,6 +244,14 @@ kafka::Milliseconds ConsumerInstances::close_expired() {
   close_consumers(context_.runtime(), expired);
   if (next == Instant::never()) return kafka::Task::until_woken;
   return kafka::Milliseconds(std::max(next - io::read_monotonic(), Duration{}).ms() + 1);
+}
+
+void ConsumerInstances::drop_prefetched() {
+  std::vector<ConsumerPtr> all;
+  std::unique_lock lock(mutex_);
+  for (const auto& [key, entry] : instances_) all.push_back(entry.consumer);
+  lock.unlock();
+  for (const ConsumerPtr& consumer : all) consumer->drop_prefetched();
 }
 
 void ConsumerInstances::close_all() {

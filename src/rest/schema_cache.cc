@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/io/linux/clock.h"
 
 namespace highwater::rest {
@@ -27,7 +28,7 @@ std::optional<SchemaCache::Entry> SchemaCache::find(const std::string& key) {
 
 void SchemaCache::store(const std::string& key, std::optional<RegisteredSchema> schema) {
   const std::lock_guard lock(mutex_);
-  if (entries_.size() >= max_cached_schemas || key_bytes_ > max_cached_key_bytes) {
+  if (entries_.size() >= cache_capacity(max_cached_schemas) || key_bytes_ > cache_capacity(max_cached_key_bytes)) {
     entries_.clear();
     key_bytes_ = 0;
   }

@@ -6,6 +6,7 @@ namespace highwater::rest {
 namespace {
 
 constexpr kafka::Milliseconds idle_client_check{60'000};
+constexpr Duration client_idle_limit = Duration::from_seconds(300);
 
 std::string read_advertised_url(services::Settings& settings) {
   const std::vector<std::string> urls = settings.list("advertised.listeners");
@@ -22,7 +23,7 @@ class RestService final : public services::Service {
         consumers_(context, clients_),
         routes_{context, context.router(), clients_, read_advertised_url(context.settings())},
         expiry_(context.runtime().create_task([this] {
-          clients_.close_idle();
+          clients_.close_idle(client_idle_limit);
           return idle_client_check;
         })) {
     add_event_routes(routes_);
@@ -53,6 +54,11 @@ class RestService final : public services::Service {
   void write_metrics(metrics::TextWriter& out) override {
     clients_.write_metrics(out);
     consumers_.write_metrics(out);
+  }
+
+  void evict_idle() override {
+    clients_.close_idle({});
+    consumers_.drop_prefetched();
   }
 
   void stop() override {

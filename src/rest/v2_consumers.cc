@@ -7,6 +7,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/http/server/memory_pressure.h"
 #include "common/http/url.h"
 #include "rest/consumer_instances.h"
 
@@ -176,9 +177,19 @@ constexpr std::array instance_routes{
     InstanceRoute{"POST", "positions/end", seek_to<kafka::latest>, partition_list},
 };
 
+// A consumer keeps several copies of the names that it subscribes to. It needs a few to be of any use.
+Outcome<void> admit_names(const http::Request& request) {
+  constexpr std::size_t always_admitted_bytes = 4096, copies = 32;
+  if (request.body.size() <= always_admitted_bytes) return {};
+  if (const auto admitted = http::admit_new_state(copies * request.body.size()); !admitted)
+    return refuse(admitted.error());
+  return {};
+}
+
 Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consumers, const http::Request& request) {
   const auto consumer = consumers.find(request);
   if (!consumer) return refuse(consumer.error());
+  if (route.handle == post_subscription || route.handle == post_assignments) HW_TRY(admit_names(request));
   const auto body = parse_body(request);
   if (!body) return refuse(body.error());
   if (route.handle == post_offsets && request.body.empty()) {

@@ -14,7 +14,9 @@
 #include "cli/status/work_problems.h"
 #include "client/admin/diagnostics.h"
 #include "client/health/health.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/http/url.h"
 #include "toolkit/activity/findings.h"
 #include "toolkit/command/remedy.h"
@@ -147,10 +149,27 @@ std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const 
   return std::nullopt;
 }
 
+// A service sends the header only while its memory is short.
+void check_service_memory(const std::string& url, const http::Response& readiness, health::Health& cluster,
+                          std::vector<std::string>& notes) {
+  const auto percent = whole_number<int>(readiness.header("Highwater-Memory-Percent").value_or(""));
+  if (!percent) return;
+  std::string summary =
+      printable(fmt::format("The service at {} is short of memory ({} % of its limit)", url, *percent));
+  constexpr const char* remedy = "From 80 %, it refuses new state. Delete what is unused, or raise its memory limit";
+  if (*percent < MemoryGauge(100).threshold(MemoryPressure::refuse_new))
+    return notes.push_back(fmt::format("{}. {}.", summary, remedy));
+  cluster.problems.push_back(
+      {.code = "service_memory_short", .summary = std::move(summary), .count = 1, .remedy = remedy});
+  if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
+}
+
 // The survey reports other services that are down.
-std::optional<std::string> ask_readiness(const usage::ServiceAddress& address) {
+std::optional<std::string> ask_readiness(const usage::ServiceAddress& address, health::Health& cluster,
+                                         std::vector<std::string>& notes) {
   if (!address.is_configured) return std::nullopt;
   const auto response = address.send({.url = "/readyz", .timeout = Duration::from_seconds(2)});
+  if (response) check_service_memory(address.url, *response, cluster, notes);
   if (response ? response->status != 503 : address.service != usage::Service::registry) return std::nullopt;
   const std::string cause = response ? response->body.substr(0, std::min<std::size_t>(response->body.find('\n'), 1000))
                                      : response.error().text;
@@ -178,7 +197,7 @@ std::vector<std::string> check_work(Session& session, usage::Services services, 
   const bool has_failed_survey = std::ranges::any_of(map.gaps(), &usage::Gap::is_failure);
   for (const usage::ServiceAddress& address : all) {
     if (has_failed_survey && address.service != usage::Service::registry) continue;
-    auto text = ask_readiness(address);
+    auto text = ask_readiness(address, cluster, notes);
     if (!text) continue;
     // A worker is also not ready during a rebalance, which passes. A denial does not.
     if (!text->contains("_AUTHORIZATION_FAILED")) {

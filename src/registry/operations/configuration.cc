@@ -12,6 +12,7 @@ namespace highwater::registry {
 namespace {
 
 constexpr std::size_t max_config_bytes = 1 << 20;
+constexpr std::size_t small_config_bytes = 512;
 
 bool is_context(std::string_view scope) { return SubjectName::parse(scope).name.empty(); }
 
@@ -60,7 +61,9 @@ Outcome<void> check_writable(const State& state, std::string_view scope) {
 }
 
 Outcome<void> check_capacity(const State& state, std::size_t bytes) {
-  if (state.bytes() + bytes <= state.defaults().max_bytes) return {};
+  const Defaults& defaults = state.defaults();
+  if (state.bytes() + bytes <= defaults.max_bytes)
+    return defaults.check_memory == nullptr ? Outcome<void>() : defaults.check_memory(bytes);
   return refuse(Code::not_permitted,
                 "The registry is full: delete schemas permanently, or raise highwater.registry.max.state.bytes");
 }
@@ -98,7 +101,13 @@ Outcome<Change> update_config(const State& state, const std::string& scope, cons
   if (response.size() == 0) return Change{.response = std::move(response)};
   Record record = config_record(scope, config);
   if (record.value->size() > max_config_bytes) return refuse(Code::too_large, "A config may have at most 1 MiB");
-  if (const auto fits = check_capacity(state, record.value->size()); !fits) return std::unexpected(fits.error());
+  // A full registry must still be able to change a level.
+  const auto old = state.configs().find(scope);
+  const std::size_t old_bytes = old == state.configs().end() ? 0 : config_record(scope, old->second).value->size();
+  const bool grows =
+      (old_bytes == 0 && !scope.empty()) || record.value->size() > std::max(old_bytes, small_config_bytes);
+  if (const auto fits = check_capacity(state, record.value->size()); !fits && grows)
+    return std::unexpected(fits.error());
   return Change{{std::move(record)}, std::move(response)};
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "common/http/server/memory_pressure.h"
 #include "common/http/server/thread_pool.h"
 #include "common/http/server/usage.h"
 #include "common/io/linux/resource_limits.h"
@@ -63,8 +64,15 @@ void check_extensions(services::Context& context) {
   }
 }
 
+Outcome<void> check_memory(std::size_t bytes) {
+  if (const auto admitted = http::admit_new_state(bytes); !admitted)
+    return refuse(Code::unavailable, admitted.error().message);
+  return {};
+}
+
 Defaults read_defaults(services::Settings& settings) {
   Defaults defaults;
+  defaults.check_memory = check_memory;
   const char* level_key =
       settings.all().contains("schema.compatibility.level") ? "schema.compatibility.level" : "avro.compatibility.level";
   defaults.compatibility = settings.choice(level_key, {"BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD",

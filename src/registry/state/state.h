@@ -49,6 +49,8 @@ struct Defaults {
   bool validates_avro_defaults = true;
   bool validates_fields = false;
   std::size_t max_bytes = std::size_t{2} << 30;  // of State::bytes()
+  // Optional: whether the process has room for so many more bytes of state.
+  Outcome<void> (*check_memory)(std::size_t bytes) = nullptr;
 };
 
 class State {

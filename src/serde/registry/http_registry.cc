@@ -8,6 +8,7 @@
 #include <mutex>
 #include <tuple>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/json/json.h"
 #include "common/http/url.h"
@@ -299,7 +300,7 @@ class HttpRegistry final : public Registry, public SubjectIndex, public TableSch
                             std::move(text->references)};
     const std::lock_guard lock(mutex_);
     if (cache_.emplace(key, schema).second) oldest_first_.push_back(key);
-    if (oldest_first_.size() > capacity_) {
+    while (oldest_first_.size() > cache_capacity(capacity_)) {
       cache_.erase(oldest_first_.front());
       oldest_first_.pop_front();
     }

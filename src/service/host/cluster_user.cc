@@ -6,6 +6,7 @@
 #include <mutex>
 #include <utility>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/base/utf8.h"
 #include "common/io/linux/clock.h"
 #include "common/protocol/api/acl_names.h"
@@ -161,7 +162,7 @@ class ClusterUser final : public User {
 
   void remember(api::AclResource resource, const std::string& name, std::uint32_t operations) const {
     const std::lock_guard lock(mutex_);
-    if (cache_bytes_ > cached_name_bytes_max) {
+    if (cache_bytes_ > cache_capacity(cached_name_bytes_max)) {
       cache_.clear();
       cache_bytes_ = 0;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
@@ -128,11 +129,13 @@ void Login::maintain() {
   const bool has_new_users = settings_.password_file && settings_.password_file->reload_if_changed(log_);
   cluster_.maintain();
   const Instant now = io::read_monotonic();
+  const bool keeps_expired = !service_gauge().has_reached(MemoryPressure::evict_idle);
   std::vector<UserPtr> gone;  // closed after the lock is released
   const std::lock_guard lock(mutex_);
   std::erase_if(entries_, [&](const auto& pair) {
     const Entry& entry = pair.second;
-    if (!has_new_users && now < std::max(entry.expiry + expired_login_retention, entry.reads_expiry)) return false;
+    const Duration retention = entry.user && keeps_expired ? expired_login_retention : Duration{};
+    if (!has_new_users && now < std::max(entry.expiry + retention, entry.reads_expiry)) return false;
     gone.push_back(entry.user);
     return true;
   });
@@ -200,7 +203,7 @@ Login::Entry Login::find_or_verify(const Credentials& credentials, const std::st
     log_.warn("Login of {} from {} failed. {}", printable(credentials.user.substr(0, 256)), address,
               entry.failure->reason);
   lock.lock();
-  if (entries_.size() >= cached_logins_max) {
+  if (entries_.size() >= cache_capacity(cached_logins_max)) {
     const auto oldest = std::ranges::min_element(entries_, {}, [](const auto& pair) { return pair.second.expiry; });
     evicted = std::move(entries_.extract(oldest).mapped());
   }

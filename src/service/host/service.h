@@ -33,8 +33,12 @@ class Service {
   virtual Result<void> start() { return {}; }
   // For /readyz, which also checks that the cluster responds. Called from any thread.
   virtual Result<void> ready() { return {}; }
-  // For /metrics, which already has the HTTP and process metrics. Called from any thread.
+  // For /metrics, which already has the HTTP and process metrics. Called from any thread, and several times for a large
+  // scrape.
   virtual void write_metrics(metrics::TextWriter& /*out*/) {}
+  // Drops what no request is using and a later one can build again, such as cached clients. Called repeatedly while the
+  // process is short of memory.
+  virtual void evict_idle() {}
   // Stops the threads and wakes blocked handlers. Called only after a successful start().
   virtual void stop() {}
 };

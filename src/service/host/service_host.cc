@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "client/internal/runtime_body.h"
 #include "common/auth/providers/config_providers.h"
@@ -10,8 +11,10 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/metrics/memory.h"
+#include "common/foundation/metrics/piece_writer.h"
 #include "common/foundation/metrics/process.h"
 #include "common/http/server/usage.h"
+#include "common/io/linux/clock.h"
 #include "service/host/client_settings.h"
 #include "service/host/listener_settings.h"
 #include "service/host/login.h"
@@ -19,6 +22,27 @@
 
 namespace highwater::services {
 namespace {
+
+constexpr std::size_t scrape_piece_bytes = 1 << 20;
+constexpr int streamed_scrapes_max = 8;
+// Until new state is refused. An evicted client that is needed again costs a login.
+constexpr Duration eviction_interval = Duration::from_seconds(10);
+
+// In parts, so that the exchange holds no copy of the whole text. Returns false if the reader has gone.
+bool write_paced(http::Exchange& exchange, std::string_view text) {
+  constexpr std::size_t part_bytes = 64 << 10;
+  const http::WaitScope waiting;
+  for (std::size_t at = 0; at < text.size(); at += part_bytes)
+    if (!exchange.wait_writable() || !exchange.write(text.substr(at, part_bytes))) return false;
+  return true;
+}
+
+// For `highwater status`. The service stays ready, because it serves the state that it has.
+http::Response with_memory_use(http::Response response) {
+  if (const MemoryGauge& gauge = service_gauge(); gauge.has_reached(MemoryPressure::throttle))
+    response.headers.push_back({"Highwater-Memory-Percent", std::to_string(gauge.used() / (gauge.limit() / 100))});
+  return response;
+}
 
 void write_runtime_metrics(const kafka::RuntimeCounters& counters, metrics::TextWriter& out) {
   out.gauge("highwater_runtime_clients", "Kafka clients of this process.").add(counters.clients);
@@ -75,9 +99,20 @@ class RunningService final : public ServiceHost, private Context {
   void maintain() override {
     if (tls_) tls_->reload_if_changed(log_);
     login_->maintain();
+    evict_if_needed();
   }
 
  private:
+  void evict_if_needed() {
+    const MemoryPressure pressure = service_gauge().pressure();
+    const Instant now = io::read_monotonic();
+    if (pressure < MemoryPressure::evict_idle || (pressure < MemoryPressure::refuse_new && now < next_eviction_))
+      return;
+    next_eviction_ = now + eviction_interval;
+    service_->evict_idle();
+    ++evictions_;
+  }
+
   static bool is_https(const http::Url& url) { return url.scheme == "https"; }
 
   void read_settings() {
@@ -150,10 +185,10 @@ class RunningService final : public ServiceHost, private Context {
     const bool has_open_metrics = settings_.flag("highwater.metrics.allow.anonymous").value_or(false);
     router().add("GET", "/healthz", [](const http::Request&) { return http::Response::text(200, "ok\n"); },
                  {.run = http::Run::loop, .access = Access::open});
-    router().add("GET", "/readyz", [this](const http::Request&) { return readiness(); },
+    router().add("GET", "/readyz", [this](const http::Request&) { return with_memory_use(readiness()); },
                  {.run = http::Run::thread, .access = Access::open});
-    router().add("GET", "/metrics", [this](const http::Request& request) { return scrape(request); },
-                 {.access = has_open_metrics ? Access::open : Access::authenticated});
+    router().add_async("GET", "/metrics", [this](const http::ExchangePtr& exchange) { scrape(*exchange); },
+                       {.access = has_open_metrics ? Access::open : Access::authenticated});
   }
 
   http::Response readiness() {
@@ -165,13 +200,31 @@ class RunningService final : public ServiceHost, private Context {
     return ready ? http::Response::text(200, "ok\n") : http::Response::text(503, ready.error().text + "\n");
   }
 
-  http::Response scrape(const http::Request& request) {
-    if (request.identity)
-      if (auto denied = deny(request, {api::AclOperation::describe, api::AclResource::cluster}))
-        return std::move(*denied);
-    metrics::TextWriter out;
+  void scrape(http::Exchange& exchange) {
+    if (exchange.request().identity)
+      if (auto denied = deny(exchange.request(), {api::AclOperation::describe, api::AclResource::cluster}))
+        return exchange.respond(std::move(*denied));
+    metrics::PieceWriter pieces(scrape_piece_bytes);
+    const auto next_piece = [&] { return pieces.next([this](metrics::TextWriter& out) { write_metrics(out); }); };
+    std::string first = next_piece();
+    if (pieces.is_done()) return exchange.respond({200, std::string(metrics::content_type), std::move(first)});
+    const auto release = [](std::atomic<int>* count) { --*count; };
+    const std::unique_ptr<std::atomic<int>, decltype(release)> slot(&streamed_scrapes_, release);
+    if (++streamed_scrapes_ > streamed_scrapes_max)
+      return exchange.respond(spec_.error_format(429, "Too many scrapes are in progress."));
+    exchange.begin({200, std::string(metrics::content_type)});
+    bool is_wanted = write_paced(exchange, std::exchange(first, {}));
+    while (is_wanted && !pieces.is_done()) is_wanted = write_paced(exchange, next_piece());
+    exchange.finish();
+  }
+
+  void write_metrics(metrics::TextWriter& out) {
+    metrics::write_allocator_metrics(out);
     metrics::write_process_metrics(out);
     metrics::write_memory_gauge(service_gauge(), out);
+    out.counter("highwater_memory_evictions_total",
+                "Times that the service dropped its idle state because memory was short.")
+        .add(evictions_.load());
     request_metrics_.write(out);
     out.gauge("highwater_http_connections", "Open HTTP connections.").add(server_->open_connections());
     out.gauge("highwater_http_buffered_bytes", "Memory used by HTTP requests, their results and unsent responses.")
@@ -183,7 +236,6 @@ class RunningService final : public ServiceHost, private Context {
           .add(std::ranges::min(context->certificates(), {}, &io::tls::CertificateInfo::not_after).not_after.ms / 1000);
     }
     service_->write_metrics(out);
-    return {200, std::string(metrics::content_type), out.text()};
   }
 
   Settings& settings() override { return settings_; }
@@ -257,6 +309,9 @@ class RunningService final : public ServiceHost, private Context {
   std::unique_ptr<ClusterProbe> probe_;
   std::optional<Login> login_;
   RequestMetrics request_metrics_;
+  std::atomic<int> streamed_scrapes_ = 0;
+  Instant next_eviction_;
+  std::atomic<std::uint64_t> evictions_ = 0;
   std::unique_ptr<http::Server> server_;
   std::unique_ptr<Service> service_;
   bool is_started_ = false;

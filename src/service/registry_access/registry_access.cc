@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/try.h"
 #include "serde/registry/errors.h"
@@ -31,7 +32,7 @@ class SchemaSubjects {
 
   void store(const std::string& schema, const std::string& subject) {
     const std::lock_guard lock(mutex_);
-    if (count_ >= max_subjects) {
+    if (count_ >= cache_capacity(max_subjects)) {
       known_.clear();
       count_ = 0;
     }

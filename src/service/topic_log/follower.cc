@@ -39,6 +39,7 @@ kafka::Config reader_config(const kafka::Config& base, const char* isolation) {
   config["auto.offset.reset"] = "earliest";
   config["enable.auto.commit"] = "false";
   config["allow.auto.create.topics"] = "false";
+  config.emplace("fetch.max.bytes", "4194304");  // at a start, the state may need most of the memory
   return config;
 }
 

@@ -212,8 +212,10 @@ class ServerConnection final : public Connection {
       case 'Q':
         return query(in);
       case 'P':
+        HW_TRY(admit_named(message));
         return parse(in);
       case 'B':
+        HW_TRY(admit_named(message));
         HW_TRY(prepared_.bind(message.body));
         append_message(unchecked_ ? unchecked_->completions : out_, '2');
         return {};
@@ -241,6 +243,17 @@ class ServerConnection final : public Connection {
         close({sqlstate::protocol_violation, fmt::format("There is no message type {}.", message.type & 0xFF)});
         return {};
     }
+  }
+
+  // Some drivers name every statement, so a few are always admitted.
+  PgResult<void> admit_bytes(std::size_t bytes) const {
+    constexpr std::size_t always_admitted_bytes = 32 << 10;
+    return prepared_.memory_bytes() + bytes <= always_admitted_bytes ? PgResult<void>() : host_.admit_new_state();
+  }
+
+  // Parse and Bind begin with the name. An object without one replaces the previous one.
+  PgResult<void> admit_named(const Message& message) const {
+    return message.body.starts_with('\0') ? PgResult<void>() : admit_bytes(message.body.size());
   }
 
   PgResult<void> query(FieldReader& in) {
@@ -364,6 +377,7 @@ class ServerConnection final : public Connection {
   PgResult<void> check_declaration(const CursorOptions& cursor) const {
     if (!cursor.is_held && !session_.is_in_block() && ends_batch())
       return pg_error(sqlstate::no_transaction, "DECLARE needs a transaction block, or WITH HOLD.");
+    HW_TRY(admit_bytes(0));
     return prepared_.check_new_cursor(cursor.name);
   }
 

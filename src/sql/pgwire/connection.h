@@ -40,6 +40,8 @@ class ConnectionHost {
   // After the login.
   virtual PgResult<Admission> admit() = 0;
   virtual void cancel(std::string_view key) = 0;
+  // Before a connection that has many named statements, portals or cursors adds another.
+  virtual PgResult<void> admit_new_state() { return {}; }
 
  protected:
   ~ConnectionHost() = default;

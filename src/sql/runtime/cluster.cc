@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
@@ -143,7 +144,7 @@ SqlResult<ClientsPtr> ClientCache::of(const services::User& user) {
   ClientsPtr evicted;  // closed after the lock is released
   const std::lock_guard lock(mutex_);
   if (!entries_.contains(user.id())) {
-    if (entries_.size() >= max_cached_users) {
+    if (entries_.size() >= cache_capacity(max_cached_users)) {
       const auto oldest =
           std::ranges::min_element(entries_, {}, [](const auto& entry) { return entry.second.last_use; });
       evicted = entries_.extract(oldest).mapped().clients;
@@ -154,6 +155,12 @@ SqlResult<ClientsPtr> ClientCache::of(const services::User& user) {
   Entry& entry = entries_[user.id()];
   entry.last_use = ++uses_;
   return entry.clients;
+}
+
+void ClientCache::clear() {
+  std::map<std::string, Entry> evicted;  // closed after the lock is released
+  const std::lock_guard lock(mutex_);
+  evicted.swap(entries_);
 }
 
 SqlResult<std::optional<TopicSettings>> ClusterEnvironment::describe_topic(const std::string& name) {

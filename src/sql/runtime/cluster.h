@@ -67,6 +67,8 @@ class ClientCache {
   ClientCache(kafka::Config config, kafka::Runtime runtime)
       : config_(std::move(config)), runtime_(std::move(runtime)) {}
   SqlResult<ClientsPtr> of(const services::User& user);
+  // Requests keep the clients that they have.
+  void clear();
 
  private:
   struct Entry {

@@ -3,7 +3,9 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <functional>
 
+#include "common/foundation/base/cache_capacity.h"
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
 #include "common/io/linux/wait.h"
@@ -147,11 +149,12 @@ void CommandLog::read(const kafka::Received& record) {
   if (!is_signed && !signature.empty())
     return halt(record, "It was signed with another key. Restore " + settings_.command_key_topic() + ".");
   if (const std::string& before = json["previous"].text(); is_signed && before != previous) {
-    if (earlier_signatures_.contains(before)) return skip("it duplicates an earlier command");
+    if (std::ranges::count(earlier_signatures_, std::hash<std::string>()(before)) > 0)
+      return skip("it duplicates an earlier command");
     return halt(record,
                 "Commands before it are missing from the command topic. Restore the command topic from a backup.");
   }
-  if (is_signed) earlier_signatures_.insert(previous);
+  if (is_signed) earlier_signatures_.push_back(std::hash<std::string>()(previous));
   if (is_signed)
     json.set("format", std::max<std::int64_t>(json["format"].as_int().value_or(0), 0) - signed_format_step);
   const SqlResult<Command> command = Command::from_json(json);
@@ -196,9 +199,14 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   snapshot_.reset();
   if (is_own) own_outcome_ = outcome;
   outcomes_.push_back(outcome);
-  if (outcomes_.size() > max_outcomes) outcomes_.pop_front();
+  while (outcomes_.size() > cache_capacity(max_outcomes)) outcomes_.pop_front();
   lock.unlock();
   on_change_();
+}
+
+void CommandLog::forget_old_outcomes() {
+  const std::lock_guard lock(mutex_);
+  while (outcomes_.size() > cache_capacity(max_outcomes)) outcomes_.pop_front();
 }
 
 void CommandLog::note_new_writer(const PersistentQuery& query, const std::string& topic_id) {

@@ -101,6 +101,8 @@ class CommandLog {
   SqlResult<void> note_rounded_columns(const RoundedColumns& columns);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
+  // Keeps as many as the memory pressure allows.
+  void forget_old_outcomes();
   std::uint64_t stray_records() const { return strays_.count(); }
 
  private:
@@ -133,7 +135,8 @@ class CommandLog {
   services::StrayRecords strays_;
   // Only for the log's task.
   bool has_looked_for_key_ = false;
-  std::set<std::string> earlier_signatures_;  // the past values of trust_.signature
+  // The hashes of the past values of trust_.signature. There is one for every command in the topic, so they are short.
+  std::deque<std::size_t> earlier_signatures_;
 
   mutable std::mutex mutex_;
   Trust trust_;

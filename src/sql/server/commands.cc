@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/http/server/memory_pressure.h"
 #include "service/host/group_account.h"
 #include "service/host/own_rights.h"
 #include "sql/engine/rebuild.h"
@@ -260,6 +261,15 @@ std::string settings_warning(const Session& session, const PersistentQuery& quer
   return missing ? fmt::format("The SQL server cannot read the configuration of the result topic. {}.", *missing) : "";
 }
 
+// Has status 429, as a query that is refused for the same reason.
+SqlResult<void> check_memory_for(const Statement& statement) {
+  constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select,
+                             Kind::alter_source,  Kind::create_type,      Kind::create_function};
+  const auto admitted = http::admit_new_state(statement.text.size());
+  if (admitted || std::ranges::count(adding, statement.kind) == 0) return {};
+  return std::unexpected(Error{ErrorKind::too_many, admitted.error().message});
+}
+
 SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
   ClusterEnvironment environment(*session.clients, session.registry);
@@ -272,6 +282,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
       return entity("warning_entity", statement, {{"message", expected.message}});
     return status_entity(statement, expected, "", session.state->sequence);
   }
+  HW_TRY(check_memory_for(statement));
   HW_TRY(check_server_may_run(session, first.query_id, copy));
   if (expected.topic_to_delete) HW_TRY(check_topic_unused(session, expected.topic_to_delete->topic));
   // An owner that cannot be checked is refused before anything is created.

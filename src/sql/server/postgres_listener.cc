@@ -7,6 +7,7 @@
 
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
+#include "common/http/server/memory_pressure.h"
 #include "common/http/server/other_protocol.h"
 #include "common/http/url.h"
 #include "common/io/address_text.h"
@@ -18,6 +19,9 @@ namespace {
 
 constexpr char postgres_listener_key[] = "highwater.sql.postgres.listener";
 constexpr char postgres_call_path[] = "/highwater/postgres";
+// While memory is short, a connection beyond these must replace one that has been idle for so long.
+constexpr std::size_t connections_under_pressure = 32;
+constexpr Duration replaceable_idle_time = Duration::from_seconds(10);
 
 class StreamReply final : public pg::Reply {
  public:
@@ -75,6 +79,8 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
   ~PostgresSession() override { all_->by_key.erase(key_); }
 
   State process() override {
+    if (!buffers_.input.empty() || connection_->state() != pg::Connection::State::idle)
+      last_active_ = dispatcher_.now();
     do {
       if (connection_->wants_input()) connection_->receive(std::exchange(buffers_.input, {}).view());
       advance();
@@ -127,7 +133,30 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
     return std::make_unique<StreamReply>(dispatcher_, stream);
   }
 
-  // These connections are never evicted, so half of the limit is left for HTTP.
+  pg::PgResult<void> admit_new_state() override {
+    if (const auto admitted = http::admit_new_state(); !admitted)
+      return pg::pg_error(pg::sqlstate::out_of_memory, admitted.error().message);
+    return {};
+  }
+
+  pg::PgResult<void> make_room() {
+    const auto admitted = http::admit_new_state();
+    if (admitted || all_->by_key.size() < connections_under_pressure) return {};
+    const auto idlest =
+        std::ranges::min_element(all_->by_key, {}, [](const auto& entry) { return entry.second->last_active_; });
+    PostgresSession& replaced = *idlest->second;
+    if (dispatcher_.now() < replaced.last_active_ + replaceable_idle_time)
+      return pg::pg_error(pg::sqlstate::too_many_connections, admitted.error().message);
+    all_->by_key.erase(idlest);
+    replaced.key_.clear();
+    replaced.connection_->close(
+        {pg::sqlstate::shutdown,
+         "The server is short of memory, and a new connection takes the place of this idle one."});
+    replaced.source_.listener->on_stream_change();
+    return {};
+  }
+
+  // These connections are evicted only for memory, so half of the limit is left for HTTP.
   pg::PgResult<pg::Admission> admit() override {
     user_ = login_usage_->user();
     const std::size_t limit = http::user_share(dispatcher_.limits().connections, 50);
@@ -137,6 +166,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
         (!user_.empty() && std::cmp_greater_equal(own, http::user_share(limit, dispatcher_.limits().user_percent))))
       return pg::pg_error(pg::sqlstate::too_many_connections,
                           "Too many connections. Close one, or raise highwater.http.max.connections.");
+    HW_TRY(make_room());
     memory_ = http::Reservation(login_usage_);
     do {
       key_ = crypto::secure_random(8);
@@ -161,6 +191,7 @@ class PostgresSession final : public http::Session, private pg::ConnectionHost {
   http::Reservation memory_;  // in the user's name
   std::string user_;
   std::string key_;
+  Instant last_active_;
   std::unique_ptr<pg::Connection> connection_;
 };
 

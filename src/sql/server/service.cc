@@ -80,6 +80,11 @@ class SqlService final : public services::Service {
         .add(backend_.push_state.used.load());
   }
 
+  void evict_idle() override {
+    backend_.clients.clear();
+    backend_.commands.forget_old_outcomes();
+  }
+
   void stop() override {
     backend_.peers.cancel();
     backend_.connect.cancel();

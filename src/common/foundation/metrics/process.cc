@@ -7,6 +7,8 @@
 
 #include <fstream>
 
+#include "common/foundation/base/allocator.h"
+
 namespace highwater::metrics {
 namespace {
 
@@ -37,6 +39,19 @@ void write_process_metrics(TextWriter& out) {
     out.gauge("process_max_fds", "Maximum number of open file descriptors.").add(limit.rlim_cur);
   if (std::int64_t mapped = 0, resident = 0; std::ifstream("/proc/self/statm") >> mapped >> resident)
     out.gauge("process_resident_memory_bytes", "Resident memory.").add(resident * sysconf(_SC_PAGESIZE));
+}
+
+void write_allocator_metrics(TextWriter& out) {
+  std::uint64_t epoch = 1;  // writing it refreshes the statistics
+  if (mallctl == nullptr || mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch) != 0) return;
+  const auto write = [&](const char* statistic, const char* name, const char* help) {
+    std::size_t bytes = 0;
+    std::size_t size = sizeof bytes;
+    if (mallctl(statistic, &bytes, &size, nullptr, 0) == 0) out.gauge(name, help).add(bytes);
+  };
+  write("stats.allocated", "highwater_allocator_allocated_bytes", "Memory that the process has allocated.");
+  write("stats.resident", "highwater_allocator_resident_bytes",
+        "Upper bound of the allocator's resident memory, including pages kept for reuse.");
 }
 
 }  // namespace highwater::metrics

@@ -9,4 +9,7 @@ namespace highwater::metrics {
 double cpu_seconds(int who);
 void write_process_metrics(TextWriter& out);
 
+// Writes nothing with another allocator than jemalloc.
+void write_allocator_metrics(TextWriter& out);
+
 }  // namespace highwater::metrics

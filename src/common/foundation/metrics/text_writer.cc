@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "common/foundation/base/utf8.h"
+#include "common/foundation/metrics/piece_writer.h"
 
 namespace highwater::metrics {
 namespace {
@@ -69,15 +70,19 @@ void Family::add_integer(std::string_view suffix, const Labels& labels, std::int
 }
 
 void Family::add_line(std::string_view suffix, const Labels& labels, std::string_view value) {
+  if (pieces_ != nullptr && !pieces_->includes(name_)) return;
+  const std::size_t before = samples_.size();
   samples_.append(name_).append(suffix);
   if (!labels.text().empty()) samples_.append("{").append(labels.text()).append("}");
   samples_.append(" ").append(value).append("\n");
+  if (pieces_ != nullptr) pieces_->on_sample(samples_.size() - before);
 }
 
 Family& TextWriter::family(std::string_view name, std::string_view type, std::string_view help) {
   if (const auto found = families_.find(name); found != families_.end()) return found->second;
   Family& created = families_[std::string(name)];
   created.name_ = name;
+  created.pieces_ = pieces_;
   created.header_ = fmt::format("# HELP {} ", name);
   append_escaped(created.header_, help, "\\");
   created.header_ += fmt::format("\n# TYPE {} {}\n", name, type);

@@ -39,6 +39,8 @@ class Labels {
   std::string text_;
 };
 
+class PieceWriter;
+
 // The samples of one metric.
 class Family {
  public:
@@ -50,6 +52,7 @@ class Family {
   void add(const auto& value) { add(Labels(), value); }
 
  private:
+  friend class PieceWriter;
   friend class TextWriter;
   void add_integer(std::string_view suffix, const Labels& labels, std::int64_t value);
   void add_line(std::string_view suffix, const Labels& labels, std::string_view value);
@@ -57,6 +60,7 @@ class Family {
   std::string name_;
   std::string header_;
   std::string samples_;
+  PieceWriter* pieces_ = nullptr;  // null: all samples are kept
 };
 
 class TextWriter {
@@ -69,8 +73,10 @@ class TextWriter {
   std::string text() const;
 
  private:
+  friend class PieceWriter;
   Family& family(std::string_view name, std::string_view type, std::string_view help);
   std::map<std::string, Family, std::less<>> families_;
+  PieceWriter* pieces_ = nullptr;
 };
 
 }  // namespace highwater::metrics

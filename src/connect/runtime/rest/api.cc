@@ -4,6 +4,7 @@
 
 #include "common/foundation/base/try.h"
 #include "common/http/server/json_body.h"
+#include "common/http/server/memory_pressure.h"
 #include "common/http/url.h"
 #include "connect/runtime/config/connector_classes.h"
 
@@ -124,6 +125,18 @@ Reply Api::run_at(const http::Request& request, const std::function<std::string(
 
 Reply Api::run_on_leader(const http::Request& request, const std::function<Reply()>& here) {
   return run_at(request, [](const ClusterView& view) { return view.leader_url; }, here);
+}
+
+ApiResult<> admit_new_state(std::size_t bytes) {
+  if (const auto admitted = http::admit_new_state(bytes); !admitted)
+    return api_error(admitted.error().status, admitted.error().message);
+  return {};
+}
+
+ApiResult<> reserve_for(const http::Request& request, std::size_t bytes) {
+  if (const auto reserved = request.reserve(4 * bytes); !reserved)
+    return api_error(reserved.error().status, reserved.error().message);
+  return {};
 }
 
 ApiResult<Json> parse_body(const http::Request& request) {

@@ -74,6 +74,10 @@ class Api {
 
 inline Reply ok(const Json& body, int status = 200) { return http::Response::json(status, body); }
 inline Reply no_body(int status) { return http::Response{status}; }
+// For so many bytes of state in a response, which is held as a document and as text that grows by doubling.
+ApiResult<> reserve_for(const http::Request& request, std::size_t bytes);
+// See http::admit_new_state().
+ApiResult<> admit_new_state(std::size_t bytes = 0);
 // The body must be a JSON object.
 ApiResult<Json> parse_body(const http::Request& request);
 // Numbers and booleans count as their text. Keys that are null go to `null_keys`, if given.

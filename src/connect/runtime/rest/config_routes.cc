@@ -1,6 +1,7 @@
 // Lists, creates, changes and deletes connectors.
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/foundation/base/secret_text.h"
@@ -52,6 +53,25 @@ Json connector_info(const Api& api, const Request& request, const std::string& n
       {{"name", name}, {"config", view(state.shown_config())}, {"tasks", ids}, {"type", connector_type(state)}});
 }
 
+std::size_t bytes_of(const Properties& config) {
+  constexpr std::size_t entry_bytes = 96;
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : config) bytes += entry_bytes + key.size() + value.size();
+  return bytes;
+}
+
+// A change of settings may be the remedy for a lack of memory, so it goes on unless it adds tasks or much text.
+ApiResult<> admit_change(const ConnectorState* before, const ConfigWriter::Change& change, std::size_t tasks) {
+  constexpr std::size_t small_config_bytes = 8 << 10;
+  Properties config = change.config;
+  if (before != nullptr && change.mode == Mode::patch) config.merge(before->shown_config());
+  for (const std::string& key : change.removed_keys) config.erase(key);
+  const bool adds_little = before != nullptr &&
+                           (before->target == TargetState::stopped || tasks <= before->tasks.size()) &&
+                           bytes_of(config) <= std::max(bytes_of(before->config), small_config_bytes);
+  return adds_little ? ApiResult<>() : admit_new_state(bytes_of(config) * (tasks + 1));
+}
+
 Reply list_connectors(Api& api, const Request& request) {
   const std::vector<std::string> expansions = request.query_all("expand");
   HW_ASSIGN(const Connectors connectors,
@@ -60,6 +80,7 @@ Reply list_connectors(Api& api, const Request& request) {
   const bool only_orphaned = request.query_flag("orphaned");
   for (const auto& [name, state] : connectors) {
     if (only_orphaned && !owner_has_left(*state)) continue;
+    if (std::ranges::count(expansions, "info") > 0) HW_TRY(reserve_for(request, bytes_of(state->config)));
     Json& entry = expansions.empty() ? body.push(name) : body.add(name, Json::object());
     for (const std::string& part : expansions) {
       if (part == "status" && !entry.contains(part)) entry.add(part, connector_status(api, name, *state));
@@ -92,7 +113,10 @@ ApiResult<std::string> requested_owner(const Request& request, const Json& in_bo
 Reply apply(Api& api, const Request& request, ConfigWriter::Change change, const std::string& owner) {
   const services::UserPtr user = services::user_of(request);
   HW_TRY(restrict_unless_operator(*user, change.name, change.config));
-  change.approve = std::bind_front(&Owners::approve, &api.owners(), user, owner);
+  change.approve = [&](const ConnectorState* before, const ConnectorConfig& parsed, int tasks) -> ApiResult<Owner> {
+    HW_TRY(admit_change(before, change, static_cast<std::size_t>(tasks)));
+    return api.owners().approve(user, owner, before, parsed, tasks);
+  };
   return api.run_on_leader(request, [&]() -> Reply {
     // A patch is merged and validated before it is approved, and the errors would tell of an operator's settings.
     HW_TRY(api.authorize(request, Use::change, change.name));
@@ -158,8 +182,10 @@ Reply get_tasks(Api& api, const Request& request) {
   const std::string& name = request.parameter("connector");
   const ConfigView view(api, request, name, *state);
   Json tasks = Json::array();
-  for (const Properties& config : state->tasks)
+  for (const Properties& config : state->tasks) {
+    HW_TRY(reserve_for(request, bytes_of(config)));
     tasks.push(Json::object({{"id", task_id(name, tasks.size())}, {"config", view(config)}}));
+  }
   return ok(tasks);
 }
 

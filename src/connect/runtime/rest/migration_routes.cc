@@ -48,7 +48,8 @@ Json inheritable_converters(const WorkerConfig& worker) {
   return shown;
 }
 
-Reply list_migrations(Api& api, const Request& /*request*/) {
+Reply list_migrations(Api& api, const Request& request) {
+  HW_TRY(reserve_for(request, api.environment().offsets.bytes_of(progress_owner)));
   HW_ASSIGN(const auto stored, or_status(503, api.environment().offsets.read(progress_owner)));
   Json connectors = Json::object();
   for (const auto& [id, entry] : stored) connectors.add(entry.partition["connector"].text(), entry.offset);
@@ -76,6 +77,8 @@ Reply store_progress(Api& api, const Request& request) {
   if (request.body.size() > max_progress_bytes)
     return api_error(413, "The request body with the migration's state must not exceed 64 KiB");
   const SourceOffset entry{Json::object({{"connector", request.parameter("name")}}), body.size() == 0 ? Json() : body};
+  if (!entry.offset.is_null() && api.environment().offsets.last_read(progress_owner, entry.partition).is_null())
+    HW_TRY(admit_new_state());
   const auto written = api.environment().offsets.write(progress_owner, {&entry, 1});
   return written ? no_body(204) : api_error(503, written.error().text);
 }

@@ -16,6 +16,7 @@ constexpr std::int64_t task_stop_limit_ms = 30'000;
 
 Reply get_offsets(Api& api, const Request& request) {
   HW_ASSIGN(const ConnectorPtr state, api.connector(request));
+  HW_TRY(reserve_for(request, api.environment().offsets.bytes_of(request.parameter("connector"))));
   HW_ASSIGN(const auto offsets, read_offsets(api.environment(), *state));
   return ok(Json::object({{"offsets", json_array(offsets, &SourceOffset::to_json)}}));
 }
@@ -44,6 +45,17 @@ ApiResult<> check_may_change(const Api& api, const services::User& user, const C
   return {};
 }
 
+// The worker keeps the offsets of sources in memory.
+ApiResult<> admit_offsets(const Api& api, const std::string& name, const ConnectorState& state,
+                          const std::vector<SourceOffset>& changes) {
+  ApiResult<> admitted = admit_new_state();
+  if (admitted || connector_type(state) == "sink") return {};
+  const auto is_new = [&](const SourceOffset& change) {
+    return !change.offset.is_null() && api.environment().offsets.last_read(name, change.partition).is_null();
+  };
+  return std::ranges::any_of(changes, is_new) ? admitted : ApiResult<>();
+}
+
 Reply change(Api& api, const Request& request, const std::optional<std::vector<SourceOffset>>& changes) {
   const std::string& name = request.parameter("connector");
   const auto is_stopped = [&](const ConnectorState& state) -> ApiResult<> {
@@ -61,6 +73,9 @@ Reply change(Api& api, const Request& request, const std::optional<std::vector<S
   HW_TRY(writer.with_connector(name, [&](const ConnectorState& state) -> ApiResult<> {
     HW_TRY(is_stopped(state));
     HW_TRY(check_may_change(api, *services::user_of(request), state, changes.value_or(std::vector<SourceOffset>())));
+    // A reset reads all offsets.
+    HW_TRY(changes ? admit_offsets(api, name, state, *changes)
+                   : reserve_for(request, api.environment().offsets.bytes_of(name)));
     return change_offsets(api.environment(), state, changes);
   }));
   const char* verb = changes ? "altered" : "reset";

@@ -134,6 +134,7 @@ Reply set_target(Api& api, const Request& request) {
       return api_error(
           403,
           loss + " The connector resumes when its owner has the rights, or when it is handed over to another owner.");
+    if (state->target == TargetState::stopped) HW_TRY(admit_new_state());  // it has no tasks
   }
   const auto changed = api.worker().writer().set_target(name, target);
   if (changed) return no_body(target == TargetState::stopped ? 204 : 202);

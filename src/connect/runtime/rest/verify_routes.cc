@@ -141,6 +141,7 @@ Reply start_verification(Api& api, const Request& request) {
     return api_error(
         400,
         fmt::format("Connector {} is not a JDBC, Iceberg or Elasticsearch sink; name the sink of the copy", sink.name));
+  HW_TRY(admit_new_state());
   HW_ASSIGN(const Json body, request.body.empty() ? Json::object() : parse_body(request));
   verify::Request options;
   Choices choices;

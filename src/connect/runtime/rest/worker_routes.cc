@@ -13,6 +13,8 @@ namespace {
 
 using http::Request;
 
+constexpr std::size_t max_logger_name_bytes = 1000;
+
 Reply get_root(Api& api, const Request& /*request*/) {
   auto admin = open_task_admin(api.context().client_config(), api.context().runtime(), Milliseconds(5000));
   const auto cluster = admin ? admin->describe_cluster() : std::unexpected(kafka::Error());
@@ -49,6 +51,9 @@ Reply set_logger(Api& api, const Request& request) {
   const auto level = log_level(text);
   if (!level) return api_error(404, fmt::format("invalid log level '{}'.", body["level"].text()));
   const std::string& name = request.parameter("logger");
+  if (name.size() > max_logger_name_bytes)
+    return api_error(400, fmt::format("The name of a logger may have at most {} bytes.", max_logger_name_bytes));
+  if (!api.logs().describe().contains(name)) HW_TRY(admit_new_state());
   if (http::equals_ignoring_case(request.query("scope").value_or(""), "cluster"))
     return api.run_on_leader(request, [&]() -> Reply {
       HW_TRY(api.worker().writer().set_log_level(name, text));

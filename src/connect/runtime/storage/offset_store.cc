@@ -26,6 +26,7 @@ Result<void> OffsetStore::apply(std::string_view key, std::optional<std::string_
   auto& entries = connectors_[parts.at(0).text()];
   if (offset.is_null()) {
     entries.erase(id);
+    if (entries.empty()) connectors_.erase(parts.at(0).text());
   } else {
     entries[id] = {std::string(key), {parts.at(1), std::move(offset)}};
   }
@@ -37,7 +38,9 @@ Result<SourceOffsets> OffsetStore::read(const std::string& connector, std::strin
   if (!offsets) return offsets;
   if (const auto current = log_->read_to_end(); !current) return std::unexpected(current.error());
   const std::lock_guard lock(mutex_);
-  for (const auto& [id, entry] : connectors_[connector])
+  const auto known = connectors_.find(connector);
+  if (known == connectors_.end()) return offsets;
+  for (const auto& [id, entry] : known->second)
     if (id.ends_with(id_end)) (*offsets)[id] = entry.offset;
   return offsets;
 }
@@ -48,6 +51,17 @@ Json OffsetStore::last_read(const std::string& connector, const Json& partition)
   if (known == connectors_.end()) return {};
   const auto entry = known->second.find(partition_id(partition));
   return entry == known->second.end() ? Json() : entry->second.offset.offset;
+}
+
+std::size_t OffsetStore::bytes_of(const std::string& connector) const {
+  constexpr std::size_t entry_bytes = 512;
+  const std::lock_guard lock(mutex_);
+  const auto known = connectors_.find(connector);
+  if (known == connectors_.end()) return 0;
+  std::size_t bytes = 0;
+  for (const auto& [id, entry] : known->second)
+    bytes += entry_bytes + 2 * id.size() + entry.offset.offset.dump().size();
+  return bytes;
 }
 
 std::vector<LogRecord> OffsetStore::records(const std::string& connector, std::span<const SourceOffset> offsets) const {

@@ -33,6 +33,8 @@ class OffsetStore {
   Result<SourceOffsets> read(const std::string& connector, std::string_view id_end = "");
   // As far as this store's log has been read, so it does not wait. Null if there is none.
   Json last_read(const std::string& connector, const Json& partition) const;
+  // An estimate of the memory that its offsets take.
+  std::size_t bytes_of(const std::string& connector) const;
   // A null offset becomes a tombstone.
   std::vector<LogRecord> records(const std::string& connector, std::span<const SourceOffset> offsets) const;
   Result<void> write(const std::string& connector, std::span<const SourceOffset> offsets);
