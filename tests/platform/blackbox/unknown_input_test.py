@@ -5,14 +5,13 @@ The routes and their members come from the servers' logs, so a new route is test
 
 import re
 import unittest
-from dataclasses import dataclass
 
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.node import Node
 from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.services import NO_RETENTION_CHECK, Http, Platform, Service
-from tests.harness.waiting import PATIENCE, until
+from tests.platform.support.routes import routes_of
 
 UNKNOWN = "misspelled"
 # The only routes that may take every name, as patterns of "SERVER METHOD PATH".
@@ -31,32 +30,13 @@ ANY_MEMBER = {
 }
 
 
-@dataclass(frozen=True)
-class Route:
-    server: str
-    method: str
-    pattern: str
-    parameters: str
-    members: str
-
-    def __str__(self):
-        return f"{self.server} {self.method} {self.pattern}"
-
-    def bodies(self):
-        """For each object whose members are fixed: a body with the unknown one there, and the names that it accepts."""
-        path, names, name = [], [[]], None
-        for token in [*re.findall(r"[{}]|[^{} ]+", self.members), "}"]:
-            if token == "{":
-                path.append(name), names.append([])
-            elif token == "}":
-                body = {UNKNOWN: 1}
-                for outer in reversed(path):
-                    body = {outer: body}
-                if "*" not in (accepted := names.pop()):
-                    yield body, accepted
-                path = path[:-1]
-            else:
-                names[-1].append(name := token)
+def bodies_of(members):
+    """For each object whose members are fixed: a body with the unknown one there, and the names that it accepts."""
+    for name, inner in members.items():
+        if inner is not None:
+            yield from (({name: body}, accepted) for body, accepted in bodies_of(inner))
+    if "*" not in members:
+        yield {UNKNOWN: 1}, list(members)
 
 
 class UnknownInput(unittest.TestCase):
@@ -87,14 +67,7 @@ class UnknownInput(unittest.TestCase):
         platform.processes.append(cls.servers["mirror-maker"])
         logs = cls.servers | {"broker": broker}
         cls.servers["broker"] = monitoring
-        cls.routes = []
-        for name, process in logs.items():
-            # A server logs its routes before it answers a request.
-            cls.servers[name].get("/healthz")
-            until(PATIENCE, f"the log of {name}", lambda process=process: "GET /healthz 200" in process.output)
-            found = re.findall(r"Route (\S+) (\S+) parameters=\((.*?)\) members=\((.*?)\)", process.output)
-            assert found, name
-            cls.routes += [Route(name, *fields) for fields in found]
+        cls.routes = [route for name, process in logs.items() for route in routes_of(name, cls.servers[name], process)]
 
     def send(self, route, query="", body=None):
         return self.servers[route.server].request(route.method.replace("*", "POST"), re.sub(r"\{.*?\}", "1", route.pattern) + query, body)
@@ -123,7 +96,7 @@ class UnknownInput(unittest.TestCase):
     def test_an_unknown_member_is_refused_at_every_level(self):
         for route in self.routes:
             with self.subTest(str(route)):
-                bodies = list(route.bodies())
+                bodies = list(bodies_of(route.member_tree()))
                 if not any(UNKNOWN in body for body, _ in bodies):
                     self.assertRegex(str(route), f"^({'|'.join(ANY_MEMBER)})$")
                 for body, accepted in bodies:
