@@ -27,6 +27,7 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
       ready_(*reactor_),
       changed_(*reactor_),
       check_wanted_(*reactor_),
+      turn_changed_(*reactor_),
       tasks_(reactor_->ready()) {
   cluster.set_auto_create(auto_create_);
   if (options_.group) {
@@ -34,6 +35,10 @@ Consumer::Consumer(Cluster& cluster, ConsumerOptions options)
     commits_ =
         std::make_unique<CommitQueue>(*coordinator_, static_cast<CommitQueue::Owner&>(*this), options_.fetch.backoff);
     if (options_.auto_commit) tasks_.spawn(auto_commit_loop());
+  }
+  if (options_.turn && service_gauge().limit() != 0) {
+    turn_ = std::make_unique<ReadTurn>(*options_.turn);
+    tasks_.spawn(turn_loop());
   }
   tasks_.spawn(position_loop());
   tasks_.spawn(fetch_loop());
@@ -140,7 +145,9 @@ std::optional<ConsumerError> Consumer::transient_error() const {
 
 io::Task<void> Consumer::fetch_loop() {
   for (;;) {
-    const auto work = buffer_.is_full() ? Fetcher::Work::lookups_only : Fetcher::Work::all;
+    const bool waits = buffer_.is_full() || turn_state_ == ReadTurn::State::waiting;
+    const auto work = waits ? Fetcher::Work::lookups_only : Fetcher::Work::all;
+    fetcher_.set_total_bytes(response_bytes_max());
     FetchResult result = co_await fetcher_.poll_any(work);
     const bool is_outdated = !result.empty() || result.has_response;
     const bool had_error = is_outdated && transient_errors_.erase(Activity::fetch) > 0;
@@ -149,6 +156,7 @@ io::Task<void> Consumer::fetch_loop() {
     for (const FetchProblem& problem : result.problems) handle_problem(problem);
     for (const PositionJump& jump : result.jumps) handle_jump(jump);
     if (result.has_new_metadata) check_topics();
+    if (turn_) follow_turn();
     publish();
   }
 }

@@ -26,6 +26,7 @@
 #include "client/consumer/fetch_buffer.h"
 #include "client/consumer/fetcher.h"
 #include "client/consumer/group_member.h"
+#include "client/consumer/read_turn.h"
 #include "client/consumer/topic_watch.h"
 #include "common/foundation/regex/regex.h"
 
@@ -45,6 +46,7 @@ struct ConsumerOptions {
   bool exclude_internal_topics = true;  // from patterns
   // False forbids topic creation for all users of the cluster object, as does a subscription by pattern.
   bool allow_auto_create = true;
+  std::optional<std::string> turn = {};  // the name of its ReadTurn, if it takes turns
 };
 
 // Either names, or a pattern that whole names must match.
@@ -221,6 +223,11 @@ class Consumer final : private CommitQueue::Owner {
   io::Task<void> leave_until_polled();
   bool is_polled_in_time();
 
+  // consumer_turns.cc
+  void follow_turn();
+  io::Task<void> turn_loop();
+  std::size_t response_bytes_max() const;
+
   // consumer_offsets.cc
   io::Task<void> position_loop();
   GroupPartitions partitions_to_position() const;
@@ -240,6 +247,8 @@ class Consumer final : private CommitQueue::Owner {
   std::map<GroupPartition, Assigned> assigned_;
   GroupPartitions paused_;
   std::uint64_t assignment_version_ = 0;
+  std::unique_ptr<ReadTurn> turn_;  // null unless it takes turns
+  ReadTurn::State turn_state_ = ReadTurn::State::none;
 
   // These last until unsubscribe().
   std::set<std::string> selected_;
@@ -273,6 +282,7 @@ class Consumer final : private CommitQueue::Owner {
   Notifier ready_;    // records, positions or events arrived
   Notifier changed_;  // the assignment or the subscription changed, or an event was acknowledged
   Notifier check_wanted_;
+  Notifier turn_changed_;
   std::unique_ptr<io::TaskGroup> subscription_;  // last: their frames use all of the above
   io::TaskGroup tasks_;
 };

@@ -189,7 +189,34 @@ std::optional<TopicEvent> FetchBuffer::reached_event() const {
 
 bool FetchBuffer::is_full() const {
   const std::lock_guard lock(mutex_);
-  return was_full_ = bytes_ >= ReaderShare::fit(bytes_max, 4);
+  return was_full_ = awaits_drain_ || bytes_ >= ReaderShare::fit(bytes_max, 4);
+}
+
+std::size_t FetchBuffer::bytes() const {
+  const std::lock_guard lock(mutex_);
+  return bytes_;
+}
+
+GroupPartitions FetchBuffer::buffered_partitions() const {
+  const std::lock_guard lock(mutex_);
+  GroupPartitions buffered;
+  for (const Entry& entry : entries_)
+    if (entry.bytes > 0) buffered.insert(entry.partition->first);
+  return buffered;
+}
+
+bool FetchBuffer::has_backlog(const GroupPartitions& except) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(partitions_, [&](const auto& each) {
+    const Offset position = each.second.position.offset;
+    return position != no_offset && position < each.second.end && !except.contains(each.first);
+  });
+}
+
+void FetchBuffer::await_drain() {
+  const std::lock_guard lock(mutex_);
+  awaits_drain_ = true;
+  if (!reader_) shelf_.reset();
 }
 
 void FetchBuffer::block() {
@@ -213,7 +240,7 @@ FetchBuffer::Drained FetchBuffer::drain(RecordSink& sink, std::size_t records_ma
   const std::lock_guard lock(mutex_);
   if (blocked_) return {.has_event = true};
   const std::size_t limit = ReaderShare::fit(bytes_max, 4);
-  const bool was_full = was_full_ || bytes_ >= limit;
+  const bool was_full = std::exchange(awaits_drain_, false) || was_full_ || bytes_ >= limit;
   Drained drained;
   while (!entries_.empty() && entries_.front().kind == Entry::Kind::batches) {
     drained.advanced = true;
@@ -229,7 +256,7 @@ FetchBuffer::Drained FetchBuffer::drain(RecordSink& sink, std::size_t records_ma
 bool FetchBuffer::drain_first(RecordSink& sink, std::size_t records_max, std::size_t& count) {
   Entry& entry = entries_.front();
   PartitionState& state = entry.partition->second;
-  if (!reader_) reader_.emplace(entry.fetched, &shelf_);
+  if (!reader_) reader_.emplace(entry.fetched, shelf_ ? &*shelf_ : &shelf_.emplace());
   sink.begin(entry.fetched);
   const std::size_t earlier = count;
   const auto deliver = [&](const FetchedRecord& record) {

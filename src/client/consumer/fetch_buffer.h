@@ -64,6 +64,12 @@ class FetchBuffer {
   void push_error(const GroupPartition& partition, ConsumerError error);
   void push_event(TopicEvent event);
   bool is_full() const;
+  std::size_t bytes() const;
+  GroupPartitions buffered_partitions() const;
+  // Whether a fetch has shown records beyond a position.
+  bool has_backlog(const GroupPartitions& except) const;
+  // After batches were dropped for lack of memory. It counts as full until the next drain().
+  void await_drain();
   // Whether drain() would deliver records, advance a position or stop at an event.
   bool has_work() const;
 
@@ -130,9 +136,10 @@ class FetchBuffer {
   std::list<Entry> entries_;
   std::size_t bytes_ = 0;
   mutable bool was_full_ = false;  // at the last is_full(); the share may have changed since
+  bool awaits_drain_ = false;
   ReaderShare share_;
   bool blocked_ = false;
-  compress::ContextShelf shelf_;
+  std::optional<compress::ContextShelf> shelf_;
   std::optional<FetchedRecords> reader_;   // of the first entry
   std::optional<FetchedRecord> declined_;  // read, but not accepted by the sink
 };

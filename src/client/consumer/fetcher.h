@@ -84,7 +84,8 @@ class Fetcher {
   void pause(const std::string& topic, std::int32_t partition);
   void resume(const std::string& topic, std::int32_t partition);
 
-  void set_max_bytes(std::int32_t bytes) { options_.max_bytes = bytes; }
+  // For the responses of all brokers together, which may arrive at once. Each may still have one batch of any size.
+  void set_total_bytes(std::size_t bytes) { total_bytes_ = bytes; }
 
   // One round: looks up leaders and positions, then waits for one fetch from each broker.
   io::Task<FetchResult> poll();
@@ -165,6 +166,7 @@ class Fetcher {
 
   Cluster* cluster_;
   FetchOptions options_;
+  std::size_t total_bytes_ = SIZE_MAX;
   std::map<GroupPartition, PartitionState> assigned_;
   std::map<NodeId, Session> sessions_;
   FetchResult results_;

@@ -3,7 +3,6 @@
 #include <tuple>
 
 #include "client/consumer/fetcher.h"
-#include "common/foundation/base/reader_share.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
@@ -15,6 +14,7 @@ namespace {
 constexpr std::int32_t last_session_epoch = INT32_MAX;
 constexpr std::int16_t last_fetch_with_topic_names = 12;
 constexpr std::int32_t empty_fetches_max = 8;  // each one quadruples the wait
+constexpr std::size_t response_bytes_min = 64 << 10;
 constexpr Duration outdated_leader_wait_max = Duration::from_seconds(30);
 
 template <class Topic>
@@ -47,8 +47,7 @@ std::int32_t Fetcher::wait_ms_for(const Source& source) const {
 void Fetcher::fill_request(messages::FetchRequest& request, NodeId node, Session& session) {
   request.max_wait_ms = wait_ms_for(sources_[node]);
   request.min_bytes = options_.min_bytes;
-  // The responses of all brokers may arrive at once.
-  const std::size_t share = ReaderShare::fit(INT32_MAX, 2 * std::max<std::int64_t>(std::ssize(sources_), 1));
+  const std::size_t share = std::clamp<std::size_t>(total_bytes_ / sources_.size(), response_bytes_min, INT32_MAX);
   request.max_bytes = std::min(options_.max_bytes, static_cast<std::int32_t>(share));
   request.rack_id = options_.rack;
   request.isolation_level = static_cast<std::int8_t>(options_.isolation);

@@ -22,6 +22,8 @@ namespace {
 
 // A runtime's consumers are long-lived services, which should not wait for metadata.max.age.ms to see new partitions.
 constexpr Duration runtime_topic_check_interval = Duration::from_seconds(15);
+// Of one poll, since a small response can hold any amount of compressed records.
+constexpr std::size_t decompressed_bytes_max = 4 << 20;
 
 }  // namespace
 
@@ -135,7 +137,10 @@ class ConsumerBody {
 Result<std::unique_ptr<ConsumerBody>> ConsumerBody::open(const Config& config, const std::vector<Assignor>& assignors,
                                                          const Runtime* runtime) {
   HW_ASSIGN(const client::Assignors adapted, adapt_assignors(assignors));
-  HW_ASSIGN(ConsumerSettings settings, read_consumer_settings(config, adapted));
+  Config known = config;
+  const auto turn = known.extract(std::string(client::read_turn_key));
+  HW_ASSIGN(ConsumerSettings settings, read_consumer_settings(known, adapted));
+  if (turn) settings.consumer.turn = turn.mapped();
   if (runtime != nullptr) settings.consumer.topic_check_interval = runtime_topic_check_interval;
   HW_ASSIGN(std::unique_ptr<Loop> loop, Loop::attach(std::move(settings.cluster), runtime));
   return std::make_unique<ConsumerBody>(std::move(settings.consumer), Denials(config), std::move(loop));
@@ -245,7 +250,7 @@ Result<Records> ConsumerBody::poll(Milliseconds limit) {
 Result<Records> ConsumerBody::poll_until(Instant deadline) {
   const std::size_t records_max = options_.poll_records_max;
   Records records;
-  records.memory_ = std::make_unique<RecordsMemory>(std::min<std::size_t>(records_max, 1'000));
+  records.memory_ = std::make_unique<RecordsMemory>(std::min<std::size_t>(records_max, 1'000), decompressed_bytes_max);
   const client::Consumer::PollScope scope(core_->consumer);
   for (;;) {
     {

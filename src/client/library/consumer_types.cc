@@ -127,6 +127,7 @@ std::string_view RecordsMemory::copy(ByteView bytes) {
   if (bytes.size() > copy_left_) {
     copies_.push_back(Slice::allocate(std::max(bytes.size(), copy_block_bytes)));
     copy_left_ = copies_.back().size();
+    copied_bytes_ += copy_left_;
   }
   const MutableBytes block = copies_.back().writable();
   std::uint8_t* const at = block.data() + (block.size() - copy_left_);
@@ -136,6 +137,7 @@ std::string_view RecordsMemory::copy(ByteView bytes) {
 }
 
 bool RecordsMemory::accept(const client::FetchedBatches& source, const client::FetchedRecord& record) {
+  if (copied_bytes_ >= copied_bytes_max_) return false;
   if (records.empty()) records.reserve(expected_);
   if (topic_.empty()) topic_ = topics_.emplace_back(source.topic);
   const bool is_copied = record.batch.is_compressed();

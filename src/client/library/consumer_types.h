@@ -31,7 +31,8 @@ Instant poll_deadline(Milliseconds limit);
 
 // Collects the records of one poll() and owns what their views point to. Only decompressed records are copied.
 struct RecordsMemory final : client::RecordSink {
-  explicit RecordsMemory(std::size_t expected = 0) : expected_(expected) {}
+  explicit RecordsMemory(std::size_t expected = 0, std::size_t copied_bytes_max = SIZE_MAX)
+      : expected_(expected), copied_bytes_max_(copied_bytes_max) {}
 
   void begin(const client::FetchedBatches& source) override;
   bool accept(const client::FetchedBatches& source, const client::FetchedRecord& record) override;
@@ -41,9 +42,11 @@ struct RecordsMemory final : client::RecordSink {
  private:
   std::string_view copy(ByteView bytes);
 
-  std::size_t expected_;  // records; an empty poll() reserves nothing
+  std::size_t expected_;          // records; an empty poll() reserves nothing
+  std::size_t copied_bytes_max_;  // from then on it declines records
   std::vector<Slice> frames_;
   std::vector<Slice> copies_;
+  std::size_t copied_bytes_ = 0;
   std::size_t copy_left_ = 0;  // free bytes in the last of copies_
   std::deque<std::vector<Header>> headers_;
   std::deque<std::string> topics_;

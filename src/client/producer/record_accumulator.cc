@@ -4,6 +4,8 @@
 #include <numeric>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
+
 namespace highwater::client {
 namespace {
 
@@ -11,6 +13,14 @@ constexpr std::size_t callback_bytes = 32;  // charged for each record beside it
 constexpr std::int32_t unchecked_partitions_max = 100'000;
 // A response normally causes the next drain sooner.
 constexpr Duration blocked_batch_interval = Duration::from_ms(50);
+constexpr std::size_t pressure_check_bytes = 64 << 10;
+
+// Near a service's memory limit, its producers wait for their acknowledgements sooner.
+std::size_t memory_under_pressure(std::size_t configured) {
+  const MemoryGauge& gauge = service_gauge();
+  if (!gauge.has_reached(MemoryPressure::shrink_caches)) return configured;
+  return std::min<std::size_t>(configured, gauge.has_reached(MemoryPressure::throttle) ? 256 << 10 : 2 << 20);
+}
 
 }  // namespace
 
@@ -53,7 +63,9 @@ Appended RecordAccumulator::append_locked(const Destination& to, const records::
   Topic* const topic = unchecked ? &ensure_topic(to.topic) : find_topic(to.topic);
   if (topic == nullptr || (!unchecked && topic->partition_count == 0)) return Appended::unknown_topic;
   if (to.can_wait && !topic->last_used) return Appended::unknown_topic;
-  if (memory_bytes_ > 0 && memory_bytes_ + bytes > limits_.memory_bytes) return Appended::no_memory;
+  const bool checks_pressure = memory_bytes_ % pressure_check_bytes + bytes + callback_bytes >= pressure_check_bytes;
+  const std::size_t memory_max = checks_pressure ? memory_under_pressure(limits_.memory_bytes) : limits_.memory_bytes;
+  if (memory_bytes_ > 0 && memory_bytes_ + bytes > memory_max) return Appended::no_memory;
   const std::int32_t index = to.partition ? *to.partition : choose_partition(*topic, record, bytes);
   if (index < 0 || index >= (unchecked ? unchecked_partitions_max : topic->partition_count))
     return Appended::no_partition;
@@ -106,7 +118,9 @@ void RecordAccumulator::close_batch(Partition& partition) {
 
 bool RecordAccumulator::has_memory(std::size_t record_bytes) {
   const std::lock_guard lock(mutex_);
-  if (closed_ || memory_bytes_ == 0 || (quarter_is_free() && memory_bytes_ + record_bytes <= limits_.memory_bytes))
+  const std::size_t memory_max = memory_under_pressure(limits_.memory_bytes);
+  if (closed_ || memory_bytes_ == 0 ||
+      (memory_bytes_ <= memory_max / 4 * 3 && memory_bytes_ + record_bytes <= memory_max))
     return true;
   memory_wanted_ = true;
   return false;

@@ -5,6 +5,7 @@
 
 #include "common/foundation/wire/reader.h"
 #include "common/link/authentication_log.h"
+#include "common/link/fetch_reception.h"
 #include "common/protocol/api/versions.h"
 #include "common/protocol/messages/request_header.h"
 #include "common/protocol/messages/response_header.h"
@@ -19,6 +20,7 @@ constexpr std::size_t handshake_answer_bytes_max = std::size_t{128} << 20;
 // Where a response may have any size, no timeout fits it. So the timeouts start again after each of these.
 constexpr std::size_t answer_step_bytes = std::size_t{8} << 20;
 constexpr Duration throttle_max = Duration::from_seconds(600);
+constexpr Duration reception_interval = Duration::from_ms(20);
 constexpr std::size_t read_ahead_bytes = (32 << 10) - 64;  // jemalloc caches blocks of up to 32 KiB for each thread
 
 // What the socket has now, which may be nothing. No value if the stream has ended or failed.
@@ -50,6 +52,12 @@ Slice take_frame(Slice& ahead, std::size_t size, MutableBytes& missing) {
   Slice frame = Slice::allocate(size);
   missing = fill_from(ahead, frame.writable());
   return frame;
+}
+
+io::Future<io::Done> next_round(io::Reactor& reactor) {
+  auto [promise, future] = reactor.make_future<io::Done>();
+  reactor.post([done = std::move(promise)]() mutable { done.complete({}); });
+  return std::move(future);
 }
 
 }  // namespace
@@ -212,6 +220,12 @@ io::Task<void> Channel::read_loop() {
       const std::size_t bytes_max =
           std::min(options_.answer_bytes_max, usable() ? SIZE_MAX : handshake_answer_bytes_max);
       if (size < 4 || static_cast<std::size_t>(size) > bytes_max) co_return fail(LinkError::malformed);
+      std::optional<FetchReception> reception;
+      if (!pending_.empty() && pending_.front().key == api::ApiKey::fetch &&
+          FetchReception::applies_to(static_cast<std::size_t>(size)))
+        reception.emplace();
+      while (reception && state_ != State::closed && !reception->try_begin(static_cast<std::size_t>(size)))
+        co_await reactor_->sleep_until(reactor_->now() + reception_interval);
       Slice frame = take_frame(*ahead, static_cast<std::size_t>(size), missing);
       while (is_whole && bytes_max >= INT32_MAX && missing.size() > answer_step_bytes) {
         is_whole = co_await read_exactly(missing.first(answer_step_bytes));
@@ -221,6 +235,9 @@ io::Task<void> Channel::read_loop() {
       if (is_whole && !missing.empty()) is_whole = co_await read_exactly(missing);
       if (!is_whole) co_return fail(read_error());
       if (!deliver(std::move(frame))) co_return fail(LinkError::malformed);
+      // The response counts until its consumer has kept or dropped it.
+      if (reception) co_await next_round(*reactor_);
+      if (reception && state_ == State::closed) co_return;
     }
     ahead.reset();  // an idle channel holds no buffer
     const io::IoStatus status = co_await socket_->readable();

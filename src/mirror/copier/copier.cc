@@ -45,7 +45,6 @@ Copier::Copier(client::Cluster& source, CopierOptions options)
       target_(source.reactor(), std::move(options.target)),
       follows_deletions_(options.follows_deletions),
       waits_for_release_(options.waits_for_release),
-      response_bytes_max_(options.fetch.max_bytes),
       accepted_losses_(std::move(options.accepted_losses)),
       fetcher_(source, for_mirror(options.fetch)),
       checks_wanted_(source.reactor()),
@@ -193,9 +192,9 @@ void Copier::halt(Partition& partition) {
 io::Task<void> Copier::fetch_loop() {
   using Work = client::Fetcher::Work;
   for (Instant last_response = now();;) {
-    const auto brokers = static_cast<std::int32_t>(std::max<std::size_t>(1, source_->brokers().size()));
-    fetcher_.set_max_bytes(std::min(response_bytes_max_, fetched_bytes_max / brokers));
-    const Work work = is_paused_ || queued_bytes_ >= queued_bytes_max ? Work::lookups_only : Work::all;
+    fetcher_.set_total_bytes(ReaderShare::fit(fetched_bytes_max, 2));
+    is_full_ = queued_bytes_ >= ReaderShare::fit(queued_bytes_max, 2);
+    const Work work = is_paused_ || is_full_ ? Work::lookups_only : Work::all;
     const client::FetchResult result = co_await fetcher_.poll_any(work);
     if (result.has_response && now() - std::exchange(last_response, now()) > longest_unwatched_time)
       for (const auto& topic : topics_)
@@ -291,10 +290,9 @@ io::Task<void> Copier::send_loop(NodeId leader) {
     }
     if (sent.empty()) break;
     const auto results = co_await client::admin::append_to_mirror(target_client(), owner_, std::move(appends));
-    const bool was_full = queued_bytes_ >= queued_bytes_max;
     for (const auto& [partition, generation, count] : sent)
       if (partition->generation == generation) on_appended(partition, count, results.at(partition->name));
-    if (was_full) fetcher_.wake();
+    if (is_full_) fetcher_.wake();
   }
   sender.is_running = false;
 }

@@ -17,6 +17,7 @@
 
 #include "client/internal/admin.h"
 #include "client/internal/fetch.h"
+#include "common/foundation/base/reader_share.h"
 #include "mirror/copier/log_comparison.h"
 #include "mirror/copier/prefix_check.h"
 #include "mirror/copier/progress.h"
@@ -50,8 +51,8 @@ struct CopierTotals {
 class Copier {
  public:
   // The responses of all source brokers together, though each may send one batch of any size.
-  static constexpr std::int32_t fetched_bytes_max = 32 << 20;
-  // No fetch starts while this much waits for the target.
+  static constexpr std::size_t fetched_bytes_max = 32 << 20;
+  // No fetch starts while this much waits for the target. Both are at most half of the task's share of memory.
   static constexpr std::size_t queued_bytes_max = 24 << 20;
 
   Copier(client::Cluster& source, CopierOptions options);
@@ -191,7 +192,6 @@ class Copier {
   client::Cluster* source_;
   client::Cluster target_;
   bool follows_deletions_, waits_for_release_;
-  std::int32_t response_bytes_max_;
   std::set<std::string> accepted_losses_;
   std::string owner_;
   std::function<bool(const std::string&)> copies_group_;
@@ -199,6 +199,8 @@ class Copier {
   std::map<std::string, Partitions> topics_;
   std::map<NodeId, Sender> senders_;
   std::size_t queued_bytes_ = 0;  // of all queues
+  ReaderShare share_;
+  bool is_full_ = false;  // when fetch_loop() last looked
   bool is_paused_ = false;
   bool has_checks_ = false;  // some partition may have needs_check
   bool needs_metadata_ = false;

@@ -1,6 +1,7 @@
 // The budget that the queries and tasks of a service process share for the records that they hold. Each reads through
-// a consumer, so a quarter of the limit is divided evenly among the open consumers. A program that only uses the client
-// library has no governor, and no such limit. Any thread may call.
+// a consumer, so a quarter of the limit is divided evenly among the open consumers. A reader that needs more takes a
+// turn (client/consumer/read_turn.h). A program that only uses the client library has no governor, and no such limit.
+// Any thread may call.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +21,12 @@ inline const MemoryGauge& service_gauge() {
   return gauge != nullptr ? *gauge : MemoryGauge::unlimited();
 }
 
+// Whether memory that only saves work should be given up. That begins well before readers have to wait.
+inline bool is_spare_memory_used() {
+  const MemoryGauge& gauge = service_gauge();
+  return gauge.limit() != 0 && gauge.used() >= gauge.limit() / 5 * 2;
+}
+
 // Stands for one consumer.
 class ReaderShare {
  public:
@@ -36,6 +43,10 @@ class ReaderShare {
     const std::int64_t budget = gauge.limit() / (gauge.has_reached(MemoryPressure::shrink_caches) ? 8 : 4);
     const std::int64_t share = budget / std::max<std::int64_t>(readers.load(std::memory_order_relaxed), 1) / parts;
     return std::min(preferred, static_cast<std::size_t>(std::max(share, bytes_min)));
+  }
+  // For a buffer that its owner can empty at any time. It may use more than a share while memory is spare.
+  static std::size_t fit_buffer(std::size_t preferred) {
+    return is_spare_memory_used() ? fit(preferred, 1) : preferred;
   }
 
  private:
