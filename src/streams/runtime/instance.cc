@@ -56,6 +56,7 @@ Result<void> SharedTask::checkpoint() const {
   if (!storage->is_open()) return check();
   const kafka::BlockingScope blocking;
   if (const Result<void> flushed = storage->flush(); !flushed) task->fail(flushed.error().text);
+  if (!task->error()) storage->close_if_crowded();
   return check();
 }
 
@@ -89,6 +90,7 @@ Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, const TopicLa
                                                     .skips_versions = settings.skips_versions,
                                                     .is_exactly_once = settings.is_exactly_once},
                                         host);
+  if (shared->storage) shared->storage->close_if_crowded();
   return shared;
 }
 

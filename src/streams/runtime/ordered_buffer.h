@@ -34,6 +34,8 @@ class OrderedBuffer {
   virtual std::optional<std::int64_t> take_seek(Goal goal) = 0;
   // Whether the consumer must go on although the buffer is full.
   virtual bool must_read() = 0;
+  // Frees all records, also the one of front(). They are read again when they are needed.
+  virtual void unload() = 0;
 
   // The earliest record. Nothing if there is none, or if it must be read again.
   virtual std::optional<Head> peek() = 0;

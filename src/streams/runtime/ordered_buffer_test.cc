@@ -98,6 +98,11 @@ TEST_CASE(
       REQUIRE(round < 20'000);
       if (random() % 300 == 0)
         buffer = open_buffer(seed % 3, writers, log.position = buffer->position(), buffer->cursors());
+      if (random() % 100 == 0) {
+        if (buffer->peek()) buffer->front();
+        buffer->unload();
+        REQUIRE(buffer->bytes() == 0);
+      }
       log.fetch(*buffer, random() % 12, limit);
       REQUIRE(buffer->bytes() <= 2 * limit + 2'000);
       for (auto count = random() % 6; count > 0 && log.can_release(*buffer); --count, buffer->pop()) {

@@ -100,6 +100,21 @@ void RepartitionMerge::advance(std::int64_t position) {
   }
 }
 
+void RepartitionMerge::unload() {
+  is_pinned_ = false;
+  bytes_ = 0;
+  for (std::size_t index = 0; index < lanes_.size(); ++index) {
+    Lane& lane = lanes_[index];
+    if (lane.queue.empty()) continue;
+    lane = {.next = lane.queue.front().offset,
+            .time = lane.queue.front_time(),
+            .last_current = lane.last_current,
+            .is_following = false,
+            .has_unread = true};
+    rank(index);
+  }
+}
+
 std::optional<OrderedBuffer::Head> RepartitionMerge::peek() {
   const std::size_t index = lowest();
   const RecordQueue& queue = lanes_[index].queue;

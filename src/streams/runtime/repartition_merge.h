@@ -33,6 +33,7 @@ class RepartitionMerge final : public OrderedBuffer {
   void advance(std::int64_t position) override;
   std::optional<std::int64_t> take_seek(Goal goal) override;
   bool must_read() override { return !peek(); }
+  void unload() override;
 
   std::optional<Head> peek() override;
   const kafka::Received& front() override;

@@ -1,5 +1,6 @@
 #include "streams/runtime/restorer.h"
 
+#include "client/internal/read_turn.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::streams {
@@ -56,7 +57,9 @@ Result<void> Restorer::list_ends() {
 }
 
 Result<void> Restorer::open_consumer() {
-  HW_ASSIGN(kafka::Consumer opened, kafka::Consumer::open(instance_.settings.restore_consumer, instance_.runtime));
+  Config config = instance_.settings.restore_consumer;
+  config.emplace(client::read_turn_key, turn_);
+  HW_ASSIGN(kafka::Consumer opened, kafka::Consumer::open(config, instance_.runtime));
   consumer_ = std::make_unique<kafka::Consumer>(std::move(opened));
   consumer_->on_topic_event([this](const kafka::TopicEvent& event) { return on_topic_event(event); });
   consumer_->on_ready(wake_);

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 
 #include "streams/runtime/instance.h"
@@ -32,8 +33,9 @@ Result<kafka::Offsets> uncommitted_ends(const Instance& instance, const kafka::P
 
 class Restorer {
  public:
-  // `wake` announces that poll() has work.
-  Restorer(Instance& instance, std::function<void()> wake) : instance_(instance), wake_(std::move(wake)) {}
+  // `wake` announces that poll() has work. `turn` names the worker's ReadTurn.
+  Restorer(Instance& instance, std::function<void()> wake, std::string turn)
+      : instance_(instance), wake_(std::move(wake)), turn_(std::move(turn)) {}
 
   // Replaces the set of tasks, and lists the ends of their changelogs.
   Result<void> follow(std::span<SharedTask* const> tasks);
@@ -59,6 +61,7 @@ class Restorer {
 
   Instance& instance_;
   std::function<void()> wake_;
+  std::string turn_;
   std::map<kafka::Partition, Changelog> changelogs_;
   std::unique_ptr<kafka::Consumer> consumer_;  // from the first poll() while there are changelogs
 };

@@ -6,13 +6,16 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
+#include <sys/resource.h>
 
+#include <atomic>
 #include <filesystem>
 #include <map>
 #include <mutex>
 #include <system_error>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 
 namespace highwater::streams {
@@ -74,6 +77,24 @@ rocksdb::Options database_options(const BlockCache& cache, std::int64_t compacti
   options.keep_log_file_num = 2;
   options.stats_dump_period_sec = options.stats_persist_period_sec = 0;
   return options;
+}
+
+constinit std::atomic<rlim_t> open_databases = 0;  // in the process
+
+struct CloseDatabase {
+  void operator()(rocksdb::DB* database) const {
+    std::default_delete<rocksdb::DB>()(database);
+    --open_databases;
+  }
+};
+
+bool has_too_many_databases() {
+  constexpr rlim_t descriptors_each = 16;  // about half of them are left for connections
+  constexpr rlim_t few = 64;               // closing them would free little
+  rlimit descriptors{};
+  if (service_gauge().limit() == 0 || open_databases <= few || getrlimit(RLIMIT_NOFILE, &descriptors) != 0)
+    return false;
+  return is_spare_memory_used() || open_databases > descriptors.rlim_cur / descriptors_each;
 }
 
 class RocksStorage final : public DiskStorage {
@@ -158,6 +179,12 @@ class RocksStorage final : public DiskStorage {
     database_.reset();
   }
 
+  void close_if_crowded() override {
+    if (!database_ || !has_too_many_databases()) return;
+    drop_scanners();
+    database_.reset();
+  }
+
   bool is_open() const override { return database_ != nullptr; }
   void expire(std::string_view prefix, std::int64_t time) override { unflushed_limits_[std::string(prefix)] = time; }
   void invalidate() override { is_invalid_ = true; }
@@ -182,6 +209,7 @@ class RocksStorage final : public DiskStorage {
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(options_, directory_, &opened);
     database_.reset(opened);
+    if (database_) ++open_databases;
     if (exists_ && status.IsInvalidArgument()) is_invalid_ = true;
     return check(status);
   }
@@ -204,7 +232,7 @@ class RocksStorage final : public DiskStorage {
   ExpiryFilter expiry_;
   std::map<std::string, std::int64_t> unflushed_limits_;
   rocksdb::Options options_;
-  std::unique_ptr<rocksdb::DB> database_;
+  std::unique_ptr<rocksdb::DB, CloseDatabase> database_;
   std::unique_ptr<Scanner> key_scanner_;
   std::unique_ptr<Scanner> range_scanner_;
   rocksdb::WriteBatch batch_;

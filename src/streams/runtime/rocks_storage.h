@@ -30,6 +30,8 @@ class DiskStorage : public Storage {
   // After flush(): frees the descriptors and memory of a database that was not read since the previous call. The next
   // use opens it again.
   virtual void close_if_unused() = 0;
+  // After flush(): the same for any database, if the process is short of memory or descriptors.
+  virtual void close_if_crowded() = 0;
   virtual bool is_open() const = 0;
   // The destructor deletes an invalid database.
   virtual void invalidate() = 0;

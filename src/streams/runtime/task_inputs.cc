@@ -85,6 +85,18 @@ void TaskInput::set_merge(std::unique_ptr<OrderedBuffer> buffer) {
   ends_with_tombstone = is_jump = false;
 }
 
+bool TaskInput::unload() {
+  if (merge) {
+    merge->unload();
+    front_timestamp.reset();
+    return false;
+  }
+  // The task has already counted an outlier.
+  if (queue.empty() || (front_timestamp && front_order_time >= 0)) return false;
+  set_merge(nullptr);
+  return true;
+}
+
 void TaskInputs::add(Task& task, TaskInput& input, std::span<const kafka::Received> records, std::size_t limit,
                      TimeSlice slice) {
   input.fetched = records.back().offset + 1;

@@ -109,6 +109,8 @@ struct TaskInput {
   }
   // Discards the queue. The consumer must then continue at `fetched`.
   void set_merge(std::unique_ptr<OrderedBuffer> buffer);
+  // Frees the records, to read them again later. Returns whether the consumer must then continue at `fetched`.
+  bool unload();
 };
 
 class TaskInputs {

@@ -134,6 +134,12 @@ void TimeSorter::evict(std::size_t limit) {
   }
 }
 
+void TimeSorter::unload() {
+  for (auto& [begin, block] : blocks_) block.records.reset();
+  bytes_ = 0;
+  is_pinned_ = is_heap_valid_ = false;
+}
+
 void TimeSorter::join_unloaded_blocks() {
   for (auto entry = blocks_.begin(); entry != blocks_.end(); ++entry) {
     const auto next = std::next(entry);

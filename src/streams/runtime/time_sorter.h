@@ -39,6 +39,7 @@ class TimeSorter final : public OrderedBuffer {
   void advance(std::int64_t position) override;
   std::optional<std::int64_t> take_seek(Goal goal) override;
   bool must_read() override { return !peek() || (read_ < scanned_ && refill_bytes_ > 0); }
+  void unload() override;
 
   std::optional<Head> peek() override;
   const kafka::Received& front() override;

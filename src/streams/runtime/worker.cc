@@ -22,10 +22,10 @@ Result<Milliseconds> Worker::step() {
   const std::int64_t end = monotonic_ms() + step_ms;
   do {
     delay_ = kafka::Task::until_woken;
-    for (const auto part :
-         {&Worker::adopt_writers, &Worker::update_pauses, &Worker::poll, &Worker::apply_assignment, &Worker::restore,
-          &Worker::process, &Worker::serve_waits, &Worker::serve_merges, &Worker::follow_wall_clock,
-          &Worker::close_idle_windows, &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
+    for (const auto part : {&Worker::adopt_writers, &Worker::follow_turn, &Worker::update_pauses, &Worker::poll,
+                            &Worker::apply_assignment, &Worker::restore, &Worker::process, &Worker::serve_waits,
+                            &Worker::serve_merges, &Worker::follow_wall_clock, &Worker::close_idle_windows,
+                            &Worker::update_pauses, &Worker::limit_memory, &Worker::run_timers})
       if (ok()) (this->*part)();
   } while (ok() && delay_ == kafka::Task::at_once && monotonic_ms() < end);
   if (ok()) refresh_positions();
@@ -106,7 +106,7 @@ void Worker::process_subtopology(std::int32_t subtopology, std::int64_t now) {
     limit_ordered_time(*owned);
     expire_future(*owned, now);
   }
-  if (is_paused_) return;
+  if (is_held()) return;
   if (aligns) process_aligned(subtopology, active, now);
   for (OwnedTask* owned : active) {
     if (!aligns) {
@@ -148,7 +148,7 @@ void Worker::process() {
   for (auto& [id, owned] : tasks_) {
     const std::lock_guard lock(owned.shared->mutex);
     Task& task = *owned.shared->task;
-    if (owned.shared->role == Role::active && !is_paused_) {
+    if (owned.shared->role == Role::active && !is_held()) {
       has_uncommitted_work_ |= task.punctuate(Clock::wall_clock, wall_clock);
       if (const auto due = task.next_punctuation(Clock::wall_clock)) run_again_in(*due - wall_clock);
       resume_work(owned);
@@ -156,6 +156,7 @@ void Worker::process() {
     }
     if (task.counters().consumed > 0) {
       has_uncommitted_work_ = has_uncommitted_input_ = true;
+      processed_at_ = now;
       note_activity(owned, now);
       if (!task.watermark().due()) current_at_ = wall_clock;
       owned.blocked_at.reset();
@@ -246,7 +247,7 @@ void Worker::close_unused_storage() {
 }
 
 void Worker::limit_memory() {
-  if (!memory_.must_shrink()) return;
+  if (!memory_.must_shrink() || borrows_cache()) return;
   commit();
   if (!ok()) return;
   std::size_t remaining = 0;

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "client/internal/read_turn.h"
 #include "streams/runtime/group_link.h"
 #include "streams/runtime/interval_timer.h"
 #include "streams/runtime/job_runner.h"
@@ -68,6 +69,8 @@ class Worker final : public Job {
     return result_.has_value();
   }
   bool ok() const { return result_.has_value(); }
+  // Then nothing is processed, and no timeout runs.
+  bool is_held() const { return is_paused_ || turn_state_ == client::ReadTurn::State::waiting; }
   void run_again_in(std::int64_t ms) {
     delay_ = std::min(delay_, Milliseconds(std::clamp<std::int64_t>(ms, 0, INT32_MAX)));
   }
@@ -135,6 +138,13 @@ class Worker final : public Job {
   void close_idle_windows();
   void close_idle_windows_of(OwnedTask& owned, std::int64_t wall_clock, std::int64_t now);
 
+  // worker_turns.cc: sharing a service's memory for input
+  std::string turn_name() const;
+  void follow_turn();
+  bool waits_for_writers(std::int64_t now) const;
+  void unload_inputs();
+  bool borrows_cache();
+
   // worker.cc: the processing loop
   void poll();
   void process();
@@ -162,6 +172,7 @@ class Worker final : public Job {
   GroupLink group_;
   Restorer restorer_;
   MemoryPool::Share memory_;
+  client::ReadTurn turn_;
   TopicLayout topics_;          // as of the last assignment
   std::string replaced_topic_;  // a source that is gone: it gets no offsets, and the worker ends with this poll
   kafka::Results<std::string, api::Lineage> lineages_;  // of the sources in topics_
@@ -184,6 +195,7 @@ class Worker final : public Job {
   TaskCounters counters_;  // since publish()
   State state_ = State::rebalancing;
   bool is_paused_ = false;
+  client::ReadTurn::State turn_state_ = client::ReadTurn::State::none;
   bool has_had_assignment_ = false;
   bool has_uncommitted_work_ = false;
   bool has_uncommitted_input_ = false;  // implies has_uncommitted_work_
@@ -194,6 +206,8 @@ class Worker final : public Job {
   std::int64_t active_at_ = 0;   // when input or changelog records last came
   std::int64_t current_at_ = 0;  // the wall clock when it last processed a record that was not from the future
   std::int64_t committed_at_ = 0;
+  std::int64_t processed_at_ = 0;  // or when its turn began, if that is later
+  std::int64_t reload_until_ = 0;  // it needs a turn until then, to read what it has unloaded
   std::int64_t topics_checked_at_ = 0;
   std::int64_t next_partition_check_ = 0;
   std::map<std::size_t, KeyPlacement> key_placements_;  // by topic

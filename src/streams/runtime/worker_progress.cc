@@ -298,7 +298,7 @@ void Worker::serve_waits() {
   waits_.clear();
   waiting_ = 0;
   is_observing_ = false;
-  if (is_paused_) return;
+  if (is_held()) return;
   commit_for_readers();
   for (auto& [subtopology, part] : parts_) {
     const std::int64_t now = monotonic_ms();
@@ -321,7 +321,7 @@ void Worker::serve_waits() {
 void Worker::serve_merges() {
   for (const auto& [partition, entry] : active_inputs_) {
     TaskInput& input = *entry.second;
-    if (is_paused_ || !input.take_seek()) continue;
+    if (is_held() || !input.take_seek()) continue;
     if (!ok(consumer_->seek_to(partition, {input.topic_id, input.fetched}))) return;
     run_again_in(0);
   }

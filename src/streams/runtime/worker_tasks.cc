@@ -20,8 +20,9 @@ Worker::Worker(Instance& instance, JobRunner& runner, std::int64_t index)
       settings_(instance.settings),
       index_(index),
       group_(instance, index, runner.waker()),
-      restorer_(instance, runner.waker()),
+      restorer_(instance, runner.waker(), turn_name()),
       memory_(*instance.options.memory, runner.waker()),
+      turn_(turn_name()),
       topics_(instance.layout),
       ordered_depth_(ordered_depth(instance.plan)),
       commit_timer_(settings_.commit_interval_ms, monotonic_ms()),
@@ -47,6 +48,7 @@ void Worker::connect() {
   Result<kafka::Producer> producer = kafka::Producer::open(producer_config, instance_.runtime);
   if (!ok(producer) || (settings_.is_exactly_once && !ok(producer->init_transactions()))) return;
   Config consumer_config = settings_.consumer;
+  consumer_config.emplace(client::read_turn_key, turn_name());
   if (consumer_config.contains("group.instance.id")) consumer_config["group.instance.id"] += fmt::format("-{}", index_);
   Result<kafka::Consumer> consumer =
       kafka::Consumer::open_with_assignors(consumer_config, {group_.assignor()}, instance_.runtime);

@@ -78,7 +78,7 @@ void Worker::limit_ordered_time(OwnedTask& owned) {
 }
 
 void Worker::expire_future(OwnedTask& owned, std::int64_t now) {
-  if (is_paused_) return;
+  if (is_held()) return;
   const std::lock_guard lock(owned.shared->mutex);
   const Task& task = *owned.shared->task;
   if (!owned.inputs.expire_future(task, wall_clock_ms(), now, settings_.order_timeout_ms)) return;
@@ -94,7 +94,7 @@ void Worker::note_activity(OwnedTask& owned, std::int64_t now) const {
 // If a task's last record was from the future and no task gets others, its event time follows the wall clock until it
 // reaches that record's.
 void Worker::follow_wall_clock() {
-  if (!instance_.plan.graph.ignores_outliers || is_paused_) return;
+  if (!instance_.plan.graph.ignores_outliers || is_held()) return;
   const auto closes_windows = [](const auto& entry) { return entry.second.closes_windows; };
   if (std::ranges::none_of(instance_.plan.subtopologies, closes_windows)) return;
   for (auto& [id, owned] : tasks_) {
@@ -117,7 +117,7 @@ void Worker::follow_wall_clock() {
 }
 
 void Worker::close_idle_windows() {
-  if (settings_.idle_close_ms == 0 || is_paused_) return;
+  if (settings_.idle_close_ms == 0 || is_held()) return;
   for (const auto& [subtopology, part] : parts_) {
     const std::int64_t now = monotonic_ms();
     const std::int64_t wall_clock = wall_clock_ms();
