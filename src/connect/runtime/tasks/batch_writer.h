@@ -41,6 +41,12 @@ class BatchWriter {
   CopyingSourceTask* copying_task() const { return dynamic_cast<CopyingSourceTask*>(task_.get()); }
   CaptureTask* capture_task() const { return dynamic_cast<CaptureTask*>(task_.get()); }
 
+  // After all of its records were sent.
+  void drop_batch() {
+    batch_ = {};
+    copied_ = {};
+  }
+
   TaskResult<> poll() {
     batch_.records.clear();
     batch_ = {.records = std::move(batch_.records)};

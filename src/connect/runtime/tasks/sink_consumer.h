@@ -1,6 +1,7 @@
 // The consumer of a sink task: its settings and membership, which of its partitions give records, and its lag.
 #pragma once
 
+#include "client/internal/read_turn.h"
 #include "connect/runtime/tasks/task_runner.h"
 
 namespace highwater::connect {
@@ -34,6 +35,7 @@ class SinkConsumer {
     if (config.common.list("topics").empty()) settings.emplace("metadata.max.age.ms", "10000");
     settings["group.id"] = config.group();
     settings["enable.auto.commit"] = "false";
+    settings.emplace(client::read_turn_key, "");
     HW_ASSIGN(auto consumer,
               task_result("Creating the consumer", kafka::Consumer::open(settings, environment_.runtime)));
     consumer.on_topic_event(std::move(on_topic_event));

@@ -2,9 +2,11 @@
 // exactly-once support, in the same transaction. While Kafka takes no records, the batch waits without a thread.
 #include <fmt/core.h>
 
+#include "client/internal/read_turn.h"
 #include "client/internal/settings.h"
 #include "common/foundation/base/backoff.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/io/linux/clock.h"
 #include "connect/runtime/tasks/batch_writer.h"
 #include "connect/runtime/tasks/source_offsets.h"
 
@@ -15,6 +17,7 @@ constexpr Milliseconds wait_step = BatchWriter::wait_step;
 constexpr std::int64_t stall_ms = 3000;  // without an acknowledgement, before the status says so
 constexpr Duration longest_stall_delay = Duration::from_seconds(10);
 constexpr std::int64_t transaction_margin_ms = 60'000;
+constexpr std::size_t backlog_records = 100;  // in one batch
 
 class SourceRunner final : public WorkerSourceContext {
  public:
@@ -40,6 +43,9 @@ class SourceRunner final : public WorkerSourceContext {
     if (const CaptureTask* capture = writer_->capture_task()) capture_facts_.on_started(*capture);
     commit_at_ms_ = monotonic_ms() + commit_interval_ms();
     started_ms_ = progress_ms_ = monotonic_ms();
+    // A task that copies from Kafka takes turns through its consumer.
+    takes_turns_ = !names_clusters(*config().type);
+    has_backlog_ = takes_turns_;
     return {};
   }
 
@@ -50,6 +56,7 @@ class SourceRunner final : public WorkerSourceContext {
 
   TaskResult<> release() override {
     capture_facts_.on_released();
+    leave_turn();
     if (commits_.has_lost_records() && writer_->copying_task() != nullptr && !is_transactional_ && !has_transforms())
       writer_->keep_acknowledged_positions();
     // A batch was sent completely before its offsets became pending, so they are valid even after an error.
@@ -138,6 +145,9 @@ class SourceRunner final : public WorkerSourceContext {
 
   Delay advance() {
     if (is_stalled()) return wait_for_kafka();
+    if (commits_.may_poll() && (!commits_.is_in_transaction() || commits_.may_commit_early()) &&
+        turn_.update(client::ReadTurn::Need{has_backlog_}, io::read_monotonic()) == client::ReadTurn::State::waiting)
+      return wait_for_turn();
     HW_ASSIGN(const bool is_done, work());
     if (!is_done) return on_stall();
     const bool is_flushed = writer_->producer().waiting() == 0;
@@ -154,13 +164,28 @@ class SourceRunner final : public WorkerSourceContext {
                      is_flushed && !is_recovering() ? kafka::Task::until_woken : wait_step});
   }
 
+  Delay wait_for_turn() {
+    writer_->drop_batch();
+    if (commits_.is_in_transaction() || !commits_.has_committed_all()) {
+      HW_ASSIGN(const bool is_done, commit());
+      if (!is_done) return on_stall();
+    }
+    blocking([this] { task_->keep_alive(); });
+    return Milliseconds(turn_.check_interval().ms());
+  }
+
+  void leave_turn() { turn_.update(client::ReadTurn::Need::no, io::read_monotonic()); }
+
   Done work() {
     if (commits_.may_poll()) {
       HW_TRY(writer_->poll());
+      const SourceBatch& batch = writer_->batch();
+      has_backlog_ = takes_turns_ && batch.records.size() >= backlog_records && batch.idle_time.count() == 0;
+      if (!has_backlog_) leave_turn();
       if (const CaptureTask* capture = writer_->capture_task();
           capture && capture_facts_.on_polled(*capture, config(), gaps()))
         environment_.on_table_read();
-      if (const auto lag_bytes = writer_->batch().lag_bytes) set_lag({}, lag_bytes);
+      if (const auto lag_bytes = batch.lag_bytes) set_lag({}, lag_bytes);
       if (writer_->producer().waiting() == 0) progress_ms_ = monotonic_ms();
     }
     if (commits_.has_batch()) {
@@ -172,6 +197,7 @@ class SourceRunner final : public WorkerSourceContext {
   }
 
   Delay hold() override {
+    leave_turn();
     if (!task_) return kafka::Task::until_woken;
     if (is_paused() && commits_.may_commit_early() && !is_stalled()) {
       HW_ASSIGN(const bool is_done, commit());
@@ -199,6 +225,7 @@ class SourceRunner final : public WorkerSourceContext {
   }
 
   Milliseconds wait_for_kafka() {
+    leave_turn();
     blocking([this] { task_->keep_alive(); });
     return std::min(wait_step, time_until(stalled_until_ms_));
   }
@@ -276,6 +303,9 @@ class SourceRunner final : public WorkerSourceContext {
   std::int64_t progress_ms_ = 0;  // when Kafka last acknowledged a record, or had none to acknowledge
   std::int32_t stalls_ = 0;       // since then
   std::int64_t stalled_until_ms_ = 0;
+  client::ReadTurn turn_;
+  bool takes_turns_ = false;
+  bool has_backlog_ = false;                       // as the last poll suggests
   BatchWriter::AbortingRecords aborting_records_;  // they outlast the task
   std::unique_ptr<SourceTask> task_;
   std::optional<BatchWriter> writer_;  // exists while the task does

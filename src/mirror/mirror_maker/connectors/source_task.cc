@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/internal/read_turn.h"
 #include "common/foundation/base/try.h"
 #include "common/http/message.h"
 
@@ -44,6 +45,7 @@ TaskResult<> MirrorSourceTask::open() {
   settings.emplace("max.poll.records", "4000");
   settings.emplace("fetch.max.bytes", "8388608");
   settings.emplace("default.api.timeout.ms", "10000");
+  settings.emplace(client::read_turn_key, "");
   auto consumer = kafka::Consumer::open(settings, context_.runtime());
   if (!consumer) return mirroring::cluster_error(Side::source, consumer.error());
   consumer_ = std::move(*consumer);

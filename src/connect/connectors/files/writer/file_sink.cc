@@ -302,7 +302,7 @@ class FileSink final : public SinkTask {
   }
 
   TaskResult<> limit_memory() {
-    const std::size_t limit = ReaderShare::fit(std::max(min_buffer_bytes, buffered_parts * options_.part_bytes), 1);
+    const std::size_t limit = ReaderShare::fit_buffer(std::max(min_buffer_bytes, buffered_parts * options_.part_bytes));
     for (;;) {
       std::size_t total = 0;
       PartitionFiles* largest = nullptr;

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 #include "connect/api/change_headers.h"
 #include "connect/connectors/iceberg/sink/routing.h"
@@ -332,7 +333,10 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
   // Frees an eighth of a limit, so that the sorting is rare.
   TaskResult<> limit_memory() {
     const Usage& usage = task_.usage;
-    if (usage.bytes <= buffer_bytes_ && usage.open_files < max_open_files) return {};
+    // Each commit adds a snapshot, so a tiny share would fill the table with them.
+    const std::size_t limit =
+        std::max(ReaderShare::fit_buffer(buffer_bytes_), std::min<std::size_t>(buffer_bytes_, 1 << 20));
+    if (usage.bytes <= limit && usage.open_files < max_open_files) return {};
     for (;;) {
       std::vector<DataFiles::OpenFile> files;
       for (auto& [name, writer] : writers_)
@@ -342,10 +346,10 @@ class IcebergSink final : public SinkTask, private table_copy::Target {
       std::ranges::sort(files, std::greater(), &DataFiles::OpenFile::bytes);
       for (const DataFiles::OpenFile& file : files) {
         const bool has_too_many = usage.open_files > max_open_files / 8 * 7;
-        if (!has_too_many && usage.bytes <= buffer_bytes_ / 8 * 7) return {};
+        if (!has_too_many && usage.bytes <= limit / 8 * 7) return {};
         HW_TRY(has_too_many ? file.owner->complete(file.partition) : file.owner->shrink(file.partition));
       }
-      if (usage.bytes <= buffer_bytes_ / 8 * 7) return {};
+      if (usage.bytes <= limit / 8 * 7) return {};
     }
   }
 
