@@ -293,6 +293,7 @@ class ServerPullHost final : public PullHost {
   bool tick() override { return sink_.tick(); }
   bool resize(std::size_t bytes) override { return share_.resize(bytes); }
   SqlResult<SpillFilePtr> open_spill_file() override { return spill_(); }
+  const StateShare& share() const { return share_; }
 
  private:
   const ScanReader& read_;
@@ -337,7 +338,9 @@ SqlResult<void> run_pull_tree(const PullTree& tree, const ScanReader& read, Stat
   ServerPullHost host(read, budget, spill, sink);
   PullState state(host);
   tree.rows(state, [&](RowView row) { return sink.add({row}); });
-  return state.result();
+  if (const SqlResult<void> result = state.result(); !result)
+    return std::unexpected(host.share().explain(result.error()));
+  return {};
 }
 
 void append_forwarded_row(std::string& out, std::span<const Value> row) {

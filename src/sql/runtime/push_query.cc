@@ -158,9 +158,10 @@ class PushQuery final : public StreamedQuery {
     if (!flush_due_) flushed_bytes_ = bytes;
     if (flush_due_ && bytes > flushed_bytes_ + cache_bytes_) flush_due_ = io::deadline_after(Milliseconds(0));
     if (share_.resize(bytes)) return has_more;
-    return invalid(
+    const auto over_limit = invalid(
         "The state of push queries exceeds highwater.sql.push.max.state.bytes. Use CREATE ... AS SELECT, which keeps "
         "its state on disk.");
+    return std::unexpected(share_.explain(over_limit.error()));
   }
 
   Milliseconds until_due() const override {

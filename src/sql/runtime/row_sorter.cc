@@ -12,8 +12,8 @@ bool RowSorter::add(const PushedRow& row) {
   }
   if (share_.resize(rows_.bytes())) return true;
   if (output_ == Output::candidates) return pass_on();
-  error_ =
-      invalid("The rows to sort exceed highwater.sql.push.max.state.bytes. Select fewer with LIMIT or WHERE.").error();
+  error_ = share_.explain(
+      invalid("The rows to sort exceed highwater.sql.push.max.state.bytes. Select fewer with LIMIT or WHERE.").error());
   return false;
 }
 

@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "common/foundation/base/reader_share.h"
+#include "client/internal/read_turn.h"
 #include "common/io/linux/clock.h"
 #include "streams/operators/watermark.h"
 
@@ -13,12 +13,6 @@ namespace {
 
 constexpr std::size_t queued_bytes = 16 << 20;  // of all partitions
 using streams::max_clock_skew_ms;
-
-std::size_t size_of(const kafka::Received& record) {
-  std::size_t bytes = sizeof(record) + record.key.value_or("").size() + record.value.value_or("").size();
-  for (const kafka::Header& header : record.headers) bytes += header.key.size() + header.value.value_or("").size();
-  return bytes;
-}
 
 std::int64_t monotonic_now() { return io::read_monotonic().nanoseconds / 1'000'000; }
 
@@ -30,10 +24,19 @@ SqlResult<void> checked(const kafka::Result<T>& result) {
 
 }  // namespace
 
+std::size_t TopicReader::size_of(const kafka::Received& record) {
+  std::size_t bytes = sizeof(record) + record.key.value_or("").size() + record.value.value_or("").size();
+  for (const kafka::Header& header : record.headers) bytes += header.key.size() + header.value.value_or("").size();
+  return bytes;
+}
+
 SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, const std::vector<Input>& inputs, Mode mode,
                                                           const kafka::Config& overrides,
                                                           std::unique_ptr<ScanSlot> slot) {
-  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer(overrides));
+  kafka::Config settings = overrides;
+  // A client waits for a bounded read, so that does not queue behind the backlogs of other queries.
+  if (mode == Mode::follow) settings.emplace(client::read_turn_key, "");
+  HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer(std::move(settings)));
   std::unique_ptr<TopicReader> reader(new TopicReader(std::move(consumer), mode));
   reader->slot_ = std::move(slot);
   reader->consumer_.on_topic_event([self = reader.get()](const auto& event) { return self->on_topic_event(event); });
@@ -63,7 +66,6 @@ SqlResult<void> TopicReader::add_input(Clients& clients, const Input& input) {
 }
 
 void TopicReader::add_queue(Queue queue) {
-  if (queue.timestamp) extracts_time_ = true;
   indexes_[queue.partition] = queues_.size();
   queues_.push_back(std::move(queue));
   classify(queues_.size() - 1);
@@ -75,7 +77,7 @@ SqlResult<void> TopicReader::assign_queues() {
   HW_TRY(checked(consumer_.assign(all)));
   for (Queue& queue : queues_) {
     HW_TRY(checked(consumer_.seek_to(queue.partition, {queue.topic_id, queue.fetched})));
-    queue.is_paused = false;
+    queue.is_full = queue.is_paused = false;
   }
   return checked(consumer_.resume(all));
 }
@@ -109,10 +111,14 @@ kafka::Result<void> TopicReader::on_topic_event(const kafka::TopicEvent& event) 
   return std::unexpected(kafka::Error{.kind = kafka::Error::Kind::refused, .text = event.text});
 }
 
+// It is also the look-ahead for ordering by event time, so it must not depend on the memory.
 std::size_t TopicReader::queue_limit() const {
-  // The limit is also the look-ahead for ordering by event time, and that order must not depend on the memory.
-  const std::size_t total = progress_ || extracts_time_ ? queued_bytes : ReaderShare::fit(queued_bytes, 2);
-  return std::clamp<std::size_t>(total / (queues_.size() + 1), 64 << 10, 4 << 20);
+  return std::clamp<std::size_t>(queued_bytes / (queues_.size() + 1), 64 << 10, 4 << 20);
+}
+
+// Whether the look-ahead may grow. It always includes what trim() has dropped.
+bool TopicReader::has_room(const Queue& queue) const {
+  return !queue.is_full || queue.bytes <= queue_limit() / 2 || queue.is_cut();
 }
 
 // A tombstone has no TIMESTAMP column, so it is no later than the next row. Nothing if that must be fetched first.
@@ -128,8 +134,7 @@ std::optional<std::int64_t> TopicReader::front_time(Queue& queue) const {
     if ((*next)->value) queue.row_time = queue.timestamp(**next);
   }
   if (queue.row_time >= 0) return std::min(time, queue.row_time);
-  const bool has_room = !queue.is_paused || queue.bytes <= queue_limit() / 2;
-  return queue.fetched < queue.end && has_room ? std::nullopt : std::optional(time);
+  return queue.fetched < queue.end && has_room(queue) ? std::nullopt : std::optional(time);
 }
 
 // Returns the time by which to order the first record. Nothing if those after it must be fetched first.
@@ -140,16 +145,16 @@ std::optional<std::int64_t> TopicReader::check_jump(Queue& queue, std::int64_t o
                       queue.frontier->shows_outlier(queue.epochs.epoch_of(offset), time);
   if (queue.has_outlier) return queue.passed_time;
   if (queue.buffer) return time;
-  const bool has_room = !queue.is_paused || queue.bytes <= queue_limit() / 2;
   const bool has_more = consumer_.lag(queue.partition).value_or(0) > 0;
-  if (queue.records.size() <= streams::outlier_probes.back() && queue.fetched < queue.end && has_more && has_room)
+  if (queue.records.size() <= streams::outlier_probes.back() && queue.fetched < queue.end && has_more &&
+      has_room(queue))
     return std::nullopt;
   const auto time_at = [&](std::size_t distance) -> std::int64_t {
     if (distance >= queue.records.size()) return -1;
     return queue.timestamp ? queue.timestamp(*queue.records[distance]) : queue.records[distance]->timestamp;
   };
   queue.probes.expire(monotonic_now());
-  queue.awaits_probes = is_past && has_room && queue.probes.due() &&
+  queue.awaits_probes = is_past && has_room(queue) && queue.probes.due() &&
                         queue.probes.waits(queue.records.size(), time, time_at(queue.records.size() - 1));
   if (queue.awaits_probes) return std::nullopt;
   queue.has_outlier = streams::is_outlier(time, time_at);
@@ -179,7 +184,7 @@ void TopicReader::classify(std::size_t index) {
           (queue.timestamp ? queue.timestamp(last) : last.timestamp) <= horizon)
         time = -1;
     }
-    const bool is_open = !time || (time > horizon && queue.bytes <= queue_limit() / 2);
+    const bool is_open = !time || (time > horizon && (queue.bytes <= queue_limit() / 2 || queue.is_cut()));
     has_gap = is_open || (queue.has_writers && (!queue.frontier || queue.frontier->may_mix));
     is_behind = queue.awaits_probes || (is_open && queue.fetched < queue.end);
   }
@@ -231,20 +236,29 @@ SqlResult<bool> TopicReader::serve_buffers() {
   return has_moved;
 }
 
-// Returns whether there were records.
-SqlResult<bool> TopicReader::fetch() {
-  HW_ASSIGN(const bool has_moved, serve_buffers());
+SqlResult<void> TopicReader::update_pauses() {
   const std::size_t limit = queue_limit();
-  for (Queue& queue : queues_) {
+  const std::size_t trimmed = trimmed_limit();
+  for (std::size_t index = 0; index < queues_.size(); ++index) {
+    Queue& queue = queues_[index];
     // A partition resumes before its queue is empty, so that the merge seldom waits for a fetch.
-    const bool pauses =
-        queue.bytes > (queue.is_paused ? limit / 2 : limit) || (mode_ == Mode::bounded && queue.fetched >= queue.end);
+    queue.is_full = queue.bytes > (queue.is_full ? limit / 2 : limit);
+    const bool is_enough = queue.is_cut() ? may_trim(index) && queue.bytes > trimmed / 4 : queue.is_full;
+    const bool pauses = is_enough || (mode_ == Mode::bounded && queue.fetched >= queue.end);
     if (std::exchange(queue.is_paused, pauses) != pauses)
       HW_TRY(checked(pauses ? consumer_.pause({queue.partition}) : consumer_.resume({queue.partition})));
   }
+  return {};
+}
+
+// Returns whether there were records.
+SqlResult<bool> TopicReader::fetch() {
+  HW_TRY(trim());
+  HW_ASSIGN(const bool has_moved, serve_buffers());
+  HW_TRY(update_pauses());
   auto polled = consumer_.poll(kafka::Milliseconds(0));
   HW_TRY(checked(polled));
-  const auto records = std::make_shared<const kafka::Records>(std::move(*polled));
+  const auto records = hold(std::move(*polled));
   for (std::span<const kafka::Received> rest(records->begin(), records->end()); !rest.empty();) {
     const kafka::Received& first = rest.front();
     const auto is_other = [&](const kafka::Received& record) {

@@ -42,6 +42,7 @@ class TopicReader {
                                                       std::unique_ptr<ScanSlot> slot = {});
   TopicReader(const TopicReader&) = delete;
   TopicReader& operator=(const TopicReader&) = delete;
+  ~TopicReader();
 
   // Before the first read(). A record then waits until no partition, and no query that writes one, can have an earlier
   // one.
@@ -72,8 +73,11 @@ class TopicReader {
     std::int64_t fetched = 0;
     std::int64_t end = 0;
     std::size_t bytes = 0;
+    std::int64_t cut_end = 0;     // how far it had fetched before trim()
+    std::int64_t copied_end = 0;  // the records before this offset are copies, which hold no fetch response
     std::string topic_id = {};
     bool is_at_beginning = false;  // and has read nothing, so it has no gap if the beginning moves
+    bool is_full = false;          // by queue_limit()
     bool is_paused = false;
     // The search for the row after the tombstones at the front has come to this offset, and found this time or -1.
     std::int64_t row_offset = -1;
@@ -92,6 +96,9 @@ class TopicReader {
     bool awaits_probes = false;                    // or could be, as records that are expected soon will show
     bool has_writers = false;
     bool has_gap = true;  // a record that it has not seen may be earlier than its first
+
+    // Whether trim() has dropped records that it has not read again.
+    bool is_cut() const { return !buffer && fetched < cut_end; }
   };
   // The records of an epoch may pass if they are earlier than `time`, which that queue's frontier sets.
   struct Permit {
@@ -101,7 +108,8 @@ class TopicReader {
     SourceProgress::Cause cause = SourceProgress::Cause::writer;
   };
 
-  TopicReader(kafka::Consumer consumer, Mode mode) : consumer_(std::move(consumer)), mode_(mode) {}
+  TopicReader(kafka::Consumer consumer, Mode mode);
+  static std::size_t size_of(const kafka::Received& record);
   SqlResult<void> add_input(Clients& clients, const Input& input);
   void add_queue(Queue queue);
   SqlResult<void> assign_queues();
@@ -113,9 +121,16 @@ class TopicReader {
   SqlResult<bool> refresh_ends();
   bool is_caught_up() const { return behind_.empty() && fronts_.empty(); }
   std::size_t queue_limit() const;
+  bool has_room(const Queue& queue) const;
+  SqlResult<void> update_pauses();
   std::optional<std::int64_t> front_time(Queue& queue) const;
   std::optional<std::int64_t> check_jump(Queue& queue, std::int64_t offset, std::int64_t time) const;
   void classify(std::size_t index);
+  // In topic_reader_memory.cc.
+  std::shared_ptr<const kafka::Records> hold(kafka::Records records);
+  std::size_t trimmed_limit() const;
+  bool may_trim(std::size_t index) const;
+  SqlResult<void> trim();
   // In topic_reader_order.cc.
   void adopt_writers();
   bool check_mixing(Queue& queue);
@@ -128,6 +143,7 @@ class TopicReader {
   std::unique_ptr<ScanSlot> slot_;
   kafka::Consumer consumer_;
   Mode mode_;
+  std::size_t polled_bytes_ = 0;  // of the polls of which a queue still has a record; it must outlive queues_
   std::vector<Queue> queues_;
   std::map<kafka::Partition, std::size_t> indexes_;
   std::set<std::pair<std::int64_t, std::size_t>> fronts_;  // the first timestamp of each queue that has records
@@ -138,7 +154,6 @@ class TopicReader {
   Order order_;
   std::int64_t horizon_ = 0;  // later times were from the future when the clock was last read
   bool is_outlier_ = false;
-  bool extracts_time_ = false;  // a queue has a timestamp function
   std::int64_t last_time_ = -1;
 };
 

@@ -77,7 +77,7 @@ bool TopicReader::check_mixing(Queue& queue) {
     if (front.timestamp >= queue.frontier->time && queue.epochs.epoch_of(front.offset) > queue.frontier->complete) {
       for (const auto& record : queue.records)
         if (record->timestamp < front.timestamp) hidden = std::min(hidden, record->timestamp);
-      is_known = queue.fetched >= queue.end || queue.bytes > queue_limit() / 2;
+      is_known = queue.fetched >= queue.end || (queue.bytes > queue_limit() / 2 && !queue.is_cut());
     }
   }
   if (std::exchange(queue.hidden_time, hidden) != hidden) permit_.reset();
