@@ -18,6 +18,7 @@ from tests.broker.hosts.memory_limit.applications import applications
 from tests.broker.hosts.memory_limit.busy_services import BUSY_SERVICES
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
+from tests.broker.hosts.memory_limit.platform_load import platform
 from tests.broker.hosts.memory_limit.seeded import plan_of, seeded_crowd
 from tests.broker.hosts.memory_limit.starts_and_listings import burst, start
 from tests.harness.paths import BINARY, ROOT
@@ -33,6 +34,7 @@ LOADS: dict[str, Load] = {
     **ABANDONED,
     **BUSY_SERVICES,
     "applications": applications,
+    "platform": platform,
 }
 KEPT_LOGS = ROOT / "build/memory-limit"
 
