@@ -386,6 +386,23 @@ TEST_CASE("without a fetch session the partitions take turns at the front of the
   CHECK(served == std::vector{0, 1, 2, 0, 1, 2});
 }
 
+TEST_CASE("an evicted fetch session is replaced without a problem") {
+  for (const ErrorCode code : {ErrorCode::fetch_session_id_not_found, ErrorCode::invalid_fetch_session_epoch}) {
+    ScriptedCluster broker({});
+    std::vector<int> epochs;
+    broker.on<messages::FetchRequest>(
+        [&](const messages::FetchRequest& request) {
+          if (epochs.emplace_back(request.session_epoch) == 0) return messages::FetchResponse{.session_id = 7};
+          return messages::FetchResponse{.error_code = api::wire_code(code)};
+        },
+        12);
+    Fetcher fetcher(broker.cluster(), {});
+    fetcher.assign("t", 0, 0);
+    for (int round = 0; round < 3; ++round) CHECK(broker.wait(fetcher.poll()).problems.empty());
+    CHECK(epochs == std::vector{0, 1, 0});
+  }
+}
+
 TEST_CASE("leaving succeeds if the coordinator has already removed the member") {
   for (const ErrorCode code : {ErrorCode::unknown_member_id, ErrorCode::fenced_instance_id}) {
     OnePartition test({});

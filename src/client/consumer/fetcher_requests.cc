@@ -136,6 +136,12 @@ io::Task<bool> Fetcher::exchange(NodeId node) {
   }
   if (!response) co_return fail(ClientError::of(response.error()));
   const api::ErrorCode code = api::error_from_wire(response->value.error_code);
+  // A broker may evict a session at any time, which is no trouble. Only a new session's failure causes a backoff.
+  if (code == api::ErrorCode::fetch_session_id_not_found || code == api::ErrorCode::invalid_fetch_session_epoch) {
+    const bool was_established = session.epoch != 0;
+    sessions_.erase(node);
+    co_return was_established;
+  }
   if (code != api::ErrorCode::none) co_return fail(ClientError::of(code));
   const std::size_t problems_before = results_.problems.size();
   results_.has_response = true;
