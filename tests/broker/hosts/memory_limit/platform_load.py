@@ -5,9 +5,9 @@ and Prometheus, which must be on the PATH. Each process is killed once, gets a b
 import asyncio
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from functools import partial
 from pathlib import Path
 
@@ -118,13 +118,22 @@ class Run:
         for work in [self.pool.submit(write) for _ in range(PRODUCER_THREADS)]:
             work.result()
 
+    @contextmanager
+    def killed(self, verb: str) -> Iterator[None]:
+        self.peaks[verb] = self.peak_of(verb)
+        service = self.services.pop(verb)
+        service.kill()
+        yield
+        self.services[verb] = service.start().wait_ready()
+        self.report(f"{verb} was killed and has started")
+
     def kill_each_process(self, pipeline: Pipeline) -> None:
-        for verb in ("connect", "registry", "sql-server"):
-            self.peaks[verb] = self.peak_of(verb)
-            self.services[verb].kill()
-            pipeline.change_rows()
-            self.services[verb].start().wait_ready()
-            self.report(f"{verb} was killed and has started")
+        with self.killed("sql-server"):
+            with self.killed("connect"):
+                pipeline.insert_up_to(90)
+            with self.killed("registry"):
+                pipeline.insert_up_to(100)
+            self.wait("the capture of the whole index", pipeline.is_captured)
 
         def write_backlog() -> None:
             pipeline.change_rows()

@@ -43,10 +43,19 @@ class Pipeline:
         self.changes = itertools.count(1)
 
     def fill(self) -> None:
+        """The captured table gets the first hundredth of the index. The rest is for backlogs."""
         packages = corpus.packages()
         rows = [{name: fields.get(name) for name in COLUMNS} for fields in packages[::max(round(1 / self.options.factor), 1)]]
         self.database.run(f"""CREATE DATABASE copies; CREATE TABLE packages ({', '.join(map(' '.join, COLUMNS.items()))});
-                              INSERT INTO packages SELECT * FROM json_populate_recordset(NULL::packages, {literal(json.dumps(rows))})""")
+                              CREATE TABLE whole_index AS SELECT * FROM json_populate_recordset(NULL::packages, {literal(json.dumps(rows))})""")
+        self.insert_up_to(1)
+
+    def insert_up_to(self, percent: int) -> None:
+        self.database.run(f"INSERT INTO packages SELECT * FROM whole_index WHERE abs(hashtext(package)::bigint) % 100 < {percent} ON CONFLICT DO NOTHING")
+
+    def is_captured(self) -> bool:
+        """Whether the first sink, and so the topic, has all changes."""
+        return self.is_sink_right(self.sinks()[0])
 
     def start_connectors(self) -> None:
         create(self.worker, "debian", self.database.source("debian", "public.packages"))
@@ -72,7 +81,7 @@ class Pipeline:
     def start_views(self) -> None:
         until(PATIENCE, "the table's schema", lambda: self.registry.get(f"/subjects/{TOPIC}-value/versions").status == 200)
         self.execute(f"CREATE TABLE packages WITH (KAFKA_TOPIC='{TOPIC}', FORMAT='AVRO', ENVELOPE='DEBEZIUM')")
-        sections = self.database.run("SELECT section FROM packages WHERE section IS NOT NULL GROUP BY 1 ORDER BY COUNT(*) DESC, 1").split("\n")
+        sections = self.database.run("SELECT section FROM whole_index WHERE section IS NOT NULL GROUP BY 1 ORDER BY COUNT(*) DESC, 1").split("\n")
         queries = itertools.chain(GLOBAL_VIEWS, (query.format(literal(section)) for section in itertools.cycle(sections) for query in SECTION_VIEWS))
         self.views = {f"v{number}": query for number, query in zip(self.options.clients(200), queries)}
         for name, query in self.views.items():
