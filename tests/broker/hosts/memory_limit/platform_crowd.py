@@ -16,6 +16,8 @@ from tests.harness.wire.kafka_wire import Answer, Connection, string
 PRODUCE, FETCH, COMMIT, FIND_COORDINATOR, INIT_PRODUCER_ID = 0, 1, 8, 10, 22
 EVENTS, EVENT_PARTITIONS = "events", 50
 WIDE, WIDE_PARTITIONS = "wide", 1000
+FROM_START = [struct.pack(">iqqi", index, 0, -1, 1 << 20) for index in range(WIDE_PARTITIONS)]
+RESPONSE_PARTITION = struct.Struct(">ih28xi")  # index, error and size of the records; no transaction is aborted
 FETCH_WAIT_SECONDS = 5  # ten times Java's default, since the clients share the nodes' cores
 
 
@@ -141,7 +143,7 @@ class WideConsumers:
             began, topics = time.monotonic(), struct.pack(">i", 0)
             if session == 0 or epoch == 0 or led != self.led[node]:
                 epoch, led = 0, self.led.get(node, frozenset())
-                wanted = [struct.pack(">iqqi", index, 0, -1, 1 << 20) for index in led & unread]
+                wanted = list(map(FROM_START.__getitem__, led & unread))
                 topics = struct.pack(">i", 1) + string(WIDE) + struct.pack(">i", len(wanted)) + b"".join(wanted)
             body = struct.pack(">hhi", FETCH, 7, 0) + string("wide") + struct.pack(">iiiibii", -1, 1000 * FETCH_WAIT_SECONDS, 1, 50 << 20, 0, session, epoch)
             writer.write(struct.pack(">i", len(body) + len(topics) + 4) + body + topics + struct.pack(">i", 0))
@@ -154,10 +156,13 @@ class WideConsumers:
     def take(answer: Answer, unread: set[int]) -> bool:
         """Returns whether a partition had a record or an error."""
         answer.string()
-        has_news = False
-        for _ in range(answer.take("i")):
-            index, error, size = struct.unpack_from(">ih28xi", answer.data, answer.position)  # no transaction is aborted
-            answer.position += 38 + max(size, 0)
+        count, step, has_news = answer.take("i"), RESPONSE_PARTITION.size, False
+        rest = answer.data[answer.position:]
+        if len(rest) == count * step and not any(rest[5::step]):  # neither records nor errors
+            return False
+        for _ in range(count):
+            index, error, size = RESPONSE_PARTITION.unpack_from(answer.data, answer.position)
+            answer.position += step + max(size, 0)
             assert error in (0, *RETRIABLE), f"a fetch from {WIDE}-{index} failed with error {error}"
             has_news = has_news or error != 0 or size > 0
             if size > 0:

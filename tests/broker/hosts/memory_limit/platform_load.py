@@ -24,7 +24,7 @@ from tests.harness.servers import free_port
 from tests.harness.services import Platform, Service
 from tests.harness.waiting import PATIENCE, until
 
-SCRAPE_SECONDS = 30
+SCRAPE_SECONDS = 60
 PRODUCER_THREADS = 4
 # Prometheus reads each scrape whole, but would need gigabytes to store the series of all groups.
 KEPT_SERIES = [{"source_labels": ["__name__"], "regex": "highwater_memory_.*", "action": "keep"}]
@@ -176,10 +176,11 @@ def platform(options: Options) -> str:
             requests.write_once_each(WIDE, WIDE_PARTITIONS)
         for view in pipeline.views:
             run.wait(f"view {view} being right", partial(pipeline.is_view_right, view))
+        run.report("all views are right")
         for sink in pipeline.sinks():
             run.wait(f"sink {sink} being right", partial(pipeline.is_sink_right, sink))
         run.wait("the end of the consumers and groups", lambda: all(work.done() for work in run.background))
-        run.report("all views and sinks are right")
+        run.report("all sinks are right")
         run.wait("a scrape of each process", lambda: prometheus.query("sum(up) == 6"))
         [(_, samples)] = prometheus.query("max(max_over_time(scrape_samples_scraped[1h]))")
         producers = run.read_back()

@@ -19,10 +19,14 @@ COLUMNS = {"package": "text PRIMARY KEY", "version": "text", "section": "text", 
            "maintainer": "text", "description": "text"}
 GLOBAL_VIEWS = [f"SELECT {column}, COUNT(*) AS n, SUM(size) AS bytes FROM packages GROUP BY {column}"
                 for column in ("section", "maintainer", "priority", "architecture")]
-SECTION_VIEWS = ["SELECT maintainer, COUNT(*) AS n, SUM(size) AS bytes FROM packages WHERE section = {} GROUP BY maintainer",
-                 "SELECT package, version, size FROM packages WHERE section = {} AND size > 100000",
-                 "SELECT architecture, MIN(size) AS least, MAX(size) AS most FROM packages WHERE section = {} GROUP BY architecture",
-                 "SELECT priority, COUNT(DISTINCT maintainer) AS maintainers FROM packages WHERE section = {} GROUP BY priority"]
+# A view of the captured table writes all of its events twice more, so most views read the view of a section.
+SECTION_VIEW = "SELECT package, version, priority, architecture, size, maintainer FROM packages WHERE section = {}"
+VIEWS_OF_A_SECTION = ["SELECT maintainer, COUNT(*) AS n, SUM(size) AS bytes FROM {} GROUP BY maintainer",
+                      "SELECT package, version, size FROM {} WHERE size > 100000",
+                      "SELECT architecture, MIN(size) AS least, MAX(size) AS most FROM {} GROUP BY architecture",
+                      "SELECT priority, COUNT(DISTINCT maintainer) AS maintainers FROM {} GROUP BY priority",
+                      "SELECT version, COUNT(*) AS n FROM {} GROUP BY version HAVING COUNT(*) > 1",
+                      "SELECT priority, COUNT(*) AS n, MAX(size) AS most FROM {} WHERE architecture = 'all' GROUP BY priority"]
 SINKS_OF_A_KIND = 4
 Row = dict[str, Any]
 
@@ -39,7 +43,7 @@ class Pipeline:
     def __init__(self, options: Options, folder: str, database: Postgres, registry: Service, worker: Service, server: Service) -> None:
         self.options, self.folder, self.database = options, folder, database
         self.registry, self.worker, self.server = registry, worker, server
-        self.views: dict[str, str] = {}
+        self.views: list[str] = []
         self.changes = itertools.count(1)
 
     def fill(self) -> None:
@@ -82,10 +86,15 @@ class Pipeline:
         until(PATIENCE, "the table's schema", lambda: self.registry.get(f"/subjects/{TOPIC}-value/versions").status == 200)
         self.execute(f"CREATE TABLE packages WITH (KAFKA_TOPIC='{TOPIC}', FORMAT='AVRO', ENVELOPE='DEBEZIUM')")
         sections = self.database.run("SELECT section FROM whole_index WHERE section IS NOT NULL GROUP BY 1 ORDER BY COUNT(*) DESC, 1").split("\n")
-        queries = itertools.chain(GLOBAL_VIEWS, (query.format(literal(section)) for section in itertools.cycle(sections) for query in SECTION_VIEWS))
-        self.views = {f"v{number}": query for number, query in zip(self.options.clients(200), queries)}
-        for name, query in self.views.items():
-            self.execute(f"CREATE MATERIALIZED VIEW {name} AS {query}")
+        views = {f"total{number}": query for number, query in enumerate(GLOBAL_VIEWS)}
+        count = len(self.options.clients(200))
+        for number, section in zip(range(count), itertools.cycle(sections)):
+            views[f"section{number}"] = SECTION_VIEW.format(literal(section))
+            views |= {f"section{number}_{kind}": query.format(f"section{number}") for kind, query in enumerate(VIEWS_OF_A_SECTION)}
+        self.views = list(views)[:count]
+        self.database.run("".join(f"CREATE VIEW {name} AS {views[name]};" for name in self.views))
+        for name in self.views:
+            self.execute(f"CREATE MATERIALIZED VIEW {name} AS {views[name]}")
 
     def change_rows(self) -> None:
         """Of each 200 rows, it updates two, moves one to another section, and deletes one."""
@@ -101,7 +110,7 @@ class Pipeline:
         return sorted(done.stdout.splitlines()) if done.returncode == 0 else None
 
     def is_view_right(self, name: str) -> bool:
-        return self.read_view(name) == sorted(self.database.run(self.views[name]).splitlines())
+        return self.read_view(name) == sorted(self.database.run(f"TABLE {name}").splitlines())
 
     def digest(self, table: str, database: str) -> str:
         query = f"SELECT COUNT(*), SUM(hashtext(ROW({', '.join(COLUMNS)})::text)) FROM {table}"
