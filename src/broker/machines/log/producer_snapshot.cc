@@ -1,8 +1,8 @@
 #include "broker/machines/log/producer_snapshot.h"
 
+#include <algorithm>
 #include <utility>
 
-#include "common/foundation/base/check.h"
 #include "common/foundation/crypto/crc32c.h"
 #include "common/protocol/records/big_endian.h"
 
@@ -15,7 +15,6 @@ using records::store_be;
 constexpr std::int16_t version = 1;
 constexpr std::size_t crc_at = 2;
 constexpr std::size_t count_at = 6;
-constexpr std::size_t entries_at = 10;
 
 // Positions inside an entry.
 constexpr std::size_t producer_id_at = 0;
@@ -26,8 +25,7 @@ constexpr std::size_t offset_delta_at = 22;
 constexpr std::size_t timestamp_at = 26;
 constexpr std::size_t coordinator_epoch_at = 34;
 constexpr std::size_t txn_first_offset_at = 38;
-constexpr std::size_t entry_size = 46;
-static_assert(txn_first_offset_at + sizeof(std::int64_t) == entry_size);
+static_assert(txn_first_offset_at + sizeof(std::int64_t) == snapshot_entry_bytes);
 
 void encode_entry(std::uint8_t* to, ProducerId producer, const ProducerEntry& entry) {
   store_be(to + producer_id_at, producer);
@@ -59,67 +57,76 @@ ProducerEntry decode_entry(const std::uint8_t* from) {
 
 }  // namespace
 
-std::vector<std::uint8_t> encode_snapshot(const ProducerTable& table) {
-  const ProducerTable::Entries& producers = table.sorted();
-  std::vector<std::uint8_t> content(entries_at + producers.size() * entry_size);
-  store_be(content.data(), version);
-  store_be(content.data() + count_at, static_cast<std::int32_t>(producers.size()));
-  std::uint8_t* to = content.data() + entries_at;
-  for (const auto& [producer, entry] : producers) {
-    encode_entry(to, producer, entry);
-    to += entry_size;
+SnapshotWriter::SnapshotWriter(PackedProducers producers) : producers_(std::move(producers)) {
+  const auto head = header();
+  checksum_ = crypto::crc32c(ByteView(head).subspan(count_at));
+}
+
+bool SnapshotWriter::append_entries(std::vector<std::uint8_t>& to, std::size_t count) {
+  const std::size_t begin = to.size();
+  for (std::size_t added = 0; added < count && next_page_ < producers_.page_count(); ++next_page_) {
+    for (const auto& [producer, entry] : producers_.page_items(next_page_)) {
+      to.resize(to.size() + snapshot_entry_bytes);
+      encode_entry(&to[to.size() - snapshot_entry_bytes], producer, entry);
+      ++added;
+    }
   }
-  store_be(content.data() + crc_at, crypto::crc32c(ByteView(content).subspan(count_at)));
+  checksum_ = crypto::crc32c(ByteView(to).subspan(begin), checksum_);
+  return to.size() != begin;
+}
+
+std::array<std::uint8_t, snapshot_header_bytes> SnapshotWriter::header() const {
+  std::array<std::uint8_t, snapshot_header_bytes> head{};
+  store_be(head.data(), version);
+  store_be(head.data() + crc_at, checksum_);
+  store_be(head.data() + count_at, static_cast<std::int32_t>(producers_.size()));
+  return head;
+}
+
+void SnapshotReader::add(ByteView piece) {
+  if (has_header_) {
+    checksum_ = crypto::crc32c(piece, checksum_);
+  } else {
+    if (piece.size() < snapshot_header_bytes) return;
+    has_header_ = true;
+    version_ = load_be<std::int16_t>(piece.data());
+    stored_checksum_ = load_be<std::uint32_t>(piece.data() + crc_at);
+    entries_left_ = load_be<std::int32_t>(piece.data() + count_at);
+    checksum_ = crypto::crc32c(piece.subspan(count_at));
+    piece = piece.subspan(snapshot_header_bytes);
+  }
+  for (; version_ == version && entries_left_ > 0 && piece.size() >= snapshot_entry_bytes; --entries_left_) {
+    const ProducerEntry entry = decode_entry(piece.data());
+    if (!entry.expires(now_, expiration_ms_)) table_.load(load_be<std::int64_t>(piece.data() + producer_id_at), entry);
+    piece = piece.subspan(snapshot_entry_bytes);
+  }
+}
+
+Result<void, SnapshotError> SnapshotReader::finish(Offset end_offset, ProducerTable& into) {
+  if (!has_header_) return std::unexpected(SnapshotError::too_short);
+  if (version_ != version) return std::unexpected(SnapshotError::unknown_version);
+  if (stored_checksum_ != checksum_) return std::unexpected(SnapshotError::bad_checksum);
+  if (entries_left_ != 0) return std::unexpected(SnapshotError::bad_count);
+  table_.set_end_offset(end_offset);
+  into.reset(end_offset);
+  into.take_producers(std::move(table_));
+  return {};
+}
+
+std::vector<std::uint8_t> encode_snapshot(const PackedProducers& producers) {
+  std::vector<std::uint8_t> content(snapshot_header_bytes);
+  content.reserve(snapshot_header_bytes + (producers.size() * snapshot_entry_bytes));
+  SnapshotWriter writer(producers);
+  writer.append_entries(content, producers.size());
+  std::ranges::copy(writer.header(), content.begin());
   return content;
-}
-
-SnapshotDraft::SnapshotDraft(ProducerTable& table)
-    : content_(Slice::allocate(entries_at + table.size() * entry_size)), filled_(entries_at) {
-  std::uint8_t* const head = content_.writable().data();
-  store_be(head, version);
-  store_be(head + count_at, static_cast<std::int32_t>(table.size()));
-  checksum_ = crypto::crc32c({head + count_at, entries_at - count_at});
-  table.begin_walk();
-}
-
-bool SnapshotDraft::step(ProducerTable& table, std::size_t count_max) {
-  const auto some = table.take_walked(count_max);
-  const std::size_t begin = filled_;
-  for (const auto& [producer, entry] : some) {
-    HW_CHECK(filled_ + entry_size <= content_.size());
-    encode_entry(content_.writable().data() + filled_, producer, entry);
-    filled_ += entry_size;
-  }
-  checksum_ = crypto::crc32c(content_.view().subspan(begin, filled_ - begin), checksum_);
-  return !some.empty();
-}
-
-Slice SnapshotDraft::finish() {
-  HW_CHECK(filled_ == content_.size());
-  store_be(content_.writable().data() + crc_at, checksum_);
-  return std::move(content_);
 }
 
 Result<void, SnapshotError> load_snapshot(ByteView content, Offset end_offset, WallTime now, std::int64_t expiration_ms,
                                           ProducerTable& into) {
-  if (content.size() < entries_at) return std::unexpected(SnapshotError::too_short);
-  if (load_be<std::int16_t>(content.data()) != version) return std::unexpected(SnapshotError::unknown_version);
-  if (load_be<std::uint32_t>(content.data() + crc_at) != crypto::crc32c(content.subspan(count_at))) {
-    return std::unexpected(SnapshotError::bad_checksum);
-  }
-  const auto count = load_be<std::int32_t>(content.data() + count_at);
-  const ByteView entries = content.subspan(entries_at);
-  if (count < 0 || static_cast<std::size_t>(count) > entries.size() / entry_size) {
-    return std::unexpected(SnapshotError::bad_count);
-  }
-  into.reset(end_offset);
-  for (std::size_t i = 0; i < static_cast<std::size_t>(count); ++i) {
-    const std::uint8_t* const from = entries.data() + i * entry_size;
-    const ProducerEntry entry = decode_entry(from);
-    if (entry.expires(now, expiration_ms)) continue;
-    into.load(load_be<std::int64_t>(from + producer_id_at), entry);
-  }
-  return {};
+  SnapshotReader reader(now, expiration_ms);
+  reader.add(content);
+  return reader.finish(end_offset, into);
 }
 
 }  // namespace highwater::log

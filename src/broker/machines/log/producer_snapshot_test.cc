@@ -53,14 +53,15 @@ TEST_CASE("the bytes are version 1, the checksum of the rest, the count and 46 b
 }
 
 TEST_CASE("a snapshot made in steps is of the moment when it was begun, whoever comes, changes or goes meanwhile") {
-  constexpr ProducerId count = 40;
-  for (std::size_t step = 1; step < 50; step += 3) {
+  constexpr ProducerId count = 400;
+  for (std::size_t step = 1; step < 500; step += 70) {
     ProducerTable table;
     for (ProducerId id = 0; id < count; ++id) table.apply(data(2 * id, 0, 2 * id));
     const auto wanted = encode_snapshot(table);
-    SnapshotDraft draft(table);
+    SnapshotWriter writer(table.entries());
+    std::vector<std::uint8_t> content(snapshot_header_bytes);
     Offset end = 2 * count;
-    for (ProducerId turn = 0; draft.step(table, step); ++turn) {
+    for (ProducerId turn = 0; writer.append_entries(content, step); ++turn) {
       for (const ProducerId id : {turn, 2 * count - turn, turn * 7 % (2 * count), 2 * turn + 1}) {
         table.apply(data(id, 0, end));
         table.apply(data(id, 2, end + 2));
@@ -69,14 +70,9 @@ TEST_CASE("a snapshot made in steps is of the moment when it was begun, whoever 
       const std::vector<ProducerId> gone{2 * turn, count + turn, 2 * count - turn};
       CHECK(table.remove_expired(gone, {5000}, 1000) != 0);
     }
-    const Slice content = draft.finish();
-    CHECK(std::ranges::equal(content.view(), wanted));
-    // The table itself is as if nobody had looked.
+    std::ranges::copy(writer.header(), content.begin());
+    CHECK(content == wanted);
     CHECK(encode_snapshot(table).size() == 10 + 46 * table.size());
-    SnapshotDraft next(table);
-    const auto now = encode_snapshot(table);
-    while (next.step(table, step)) table.apply(data(1, 4, end++));
-    CHECK(std::ranges::equal(next.finish().view(), now));
   }
 }
 
@@ -120,7 +116,7 @@ TEST_CASE("producers that expired meanwhile are left out, unless in a transactio
   ProducerTable table;
   REQUIRE(load_snapshot(encode_snapshot(sample()), 6, {1000 + day_ms}, day_ms, table).has_value());
   CHECK(table.size() == 1);
-  CHECK(table.find(4) != nullptr);
+  CHECK(table.find(4).has_value());
 }
 
 TEST_CASE("an empty table gives a snapshot of ten bytes that reads back") {

@@ -17,18 +17,18 @@ bool follows(std::int32_t last, std::int32_t next) {
 }  // namespace
 
 std::optional<CachedBatch> ProducerTable::find_duplicate(const BatchFacts& batch) const {
-  const ProducerEntry* const entry = find(batch.producer_id);
-  if (entry == nullptr || entry->epoch != batch.producer_epoch) return std::nullopt;
+  const std::optional<ProducerEntry> entry = find(batch.producer_id);
+  if (!entry || entry->epoch != batch.producer_epoch) return std::nullopt;
   return entry->find(batch.base_sequence, batch.last_sequence);
 }
 
 std::optional<AppendReject> ProducerTable::check(const BatchFacts& batch, const WriteTerms& terms) const {
   HW_CHECK(batch.has_producer_id());
-  static const ProducerEntry unknown;
-  const ProducerEntry* const found = find(batch.producer_id);
-  if (found == nullptr && terms.origin == AppendOrigin::client && producers_.size() >= producers_max)
+  static constexpr ProducerEntry unknown;
+  const std::optional<ProducerEntry> found = find(batch.producer_id);
+  if (!found && terms.origin == AppendOrigin::client && producers_.size() >= producers_max)
     return AppendReject::too_many_producers;
-  const ProducerEntry& entry = found == nullptr ? unknown : *found;
+  const ProducerEntry& entry = found ? *found : unknown;
   if (terms.origin != AppendOrigin::raft_leader) {
     if (const auto reject = check_verified(batch, terms)) return reject;
   }
@@ -58,7 +58,10 @@ std::optional<AppendReject> ProducerTable::check_marker(const BatchFacts& batch,
 }
 
 void ProducerTable::note_marker(ProducerId producer, Instant connection) {
-  if (const auto found = producers_.find(producer); found != producers_.end()) found->second.marked_over = connection;
+  std::optional<ProducerEntry> entry = find(producer);
+  if (!entry) return;
+  entry->marked_over = connection;
+  producers_.put(producer, *entry);
 }
 
 // A transactional batch may only follow others of an open transaction, or come with the guard of a verification.
@@ -66,8 +69,8 @@ std::optional<AppendReject> ProducerTable::check_verified(const BatchFacts& batc
   if (batch.scope == BatchScope::plain || has_open_transaction(batch.producer_id, batch.producer_epoch)) {
     return std::nullopt;
   }
-  const ProducerEntry* const entry = find(batch.producer_id);
-  if (entry != nullptr && batch.producer_epoch < entry->epoch) return AppendReject::stale_producer_epoch;
+  const std::optional<ProducerEntry> entry = find(batch.producer_id);
+  if (entry && batch.producer_epoch < entry->epoch) return AppendReject::stale_producer_epoch;
   if (terms.verification == Verification::disabled || batch.kind == BatchKind::control) return std::nullopt;
   const auto pending = verifications_.find(batch.producer_id);
   const bool verified =
@@ -96,11 +99,14 @@ std::optional<CompletedTxn> ProducerTable::apply(const BatchFacts& batch) {
   end_offset_ = batch.last_offset + 1;
   if (!batch.has_producer_id()) return std::nullopt;
   if (batch.scope == BatchScope::transactional) end_verification(batch);
+  // A control batch that compaction emptied says nothing any more.
+  if (batch.kind == BatchKind::control && !batch.marker) return std::nullopt;
+  ProducerEntry entry = find(batch.producer_id).value_or(ProducerEntry());
   if (batch.kind == BatchKind::control) {
-    // A control batch that compaction emptied says nothing any more.
-    return batch.marker ? apply_marker(batch, entry_of(batch.producer_id)) : std::nullopt;
+    const std::optional<CompletedTxn> completed = apply_marker(batch, entry);
+    producers_.put(batch.producer_id, entry);
+    return completed;
   }
-  ProducerEntry& entry = entry_of(batch.producer_id);
   entry.enter_epoch(batch.producer_epoch);
   entry.remember({.last_sequence = batch.last_sequence,
                   .offset_delta = static_cast<std::int32_t>(batch.last_offset - batch.base_offset),
@@ -111,12 +117,8 @@ std::optional<CompletedTxn> ProducerTable::apply(const BatchFacts& batch) {
     entry.txn_first_offset = batch.base_offset;
     open_.emplace(batch.base_offset, batch.producer_id);
   }
+  producers_.put(batch.producer_id, entry);
   return std::nullopt;
-}
-
-ProducerEntry& ProducerTable::entry_of(ProducerId producer) {
-  keep_for_walk(producer);
-  return producers_[producer];
 }
 
 std::optional<CompletedTxn> ProducerTable::apply_marker(const BatchFacts& batch, ProducerEntry& entry) {
@@ -177,10 +179,9 @@ void ProducerTable::drop_decided_below(Offset offset) {
 std::size_t ProducerTable::remove_expired(std::span<const ProducerId> ids, WallTime now, std::int64_t expiration_ms) {
   std::size_t removed = 0;
   for (const ProducerId id : ids) {
-    const auto found = producers_.find(id);
-    if (found == producers_.end() || !found->second.expires(now, expiration_ms)) continue;
-    keep_for_walk(id);
-    producers_.erase(found);
+    const std::optional<ProducerEntry> entry = find(id);
+    if (!entry || !entry->expires(now, expiration_ms)) continue;
+    producers_.erase(id);
     ++removed;
   }
   return removed;
@@ -213,81 +214,39 @@ VerificationGuard ProducerTable::start_verification(const BatchFacts& batch, Epo
 }
 
 bool ProducerTable::has_open_transaction(ProducerId producer, std::int16_t epoch) const {
-  const ProducerEntry* const entry = find(producer);
-  return entry != nullptr && entry->has_open_transaction() && entry->epoch == epoch;
-}
-
-const ProducerEntry* ProducerTable::find(ProducerId producer) const {
-  const auto found = producers_.find(producer);
-  return found == producers_.end() ? nullptr : &found->second;
+  const std::optional<ProducerEntry> entry = find(producer);
+  return entry && entry->has_open_transaction() && entry->epoch == epoch;
 }
 
 std::vector<ProducerId> ProducerTable::ids_after(ProducerId after, std::size_t count_max) const {
   std::vector<ProducerId> some;
-  for (auto at = producers_.upper_bound(after); at != producers_.end() && some.size() < count_max; ++at)
-    some.push_back(at->first);
-  return some;
-}
-
-void ProducerTable::begin_walk() {
-  HW_CHECK(!walk_.has_value());
-  walk_.emplace();
-}
-
-void ProducerTable::end_walk() { walk_.reset(); }
-
-void ProducerTable::keep_for_walk(ProducerId producer) {
-  if (!walk_.has_value() || (walk_->last.has_value() && producer <= *walk_->last)) return;
-  const auto [at, is_first] = walk_->kept.try_emplace(producer);
-  if (!is_first) return;
-  if (const ProducerEntry* const entry = find(producer); entry != nullptr) at->second = *entry;
-}
-
-std::vector<std::pair<ProducerId, ProducerEntry>> ProducerTable::take_walked(std::size_t count_max) {
-  std::vector<std::pair<ProducerId, ProducerEntry>> some;
-  if (!walk_.has_value()) return some;
-  auto live = walk_->last.has_value() ? producers_.upper_bound(*walk_->last) : producers_.begin();
-  auto kept = walk_->kept.begin();
-  while (some.size() < count_max && (live != producers_.end() || kept != walk_->kept.end())) {
-    const bool from_kept = kept != walk_->kept.end() && (live == producers_.end() || kept->first <= live->first);
-    const ProducerId next = from_kept ? kept->first : live->first;
-    if (!from_kept) some.emplace_back(*live);
-    if (from_kept && kept->second.has_value()) some.emplace_back(next, *kept->second);
-    if (live != producers_.end() && live->first == next) ++live;
-    if (from_kept) ++kept;
-    walk_->last = next;
-  }
-  walk_->kept.erase(walk_->kept.begin(), kept);
-  if (some.empty()) walk_.reset();
+  for (const auto& [producer, entry] : producers_.items_after(after, count_max)) some.push_back(producer);
   return some;
 }
 
 std::optional<std::int64_t> ProducerTable::oldest_open_txn_timestamp() const {
   if (open_.empty()) return std::nullopt;
-  const ProducerEntry* const entry = find(open_.begin()->second);
-  return entry == nullptr ? std::nullopt : std::optional(entry->last_timestamp);
+  return find(open_.begin()->second).transform([](const ProducerEntry& entry) { return entry.last_timestamp; });
 }
 
 void ProducerTable::reset(Offset end_offset) {
-  producers_.clear();
-  walk_.reset();
+  producers_ = {};
   open_.clear();
   unreplicated_.clear();
   end_offset_ = end_offset;
 }
 
 void ProducerTable::load(ProducerId producer, const ProducerEntry& entry) {
-  entry_of(producer) = entry;
+  producers_.put(producer, entry);
   if (entry.has_open_transaction()) open_[entry.txn_first_offset] = producer;
 }
 
 void ProducerTable::take_producers(ProducerTable from) {
   // The log does not say which connection brought a marker.
-  for (auto& [id, entry] : from.producers_)
-    if (const auto known = producers_.find(id); known != producers_.end())
-      entry.marked_over = known->second.marked_over;
+  producers_.each([&from](ProducerId producer, const ProducerEntry& known) {
+    if (known.marked_over != Instant{}) from.note_marker(producer, known.marked_over);
+  });
   producers_ = std::move(from.producers_);
-  walk_.reset();
   open_ = std::move(from.open_);
   unreplicated_ = std::move(from.unreplicated_);
   end_offset_ = from.end_offset_;

@@ -8,12 +8,8 @@
 // Owned by the partition's Admission. Times are WallTime in milliseconds, as Kafka compares record timestamps with it.
 #pragma once
 
-#include <absl/container/btree_map.h>
-#include <absl/container/inlined_vector.h>
-
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <utility>
@@ -22,51 +18,12 @@
 #include "broker/machines/log/append_reject.h"
 #include "broker/machines/log/batch_facts.h"
 #include "broker/machines/log/limits.h"
+#include "broker/machines/log/packed_producers.h"
 #include "common/foundation/base/counted_hash_map.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/time.h"
 
 namespace highwater::log {
-
-struct CachedBatch {
-  std::int32_t last_sequence = records::no_sequence;
-  std::int32_t offset_delta = 0;  // last offset - first offset
-  Offset last_offset = no_offset;
-  std::int64_t timestamp = records::no_timestamp;
-
-  std::int32_t first_sequence() const { return records::sequence_before(last_sequence, offset_delta); }
-  Offset first_offset() const { return last_offset - offset_delta; }
-};
-
-// State of one producer. The batches of an epoch are forgotten when the epoch changes.
-class ProducerEntry {
- public:
-  std::int16_t epoch = records::no_producer_epoch;
-  std::int32_t coordinator_epoch = -1;
-  std::int64_t last_timestamp = records::no_timestamp;
-  Offset txn_first_offset = no_offset;  // -1: no transaction open
-  Instant marked_over;                  // the connection of the last marker; known to the leader alone
-
-  bool has_open_transaction() const { return txn_first_offset >= 0; }
-  // Written so that any timestamp will do: it is what a client sent.
-  bool expires(WallTime now, std::int64_t expiration_ms) const {
-    return !has_open_transaction() && last_timestamp <= now.ms - expiration_ms;
-  }
-  bool has_batches() const { return !batches_.empty(); }
-  // 0 is the oldest.
-  const CachedBatch& batch(std::size_t index) const { return batches_[index]; }
-  std::int32_t last_sequence() const { return has_batches() ? batches_.back().last_sequence : records::no_sequence; }
-  Offset last_offset() const { return has_batches() ? batches_.back().last_offset : no_offset; }
-  std::int32_t last_offset_delta() const { return has_batches() ? batches_.back().offset_delta : 0; }
-
-  void enter_epoch(std::int16_t next);
-  void remember(const CachedBatch& batch);
-  std::optional<CachedBatch> find(std::int32_t first_sequence, std::int32_t last_sequence) const;
-
- private:
-  // At most cached_batches_max. A short-lived producer has one, which takes no block of its own.
-  absl::InlinedVector<CachedBatch, 1, Counted<CachedBatch, StateKind::producers>> batches_;
-};
 
 // A transaction whose marker is in the log.
 struct CompletedTxn {
@@ -130,18 +87,11 @@ class ProducerTable {
   void note_marker(ProducerId producer, Instant connection);
   void on_leading_after_others(Instant now) { leading_since_ = now; }
 
-  const ProducerEntry* find(ProducerId producer) const;
+  std::optional<ProducerEntry> find(ProducerId producer) const { return producers_.find(producer); }
   std::size_t size() const { return producers_.size(); }
-  // A tree grows by one node at a time. Hash tables would double in all partitions at about the same moment.
-  using Entries = CountedMap<StateKind::producers, ProducerId, ProducerEntry>;
-  const Entries& sorted() const { return producers_; }
+  const PackedProducers& entries() const { return producers_; }
   // The next so many ids above `after`, sorted: for walks that pause while producers come and go.
   std::vector<ProducerId> ids_after(ProducerId after, std::size_t count_max) const;
-  // The same entries as sorted() gives now, some at a time, while batches come: who changes meanwhile is kept as it
-  // was. One walk at a time; reset() ends it too. take_walked() gives at most so many, none when the walk is over.
-  void begin_walk();
-  void end_walk();
-  std::vector<std::pair<ProducerId, ProducerEntry>> take_walked(std::size_t count_max);
   // Age of the oldest open transaction's last write; the hanging-transaction gauge.
   std::optional<std::int64_t> oldest_open_txn_timestamp() const;
 
@@ -167,11 +117,6 @@ class ProducerTable {
   struct DecidedTxn {
     Offset last_offset = no_offset;
   };
-  struct Walk {
-    std::optional<ProducerId> last;  // all up to it were taken
-    // As they were when the walk began; nothing: there was none.
-    absl::btree_map<ProducerId, std::optional<ProducerEntry>> kept;
-  };
 
   std::optional<AppendReject> check_marker(const BatchFacts& batch, const ProducerEntry& entry,
                                            const WriteTerms& terms) const;
@@ -179,15 +124,13 @@ class ProducerTable {
   std::optional<AppendReject> check_sequence(const BatchFacts& batch, const ProducerEntry& entry) const;
   std::optional<CompletedTxn> apply_marker(const BatchFacts& batch, ProducerEntry& entry);
   void end_verification(const BatchFacts& batch);
-  ProducerEntry& entry_of(ProducerId producer);
-  void keep_for_walk(ProducerId producer);
   void drop_decided_below(Offset offset);
 
-  Entries producers_;
-  std::optional<Walk> walk_;
+  PackedProducers producers_;
   CountedHashMap<StateKind::producers, ProducerId, PendingVerification> verifications_;
-  std::map<Offset, ProducerId> open_;          // by first offset
-  std::map<Offset, DecidedTxn> unreplicated_;  // by first offset; the marker is not below the high watermark yet
+  CountedMap<StateKind::producers, Offset, ProducerId> open_;  // by first offset
+  // By first offset. The marker is not below the high watermark yet.
+  CountedMap<StateKind::producers, Offset, DecidedTxn> unreplicated_;
   Offset end_offset_ = 0;
   Instant leading_since_;
   Offset high_watermark_ = 0;  // as it was told last

@@ -51,13 +51,13 @@ TEST_CASE("a new producer may begin at any sequence number") {
   CHECK_FALSE(table.check(data(99, 1, 0), {}).has_value());
 }
 
-TEST_CASE("a short-lived producer takes at most 130 bytes, and more than a million fit into a partition") {
+TEST_CASE("a short-lived producer takes at most 12 bytes, and more than a million fit into a partition") {
   constexpr std::int64_t count = 1'000'001;
   const std::int64_t before = counted_bytes(StateKind::producers);
   {
     ProducerTable table;
     for (ProducerId id = 0; id < count; ++id) table.apply(of(id, data(0, 1, id)));
-    CHECK(counted_bytes(StateKind::producers) - before <= 112 * count);  // a size class of the allocator
+    CHECK(counted_bytes(StateKind::producers) - before <= 12 * count);
     CHECK_FALSE(table.check(of(count, data(0, 1, count)), {}).has_value());
   }
   CHECK(counted_bytes(StateKind::producers) == before);
@@ -323,7 +323,7 @@ TEST_CASE("an idle producer expires by its last timestamp, one in a transaction 
   CHECK(table.remove_expired(ids, {1000 + 499}, 500) == 0);
   CHECK(table.remove_expired(ids, {1000 + 500}, 500) == 1);
   CHECK(table.remove_expired(ids, {INT64_MAX / 2}, 500) == 0);
-  CHECK(table.find(8) != nullptr);
+  CHECK(table.find(8).has_value());
 }
 
 TEST_CASE("a producer expires whatever timestamp its batch had") {

@@ -142,12 +142,12 @@ io::Task<Result<OpenTransactions>> FillerPlanner::read_open_transactions(const t
   if (!log::load_snapshot(snapshot->view(), segment.last_offset + 1, {}, INT64_MAX / 2, producers))
     co_return damaged_indexes(storage_, key, "its producer snapshot is invalid");
   OpenTransactions open;
-  for (const auto& [producer, entry] : producers.sorted()) {
+  producers.entries().each([this, &open](ProducerId producer, const log::ProducerEntry& entry) {
     // A client may have made its id up.
     if (producer < configs::restored_number_max / 2) seen_.next_id = std::max(seen_.next_id, producer + 1);
     if (entry.has_open_transaction()) open[producer] = entry;
     seen_.has_transactions = seen_.has_transactions || entry.has_open_transaction() || entry.coordinator_epoch >= 0;
-  }
+  });
   co_return open;
 }
 

@@ -236,8 +236,9 @@ class Acceptance {
       log::ProducerTable producers;
       if (!content.has_value() || !log::load_snapshot(content->view(), offset, {}, 0, producers).has_value()) continue;
       LostMarkers::OpenTransactions open;
-      for (const ProducerId id : producers.ids_after(INT64_MIN, producers.size()))
-        if (producers.find(id)->has_open_transaction()) open[id] = producers.find(id)->txn_first_offset;
+      producers.entries().each([&open](ProducerId id, const log::ProducerEntry& entry) {
+        if (entry.has_open_transaction()) open[id] = entry.txn_first_offset;
+      });
       markers.add_snapshot(offset, std::move(open));
     }
     ScanObserver observer([&markers](const log::BatchFacts& batch, std::uint64_t) { markers.on_batch(batch); });

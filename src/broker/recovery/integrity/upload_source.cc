@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
 #include "broker/engine/replication/partition/remote_copies.h"

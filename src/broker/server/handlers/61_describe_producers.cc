@@ -60,6 +60,9 @@ struct Questions {
 
 void fill_answer(Partition& partition, const engine::ProducersResult& answer) {
   partition.error_code = api::wire_code(answer.error);
+  if (answer.error == ErrorCode::throttling_quota_exceeded)
+    partition.error_message = wire::Text::borrow("The broker lacks the memory to list so many producers at once.");
+  partition.active_producers.reserve(answer.producers.size());
   for (const engine::ActiveProducer& producer : answer.producers)
     partition.active_producers.push_back({producer.producer_id, producer.epoch, producer.last_sequence,
                                           producer.last_timestamp, producer.coordinator_epoch,

@@ -5,6 +5,7 @@
 
 #include "broker/engine/log/storage/files/epoch_checkpoint.h"
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/opening/log_loader.h"
 #include "broker/engine/log/storage/retention/local_start_file.h"
 #include "broker/engine/log/storage/segments/time_index_note.h"
@@ -86,7 +87,7 @@ bool LogStore::may_stay_bare() const {
   return only.base == 0 && start() == 0 && only.size <= bare_log_bytes_max && !only.has_aborted_file();
 }
 
-io::Task<void> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
+io::Task<io::IoStatus> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
   Segment& active = *state_.segments.back();
   active.finish_times();
   active.add_indexes(last);
@@ -101,10 +102,15 @@ io::Task<void> LogStore::add_closing_files(std::vector<io::NewFile>& last) {
   // Of a log that nothing was ever written to Kafka leaves none (ProducerStateManager.takeSnapshot).
   // The one at a local start is there already, or must stay missing (tiered_log.h).
   const bool has_snapshot = is_unchanged && state_.loaded.snapshot == end();
-  if (!has_snapshot && end() > 0 && (end() > local_start() || start() == local_start())) {
-    Slice producers = co_await roller_.encode_producers();
-    last.push_back({join_path(state_.directory, offset_file_name(end(), suffix::snapshot)), std::move(producers)});
+  if (has_snapshot || end() == 0 || (end() <= local_start() && start() != local_start())) co_return io::IoStatus{};
+  const std::string path = join_path(state_.directory, offset_file_name(end(), suffix::snapshot));
+  // The last files of all logs are in memory together.
+  if (producers().size() > producers_per_piece) {
+    auto written = co_await write_producer_snapshot(state_.shared.files, path, producers().entries());
+    co_return written;
   }
+  last.push_back({path, Slice::copy_of(log::encode_snapshot(producers()))});
+  co_return io::IoStatus{};
 }
 
 io::Task<Result<void, StoreError>> LogStore::close() {
@@ -131,7 +137,10 @@ io::Task<Result<void, StoreError>> LogStore::close_but_for(std::vector<io::NewFi
   state_.status = LogStatus::closed;
   auto left = co_await committer_.leave_journal();
   if (!left.has_value()) co_return std::unexpected(StoreError::fenced);
-  if (!state_.shared.closes_many || !may_stay_bare()) co_await add_closing_files(last);
+  if (!state_.shared.closes_many || !may_stay_bare()) {
+    const io::IoStatus added = co_await add_closing_files(last);
+    if (!added.has_value()) co_return std::unexpected(StoreError::fenced);
+  }
   // A gap in the active segment is not recorded yet. If this fails, a later start reports the gap as damage.
   if (!state_.settings.cleanup_compact) (void)co_await extents_.save();
   for (const auto& segment : state_.segments) segment->log.close();

@@ -212,12 +212,12 @@ class LogStore final {
   log::ProducerTable& producers() { return state_.admission.mutable_producers(); }
   bool has_only_new_empty_epochs() const;
   bool may_stay_bare() const;
-  io::Task<void> add_closing_files(std::vector<io::NewFile>& last);
+  io::Task<io::IoStatus> add_closing_files(std::vector<io::NewFile>& last);
 
   StoreListener& listener_;
   LogState state_;
   LogFailures failures_{{state_, committer_, truncation_, retired_, listener_}};
-  RetiredSegments retired_{state_, roller_};
+  RetiredSegments retired_{state_};
   LogReader reader_{state_, failures_};
   TimeLookup times_{state_, reader_};
   SegmentExpiry expiry_{state_, reader_, times_};

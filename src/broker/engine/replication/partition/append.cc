@@ -10,6 +10,7 @@
 #include "broker/engine/replication/partition/partition.h"
 #include "broker/engine/replication/partition/schema_validator.h"
 #include "broker/engine/replication/partition/validation_thread.h"
+#include "broker/machines/log/producer_snapshot.h"
 #include "common/protocol/records/batch_patch.h"
 
 namespace highwater::engine {
@@ -28,11 +29,13 @@ constexpr std::string_view new_producer_refusal =
     "The broker has no memory for further producers. Reuse producers, lower producer.id.expiration.ms, or raise the "
     "broker's memory limit.";
 
-// Producers get half of the limit, because a start holds their snapshots beside them. Where they are few, other state
-// must not keep out an application that restarts.
-bool has_memory_for_producers(const MemoryGauge& memory) {
+// Producers get up to half of the limit. Where they are few, other state must not keep out an application that
+// restarts. The snapshot of a tiered partition is uploaded and downloaded whole.
+bool has_memory_for_producers(const MemoryGauge& memory, std::size_t tiered_producers) {
+  if (memory.limit() == 0) return true;
+  if (std::cmp_greater(tiered_producers * log::snapshot_entry_bytes, memory.limit() / 8)) return false;
   const std::int64_t used = counted_bytes(StateKind::producers);
-  if (memory.limit() != 0 && used >= memory.limit() / 2) return false;
+  if (used >= memory.limit() / 2) return false;
   return !memory.has_reached(used >= memory.limit() / 8 ? MemoryPressure::refuse_new : MemoryPressure::exhausted);
 }
 
@@ -192,15 +195,18 @@ void Partition::finish(AppendJob& job, ByteView batch, const records::Verdict& v
 
 // An unknown producer may begin at any sequence, so its next batch could overtake one that has to be sent again.
 void Partition::note_deferred_batch(ProducerId producer) {
-  if (producer >= 0 && store_.admission().producers().find(producer) == nullptr)
+  if (producer >= 0 && !store_.admission().producers().find(producer))
     only_first_batches_until_ = reactor_.now() + in_flight_time;
 }
 
 bool Partition::lacks_memory_for_producer(const log::BatchFacts& batch) {
-  if (!batch.has_producer_id() || store_.admission().producers().find(batch.producer_id) != nullptr) return false;
-  if (has_memory_for_producers(validation_thread_.memory()))
-    return batch.base_sequence != 0 && reactor_.now() < only_first_batches_until_;
-  note_deferred_batch(batch.producer_id);
+  if (!batch.has_producer_id()) return false;
+  const log::ProducerTable& producers = store_.admission().producers();
+  const bool has_memory =
+      has_memory_for_producers(validation_thread_.memory(), store_.is_tiered() ? producers.size() : 0);
+  const bool may_overtake = batch.base_sequence != 0 && reactor_.now() < only_first_batches_until_;
+  if ((has_memory && !may_overtake) || producers.find(batch.producer_id)) return false;
+  if (!has_memory) note_deferred_batch(batch.producer_id);
   return true;
 }
 
@@ -313,8 +319,8 @@ TransactionResult Partition::begin_transaction(const TransactionQuery& query) {
   if (const ErrorCode error = check_leader(no_epoch); error != ErrorCode::none) return {.error = error};
   if (!store_.settings().mirror.empty()) return {.error = ErrorCode::policy_violation};
   const log::ProducerTable& producers = store_.admission().producers();
-  const log::ProducerEntry* const known = producers.find(query.producer_id);
-  if (known != nullptr && query.epoch < known->epoch) return {.error = ErrorCode::invalid_producer_epoch};
+  const std::optional<log::ProducerEntry> known = producers.find(query.producer_id);
+  if (known && query.epoch < known->epoch) return {.error = ErrorCode::invalid_producer_epoch};
   if (producers.has_open_transaction(query.producer_id, query.epoch)) return {};
   log::BatchFacts facts;
   facts.producer_id = query.producer_id;

@@ -40,8 +40,8 @@ bool Partition::skips_marker(const log::BatchFacts& batch) const {
   if (batch.kind != log::BatchKind::control || store_.settings().mirror.empty()) return false;
   // Open transactions are cut off. A marker could end an earlier one, whose own marker is gone with the tail.
   if (api::is_truncating_mirror(store_.settings().mirror)) return true;
-  const log::ProducerEntry* const producer = store_.admission().producers().find(batch.producer_id);
-  return producer == nullptr || !producer->has_open_transaction();
+  const std::optional<log::ProducerEntry> producer = store_.admission().producers().find(batch.producer_id);
+  return !producer || !producer->has_open_transaction();
 }
 
 }  // namespace highwater::engine

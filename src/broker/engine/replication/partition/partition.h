@@ -258,8 +258,9 @@ class Partition final : private StoreListener {
   // segment; the caller removes the files.
   io::Task<bool> delete_segments(std::vector<LogStore::Deletable> segments);
   EpochResult find_epoch_end(const EpochQuery& query) const;
-  // Appends the next page of producers (rule L1). Returns false when there are no more.
-  bool add_producers(ProducersResult& answer) const;
+  // Appends the next page of producers (rule L1). Returns false when there are no more, or when they do not fit
+  // into memory beside those that the request has listed for other partitions.
+  bool add_producers(ProducersResult& answer, std::size_t listed_before) const;
 
   LogStore& store() { return store_; }
   const LogStore& store() const { return store_; }

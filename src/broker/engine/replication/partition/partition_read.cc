@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/engine/replication/partition/partition.h"
+#include "broker/engine/replication/partition/validation_thread.h"
 #include "broker/machines/replica/read_replica.h"
 #include "common/foundation/base/planted.h"
 
@@ -11,6 +12,7 @@ namespace highwater::engine {
 
 namespace {
 
+constexpr std::size_t short_listing_bytes = std::size_t{1} << 20;
 constexpr std::size_t producers_per_slice = 1000;
 
 // ListOffsets -4, -5 and -6. The last two are -1 without remote storage, and until the leader knows what is uploaded.
@@ -226,21 +228,28 @@ EpochResult Partition::find_epoch_end(const EpochQuery& query) const {
   return answer;
 }
 
-bool Partition::add_producers(ProducersResult& answer) const {
+bool Partition::add_producers(ProducersResult& answer, std::size_t listed_before) const {
   if (!online_) {
     answer = {.error = ErrorCode::kafka_storage_error};
     return false;
   }
   const log::ProducerTable& table = store_.admission().producers();
+  // The handler copies the list into its response, and then encodes that.
+  const std::size_t needed =
+      ((3 * table.size()) + (2 * listed_before) - answer.producers.size()) * sizeof(ActiveProducer);
+  if (needed > short_listing_bytes &&
+      validation_thread_.memory().has_reached(MemoryPressure::refuse_new, static_cast<std::int64_t>(needed))) {
+    answer = {.error = ErrorCode::throttling_quota_exceeded};
+    return false;
+  }
   if (answer.producers.empty()) answer.producers.reserve(table.size());
   const ProducerId after = answer.producers.empty() ? INT64_MIN : answer.producers.back().producer_id;
-  const std::vector<ProducerId> ids = table.ids_after(after, producers_per_slice);
-  for (const ProducerId id : ids) {
-    const log::ProducerEntry& entry = *table.find(id);
+  const auto some = table.entries().items_after(after, producers_per_slice);
+  for (const auto& [id, entry] : some) {
     answer.producers.push_back({id, entry.epoch, entry.last_sequence(), entry.last_timestamp, entry.coordinator_epoch,
                                 entry.txn_first_offset});
   }
-  return ids.size() == producers_per_slice;
+  return some.size() == producers_per_slice;
 }
 
 }  // namespace highwater::engine

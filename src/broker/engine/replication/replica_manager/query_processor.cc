@@ -161,6 +161,7 @@ void QueryProcessor::describe_producers(std::vector<ProducersQuery> queries,
 io::Task<void> QueryProcessor::describe_all(std::vector<ProducersQuery> queries,
                                             Reply<std::vector<ProducersResult>> reply) {
   std::vector<ProducersResult> results(queries.size());
+  std::size_t listed = 0;
   for (std::size_t i = 0; i < queries.size(); ++i) {
     const auto serving = partitions_.serving(queries[i].partition);
     if (!serving.has_value()) {
@@ -169,7 +170,8 @@ io::Task<void> QueryProcessor::describe_all(std::vector<ProducersQuery> queries,
     }
     HostedPartition& hosted = **serving;
     hosted.users.begin();
-    while (hosted.partition->add_producers(results[i])) co_await reactor_.sleep_until(reactor_.now());
+    while (hosted.partition->add_producers(results[i], listed)) co_await reactor_.sleep_until(reactor_.now());
+    listed += results[i].producers.size();
     hosted.users.end();
   }
   reply.complete(std::move(results));

@@ -10,6 +10,7 @@
 #include "broker/engine/log/storage/commit/log_committer.h"
 #include "broker/engine/log/storage/files/epoch_checkpoint.h"
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/log_failures.h"
 #include "broker/engine/log/storage/segments/index_files.h"
 #include "broker/engine/log/storage/segments/segment_extents.h"
@@ -23,7 +24,6 @@ using io::IoStatus;
 
 namespace {
 
-constexpr std::size_t producers_per_step = 1000;
 // Each keeps its indexes and a snapshot in memory.
 constexpr std::size_t unsealed_segments_max = 8;
 constexpr Duration seal_retry_pause = Duration::from_seconds(1);
@@ -88,19 +88,11 @@ void LogRoller::roll_if_due(const log::BatchFacts& facts) {
   if (active.size != 0) roll(log::base_of_new_segment(facts.base_offset, state_.end()));
 }
 
-// Many producers are encoded in steps (rule L1), unless segments are so short that the next one begins meanwhile.
 void LogRoller::roll(Offset base) {
   ++state_.counters.rolls;
   add_segment(base);
-  while (step_snapshot()) {
-  }
-  Segment& segment = *state_.segments.back();
-  log::ProducerTable& producers = state_.admission.mutable_producers();
-  if (producers.size() <= producers_per_step) {
-    segment.start_snapshot = Slice::copy_of(log::encode_snapshot(producers));
-  } else {
-    drafting_.emplace(segment, log::SnapshotDraft(producers));
-  }
+  state_.segments.back()->start_snapshot =
+      std::make_shared<const log::PackedProducers>(state_.admission.producers().entries());
 }
 
 io::Task<bool> LogRoller::roll_at(Offset offset) {
@@ -116,37 +108,12 @@ io::Task<bool> LogRoller::roll_at(Offset offset) {
   co_return has_begun;
 }
 
-// True while there is more to do.
-bool LogRoller::step_snapshot() {
-  if (!drafting_.has_value()) return false;
-  if (drafting_->draft.step(state_.admission.mutable_producers(), producers_per_step)) return true;
-  drafting_->segment.start_snapshot = drafting_->draft.finish();
-  drafting_.reset();
-  return false;
-}
-
-void LogRoller::on_retired(const Segment& segment) {
-  if (!drafting_.has_value() || &drafting_->segment != &segment) return;
-  drafting_.reset();
-  state_.admission.mutable_producers().end_walk();
-}
-
-io::Task<Slice> LogRoller::encode_producers() {
-  log::ProducerTable& producers = state_.admission.mutable_producers();
-  log::SnapshotDraft draft(producers);
-  while (draft.step(producers, producers_per_step))
-    if (producers.size() > producers_per_step) co_await state_.reactor.sleep_until(state_.reactor.now());
-  co_return draft.finish();
-}
-
 io::Task<IoStatus> LogRoller::begin_segment(Segment& segment) {
   // The other logs of the round must not wait for these syncs.
   committer_.leave_round();
   const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
   // Once the new file exists, a replay ignores the entries for the old one, and recovery takes a gap for damage.
   HW_CO_TRY(co_await committer_.sync_before_roll());
-  while (drafting_.has_value() && &drafting_->segment == &segment && step_snapshot())
-    co_await state_.reactor.sleep_until(state_.reactor.now());
   const bool seals_later = may_seal_later(segment);
   if (!seals_later) HW_CO_TRY(co_await seal_below(segment.base));
   // Apache Kafka recovers the segments without an index first, and then ignores the lower epochs of the others
@@ -233,7 +200,8 @@ io::Task<IoStatus> LogRoller::seal(Segment& segment) {
   const DiskActivity::Operation operation(state_.disk, DiskActivity::Operation::Kind::sync);
   Segment& next = *state_.segment_after(segment.base);
   segment.finish_times();
-  HW_CO_TRY(co_await save_snapshot(next));
+  if (next.start_snapshot != nullptr)
+    HW_CO_TRY(co_await write_producer_snapshot(state_.shared.files, next.path(suffix::snapshot), *next.start_snapshot));
   HW_CO_TRY(co_await save_epochs(state_));
   HW_CO_TRY(co_await extents_.save());
   ++state_.disk.progress;
@@ -245,17 +213,6 @@ io::Task<IoStatus> LogRoller::seal(Segment& segment) {
   segment.indexes_are_loaded(Segment::Eviction::allowed);
   if (segment.synced != segment.written) committer_.sync_sealed_later();
   co_return IoStatus{};
-}
-
-// replace_file() would sync twice on the file thread, where the new files of other logs wait.
-io::Task<IoStatus> LogRoller::save_snapshot(Segment& segment) {
-  if (segment.start_snapshot.empty()) co_return IoStatus{};
-  OpenFiles& files = state_.shared.files;
-  const std::string path = segment.path(suffix::snapshot);
-  const std::string temporary = path + ".tmp";
-  HW_CO_TRY(co_await files.write_file(temporary, segment.start_snapshot));
-  auto renamed = co_await files.file_system().rename(temporary, path);
-  co_return renamed;
 }
 
 }  // namespace highwater::engine

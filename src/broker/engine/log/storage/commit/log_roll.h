@@ -7,11 +7,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include "broker/engine/log/storage/log_state.h"
 #include "broker/engine/log/storage/segments/segment.h"
-#include "broker/machines/log/producer_snapshot.h"
 #include "common/io/task.h"
 
 namespace highwater::engine {
@@ -43,38 +41,25 @@ class LogRoller {
   io::Task<io::IoStatus> begin_segment(Segment& segment);
   // Nothing in a new file is durable before this.
   io::Task<io::IoStatus> sync_names();
-  void on_retired(const Segment& segment);
 
   bool has_unsealed() const { return count_unsealed() != 0; }
   bool is_sealing() const { return is_sealing_; }
   // Seals the segments whose successors have a file. False if space is short, or the log is fenced.
   io::Task<bool> seal_closed();
 
-  // While nothing is appended.
-  io::Task<Slice> encode_producers();
-
  private:
-  // The producers as they were when the segment was begun, on their way into its start_snapshot.
-  struct Drafting {
-    Segment& segment;
-    log::SnapshotDraft draft;
-  };
-
   std::int64_t segment_ms() const;
-  bool step_snapshot();
   std::size_t count_unsealed() const;
   Segment* next_to_seal(Offset limit = no_offset) const;
   bool may_seal_later(const Segment& next) const;
   io::Task<void> seal_later();
   io::Task<io::IoStatus> seal_below(Offset limit);
   io::Task<io::IoStatus> seal(Segment& segment);
-  io::Task<io::IoStatus> save_snapshot(Segment& segment);
 
   LogState& state_;
   LogCommitter& committer_;
   SegmentExtents& extents_;
   LogFailures& failures_;
-  std::optional<Drafting> drafting_;          // never for a segment that has a file
   mutable Offset claimed_point_ = INT64_MAX;  // no stored recovery point is higher
   std::uint32_t created_files_ = 0;
   std::uint32_t named_files_ = 0;  // of those, with a durable name

@@ -186,9 +186,9 @@ io::Task<void> check(StoreProgram& p) {
   const Seen later = co_await read_committed(p, from, stable);
   REQUIRE(std::ranges::equal(later, std::ranges::subrange(seen.lower_bound(from), seen.end())));
   for (std::size_t i = 0; i < producers; ++i) {
-    const log::ProducerEntry* known = p.store.admission().producers().find(static_cast<ProducerId>(i));
+    const auto known = p.store.admission().producers().find(static_cast<ProducerId>(i));
     if (told->next_sequence[i] == 0) continue;
-    REQUIRE(known != nullptr);
+    REQUIRE(known.has_value());
     REQUIRE(known->last_sequence() == told->next_sequence[i] - 1);
   }
 }

@@ -296,10 +296,10 @@ void CompactionPass::take_window(const SegmentScanner& scanner, const std::vecto
     Work::Batch batch{raw};
     if (raw.has_header() && raw.view().has_producer_id()) {
       const records::BatchView view = raw.view();
-      const log::ProducerEntry* last = producers.find(view.producer_id());
+      const std::optional<log::ProducerEntry> last = producers.find(view.producer_id());
       const bool ends_here =
-          last != nullptr && (last->has_batches() ? view.last_offset() == last->last_offset()
-                                                  : view.is_control() && view.producer_epoch() == last->epoch);
+          last.has_value() && (last->has_batches() ? view.last_offset() == last->last_offset()
+                                                   : view.is_control() && view.producer_epoch() == last->epoch);
       if (ends_here) batch.producers = log::RecordSieve::Producers::end_here;
     }
     work_->batches.push_back(batch);

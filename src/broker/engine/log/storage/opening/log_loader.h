@@ -154,7 +154,8 @@ class LogLoader {
   std::vector<std::string> first_orphans_;  // indexes below the first segment whose `.log` was not being deleted
   // The closed segments of a compacted log that a power cut may have shortened. Their gaps cannot show that.
   std::set<Offset> shortened_;
-  Slice start_snapshot_;  // of the segment that is being recovered, unless it is the first; persist() writes it
+  // Of the segment that is being recovered, unless it is the first. persist() writes it.
+  std::optional<log::PackedProducers> start_snapshot_;
 };
 
 }  // namespace highwater::engine

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/opening/log_loader.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/opening/torn_write.h"
@@ -55,8 +56,8 @@ io::Task<Loaded<Offset>> LogLoader::recover() {
       if (!producers.has_value()) co_return std::unexpected(broken_in_any_segment(producers.error()));
       state_.admission.mutable_producers().take_producers(std::move(at_base.mutable_producers()));
     }
-    start_snapshot_ = {};
-    if (i > from) start_snapshot_ = co_await roller_.encode_producers();
+    start_snapshot_.reset();
+    if (i > from) start_snapshot_ = state_.admission.producers().entries();
     auto found = co_await scan_segment(segment);
     if (!found.has_value()) co_return std::unexpected(found.error());
     if (is_overlong()) co_return state_.end();
@@ -140,10 +141,11 @@ io::Task<Loaded<bool>> LogLoader::may_be_torn(Segment& segment, recovery::Segmen
 
 // After a killed process, what was read may be in the page cache only.
 io::Task<Loaded<void>> LogLoader::persist(Segment& segment) {
-  if (!start_snapshot_.empty()) {
+  if (start_snapshot_.has_value()) {
     const std::string path = segment.path(suffix::snapshot);
-    Slice snapshot = std::exchange(start_snapshot_, {});
-    auto saved = co_await state_.shared.files.replace_file(path, std::move(snapshot));
+    auto saved = co_await write_producer_snapshot(state_.shared.files, path, std::move(*start_snapshot_));
+    start_snapshot_.reset();
+    if (saved.has_value()) saved = co_await state_.shared.files.sync_directory(state_.directory);
     if (!saved.has_value()) co_return std::unexpected(broken(path, saved.error()));
   }
   Loaded<void> done;

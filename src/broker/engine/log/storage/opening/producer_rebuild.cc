@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
-#include "broker/machines/log/producer_snapshot.h"
 #include "common/foundation/base/planted.h"
 
 namespace highwater::engine {
@@ -83,12 +83,11 @@ io::Task<io::IoStatus> ProducerRebuild::load_newest(log::Admission& admission,
   std::ranges::reverse(snapshots);
   for (const Offset at : snapshots) {
     const std::string path = join_path(directory_, offset_file_name(at, suffix::snapshot));
-    auto content = co_await deps_.files.read_file(path, snapshot_bytes_max);
+    log::SnapshotReader reader(deps_.reactor.expiry_now(), expiration_ms_);
+    const io::IoStatus content = co_await read_producer_snapshot(deps_.files, path, reader);
     if (!content.has_value() && content.error() == io::IoError::not_found) continue;  // its segment went meanwhile
     if (!content.has_value()) co_return std::unexpected(content.error());
-    producers.reset(at);
-    if (log::load_snapshot(content->view(), at, deps_.reactor.expiry_now(), expiration_ms_, producers).has_value()) {
-      producers.set_end_offset(at);
+    if (reader.finish(at, producers).has_value()) {
       snapshot_offset_ = at;
       co_return io::IoStatus{};
     }

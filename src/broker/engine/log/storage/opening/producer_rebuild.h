@@ -16,8 +16,6 @@
 
 namespace highwater::engine {
 
-// It holds log::producers_max entries of 46 bytes.
-inline constexpr std::size_t snapshot_bytes_max = std::size_t{1} << 30;
 inline constexpr std::size_t txn_index_bytes_max = std::size_t{256} << 20;
 
 class ProducerRebuild {

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/engine/log/storage/commit/log_roll.h"
 #include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
 
@@ -15,7 +14,6 @@ using io::IoError;
 using io::IoStatus;
 
 void RetiredSegments::add(std::unique_ptr<Segment> segment, std::vector<std::string>& paths) {
-  roller_.on_retired(*segment);
   for (const std::string_view kind :
        {suffix::log, suffix::index, suffix::time_index, suffix::txn_index, suffix::snapshot})
     paths.push_back(segment->path(kind));

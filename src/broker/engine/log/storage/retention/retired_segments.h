@@ -10,11 +10,9 @@
 
 namespace highwater::engine {
 
-class LogRoller;
-
 class RetiredSegments {
  public:
-  RetiredSegments(const LogState& state, LogRoller& roller) : state_(state), roller_(roller) {}
+  explicit RetiredSegments(const LogState& state) : state_(state) {}
 
   bool empty() const { return segments_.empty(); }
   // The segment has left the list. Adds its files to `paths`.
@@ -33,7 +31,6 @@ class RetiredSegments {
   void note_removal(const std::string& path, const io::IoStatus& removed);
 
   const LogState& state_;
-  LogRoller& roller_;
   std::vector<std::unique_ptr<Segment>> segments_;
 };
 

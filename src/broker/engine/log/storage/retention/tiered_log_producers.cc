@@ -11,6 +11,7 @@
 #include "broker/engine/log/storage/commit/log_committer.h"
 #include "broker/engine/log/storage/disk/disk_budget.h"
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/opening/producer_rebuild.h"
 #include "broker/engine/log/storage/reading/log_read.h"
 #include "broker/engine/log/storage/retention/tiered_log.h"
@@ -47,9 +48,10 @@ void TieredLog::distrust_remote_aborts() {
 
 io::Task<TieredLog::Snapshot> TieredLog::load_snapshot(Offset base, log::ProducerTable& into) {
   const std::string path = join_path(state_.directory, offset_file_name(base, suffix::snapshot));
-  const auto content = co_await state_.shared.files.read_file(path, snapshot_bytes_max);
+  log::SnapshotReader reader({}, 0);
+  const io::IoStatus content = co_await read_producer_snapshot(state_.shared.files, path, reader);
   if (!content.has_value() && content.error() == io::IoError::too_many_files) co_return Snapshot::unknown;
-  const bool is_sound = content.has_value() && log::load_snapshot(content->view(), base, {}, 0, into).has_value();
+  const bool is_sound = content.has_value() && reader.finish(base, into).has_value();
   co_return is_sound ? Snapshot::sound : Snapshot::lost;
 }
 
@@ -113,7 +115,7 @@ io::Task<Result<bool>> TieredLog::restore_producers(RemoteHistory history, std::
       done = co_await replay_some(producers, upper);
     } else if (next == nullptr) {
       break;
-    } else if (!next->on_disk || !next->start_snapshot.empty()) {  // the roll has yet to write its own snapshot
+    } else if (!next->on_disk || next->start_snapshot != nullptr) {  // the roll has yet to write its own snapshot
       co_await state_.reactor.sleep_until(state_.reactor.now() + roll_pause);
     } else {
       saved = next->base;

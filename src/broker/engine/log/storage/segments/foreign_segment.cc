@@ -9,14 +9,13 @@
 #include <utility>
 
 #include "broker/engine/log/storage/files/file_names.h"
+#include "broker/engine/log/storage/files/producer_snapshot_file.h"
 #include "broker/engine/log/storage/segments/segment_scanner.h"
-#include "broker/machines/log/producer_snapshot.h"
 
 namespace highwater::engine {
 namespace {
 
 constexpr std::size_t probe_window_bytes = std::size_t{8} << 10;
-constexpr std::size_t witness_snapshot_bytes_max = std::size_t{64} << 20;
 constexpr std::size_t contradictions_min = 2;
 
 // The entries of a valid time index, by offset.
@@ -56,17 +55,19 @@ bool contradicts_times(const log::BatchFacts& batch, const IndexedTimes& times, 
 // `last` is the last batch of the segment.
 io::Task<bool> contradicts_producers(OpenFiles& files, std::string directory, log::BatchFacts last) {
   const Offset end = last.last_offset + 1;
-  const auto file = co_await files.read_file(join_path(directory, offset_file_name(end, suffix::snapshot)),
-                                             witness_snapshot_bytes_max);
+  log::SnapshotReader reader({}, INT64_MAX / 2);
+  const io::IoStatus read =
+      co_await read_producer_snapshot(files, join_path(directory, offset_file_name(end, suffix::snapshot)), reader);
   log::ProducerTable producers;
-  if (!file.has_value() || !log::load_snapshot(file->view(), end, {}, INT64_MAX / 2, producers)) co_return false;
+  if (!read.has_value() || !reader.finish(end, producers)) co_return false;
   // A producer that is not listed has expired.
-  for (const auto& [id, entry] : producers.sorted()) {
-    if (id != last.producer_id && entry.last_offset() != last.last_offset) continue;
+  bool contradicts = false;
+  producers.entries().each([&](ProducerId id, const log::ProducerEntry& entry) {
+    if (id != last.producer_id && entry.last_offset() != last.last_offset) return;
     const bool has_other_time = last.scope == log::BatchScope::plain && entry.last_timestamp != last.max_timestamp;
-    if (id != last.producer_id || entry.last_offset() != last.last_offset || has_other_time) co_return true;
-  }
-  co_return false;
+    if (id != last.producer_id || entry.last_offset() != last.last_offset || has_other_time) contradicts = true;
+  });
+  co_return contradicts;
 }
 
 }  // namespace

@@ -165,8 +165,8 @@ io::Task<void> write_with_producer(StoreProgram& p) {
 io::Task<void> find_producer(StoreProgram& p) {
   auto opened = co_await p.store.open(unclean(0));
   REQUIRE(opened.has_value());
-  const log::ProducerEntry* producer = p.store.admission().producers().find(7);
-  REQUIRE(producer != nullptr);
+  const auto producer = p.store.admission().producers().find(7);
+  REQUIRE(producer.has_value());
   CHECK(producer->last_offset() == 5);
 }
 

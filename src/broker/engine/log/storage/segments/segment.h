@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,10 @@
 #include "broker/engine/log/storage/transactions/txn_index.h"
 #include "broker/machines/log/batch_facts.h"
 #include "common/foundation/base/time.h"
+
+namespace highwater::log {
+class PackedProducers;
+}  // namespace highwater::log
 
 namespace highwater::engine {
 
@@ -74,7 +79,8 @@ class Segment {
   TimeIndex times;
   TxnIndex aborted;
   bool aborted_on_disk = false;  // there is a file of them
-  Slice start_snapshot;          // producers when it was begun, until the file is written
+  // The producers when it was begun, until their file is written.
+  std::shared_ptr<const log::PackedProducers> start_snapshot;
 
   // Reading changes these, also through a SegmentView.
   mutable std::size_t readers = 0;  // reads under way; a retired segment waits for them

@@ -139,8 +139,9 @@ io::Task<void> TxnIndexCheck::add_remote_transactions(Scan& scan) {
     const TieredLog::Snapshot snapshot = co_await tiered_.load_first_snapshot(producers);
     if (snapshot != TieredLog::Snapshot::sound) co_return;
   }
-  for (const ProducerId id : producers.ids_after(INT64_MIN, producers.size()))
-    if (producers.find(id)->has_open_transaction()) scan.outcomes.add_open(id, producers.find(id)->txn_first_offset);
+  producers.entries().each([&scan](ProducerId id, const log::ProducerEntry& entry) {
+    if (entry.has_open_transaction()) scan.outcomes.add_open(id, entry.txn_first_offset);
+  });
   scan.checked_from = 0;
 }
 
