@@ -28,6 +28,9 @@ std::unique_ptr<coordination::Machine> ShareCoordinator::make_machine() {
 void ShareCoordinator::apply(const share_state::Key& key, const share_state::Operation& operation, Done done) {
   if (const ErrorCode error = why_not(); error != ErrorCode::none) return done(failed_outcome(error));
   const bool is_reset = std::holds_alternative<share_state::Initialize>(operation);
+  // The group coordinator retries this error.
+  if (is_reset && deps().host.memory().has_reached(MemoryPressure::refuse_new) && !states().has(key))
+    return done(failed_outcome(ErrorCode::coordinator_load_in_progress));
   const bool may_discard = is_reset || std::holds_alternative<share_state::Delete>(operation);
   const std::int64_t pending = may_discard ? states().pending_dead_letters(key) : 0;
   response_ = [outcome = states().apply(key, operation, now()), done = std::move(done)](ErrorCode error) mutable {

@@ -102,7 +102,7 @@ class Replay {
 
 std::int64_t coordinator_bytes() {
   using enum StateKind;
-  return counted_bytes(groups) + counted_bytes(offsets) + counted_bytes(transactions);
+  return counted_bytes(groups) + counted_bytes(offsets) + counted_bytes(transactions) + counted_bytes(share_partitions);
 }
 
 // A node that inherits more state than it can hold keeps serving its other partitions. A small state always loads.

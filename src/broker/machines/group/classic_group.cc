@@ -218,7 +218,7 @@ void ClassicGroup::choose_protocol() {
 void ClassicGroup::read_subscriptions() {
   topics_.reset();
   if (!uses_consumer_protocol()) return;
-  std::set<std::string, std::less<>> topics;
+  GroupTexts topics;
   for (const auto& [id, member] : members_) {
     const ByteView bytes = member.metadata(*now_.protocol);
     messages::ConsumerProtocolSubscription subscription;

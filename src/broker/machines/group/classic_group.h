@@ -5,9 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,18 +27,19 @@ struct MemberProtocol {
   std::string name;
   std::vector<std::uint8_t> metadata;
 
+  std::size_t heap_bytes() const { return heap_bytes_of(name, metadata); }
   bool operator==(const MemberProtocol&) const = default;
 };
 
 struct ClassicMember {
-  std::string id;
-  std::optional<std::string> instance_id;  // of a static member (KIP-345)
-  std::string client_id;
-  std::string client_host;  // as Kafka shows it: "/127.0.0.1"
+  GroupText id;
+  std::optional<GroupText> instance_id;  // of a static member (KIP-345)
+  GroupText client_id;
+  GroupText client_host;  // as Kafka shows it: "/127.0.0.1"
   std::int32_t rebalance_timeout_ms = 0;
   std::int32_t session_timeout_ms = 0;
-  std::vector<MemberProtocol> protocols;  // in the member's order of preference
-  std::vector<std::uint8_t> assignment;   // what the leader sent for it; empty before that
+  GroupValue<std::vector<MemberProtocol>> protocols;  // in the member's order of preference
+  GroupValue<std::vector<std::uint8_t>> assignment;   // what the leader sent for it; empty before that
 
   // Requests of this member that wait for the others. ClassicGroup counts joins: change `join` by set_join() only.
   std::optional<coordination::RequestId> join;
@@ -64,9 +63,9 @@ class ClassicGroup final : public Group {
   struct Start {
     State state = State::empty;
     std::int32_t generation = 0;
-    std::optional<std::string> protocol_type;
-    std::optional<std::string> protocol;  // the assignor that the members agreed on
-    std::optional<std::string> leader;
+    std::optional<GroupText> protocol_type;
+    std::optional<GroupText> protocol;  // the assignor that the members agreed on
+    std::optional<GroupText> leader;
     std::int64_t state_since = -1;  // wall time in ms; -1: an old record does not say it
     bool is_loaded = false;         // from the log of an earlier coordinator
   };
@@ -105,9 +104,9 @@ class ClassicGroup final : public Group {
   bool uses_consumer_protocol() const { return now_.protocol_type == consumer_protocol_type; }
   // A group without members that only keeps offsets. A group of any other type may take its place (KIP-848).
   bool is_simple() const { return !now_.protocol_type && is_empty() && pending_.empty(); }
-  const std::optional<std::string>& group_protocol_type() const { return now_.protocol_type; }
-  const std::optional<std::string>& protocol() const { return now_.protocol; }
-  const std::optional<std::string>& leader() const { return now_.leader; }
+  const std::optional<GroupText>& group_protocol_type() const { return now_.protocol_type; }
+  const std::optional<GroupText>& protocol() const { return now_.protocol; }
+  const std::optional<GroupText>& leader() const { return now_.leader; }
   bool is_leader(std::string_view member) const { return now_.leader == member; }
 
   const Members& members() const { return members_; }
@@ -186,14 +185,14 @@ class ClassicGroup final : public Group {
   // timer unless it is waiting. While one owes a sync, the sync timer is set.
   Members members_;
   // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
-  std::map<std::string, std::string, std::less<>> static_members_;
-  std::set<std::string, std::less<>> pending_;  // Invariant: none is a member, and each has a session timer.
+  ById<GroupText> static_members_;
+  GroupTexts pending_;  // Invariant: none is a member, and each has a session timer.
   // Invariant: these three equal a count over `members_`.
-  std::map<std::string, std::size_t, std::less<>> speakers_;  // of each protocol
+  ById<std::size_t> speakers_;  // of each protocol
   std::size_t waiting_joins_ = 0;
   std::size_t owed_syncs_ = 0;
   // None when the members are no consumers, or when a subscription cannot be read.
-  std::optional<std::set<std::string, std::less<>>> topics_;
+  std::optional<GroupTexts> topics_;
 };
 
 }  // namespace highwater::group

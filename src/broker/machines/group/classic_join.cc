@@ -54,7 +54,7 @@ std::vector<messages::JoinGroupResponse::JoinGroupResponseMember> members_of(con
     auto& one = members.emplace_back();
     one.member_id = id;
     if (member.instance_id) one.group_instance_id = *member.instance_id;
-    one.metadata = wire::Blob(member.metadata(group.protocol().value_or("")));
+    one.metadata = wire::Blob(member.metadata(group.protocol().value_or(GroupText())));
   }
   return members;
 }
@@ -65,7 +65,7 @@ messages::JoinGroupResponse generation_of(const ClassicGroup& group, std::string
   answer.generation_id = group.generation();
   answer.protocol_type = group.group_protocol_type();
   answer.protocol_name = group.protocol();
-  answer.leader = group.leader().value_or("");
+  answer.leader = group.leader().value_or(GroupText());
   answer.member_id = member;
   return answer;
 }
@@ -246,7 +246,7 @@ void ClassicGroups::take_over(ClassicGroup& group, Join& join, const std::string
   }
   end_session(group, old_id);
 
-  const std::string old_leader = group.leader().value_or("");
+  const std::string old_leader = group.leader().value_or(GroupText());
   const std::string instance = join.what.group_instance_id->str();
   ClassicMember& member = group.replace_static(instance, std::move(new_id));
   start_session(group, member, join.now);

@@ -28,8 +28,8 @@ ClassicMember member_of(const messages::GroupMetadataValue::MemberMetadata& stor
           .client_host = stored.client_host.str(),
           .rebalance_timeout_ms = stored.rebalance_timeout == -1 ? stored.session_timeout : stored.rebalance_timeout,
           .session_timeout_ms = stored.session_timeout,
-          .protocols = {{std::move(protocol), {subscription.begin(), subscription.end()}}},
-          .assignment = {assignment.begin(), assignment.end()}};
+          .protocols = std::vector<MemberProtocol>{{std::move(protocol), {subscription.begin(), subscription.end()}}},
+          .assignment = std::vector(assignment.begin(), assignment.end())};
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ void ClassicGroups::rebalance_or_complete(ClassicGroup& group, std::string_view 
 
 void ClassicGroups::begin_rebalance(ClassicGroup& group, std::string_view reason, Now now) {
   if (group.state() == State::completing_rebalance) {
-    for (auto& [id, member] : group.members()) member.assignment.clear();
+    for (auto& [id, member] : group.members()) member.assignment = {};
     answer_syncs(group, ErrorCode::rebalance_in_progress, now);
   }
   group.forget_syncs();

@@ -65,10 +65,10 @@ void ClassicGroups::take_assignments(ClassicGroup& group, const messages::SyncGr
       "Assignment received from leader {} for group {} for generation {}. The group has {} members, {} of "
       "which are static.",
       what.member_id.view(), group.id(), group.generation(), group.members().size(), group.static_members());
-  for (auto& [id, member] : group.members()) member.assignment.clear();
+  for (auto& [id, member] : group.members()) member.assignment = {};
   for (const auto& [id, assignment] : what.assignments) {
     const ByteView bytes = assignment.view();
-    if (ClassicMember* member = group.find(id.view())) member->assignment.assign(bytes.begin(), bytes.end());
+    if (ClassicMember* member = group.find(id.view())) member->assignment = std::vector(bytes.begin(), bytes.end());
   }
   std::vector<std::string> without;
   for (const auto& [id, member] : group.members()) {
@@ -84,7 +84,7 @@ void ClassicGroups::take_assignments(ClassicGroup& group, const messages::SyncGr
     book_.log.warn(
         "Group {} cannot become stable: its record of {} bytes exceeds max.message.bytes of __consumer_offsets.",
         group.id(), record.value->size());
-    for (auto& [id, member] : group.members()) member.assignment.clear();
+    for (auto& [id, member] : group.members()) member.assignment = {};
     answer_syncs(group, ErrorCode::unknown_server_error, now);
     return rebalance_or_complete(
         group,

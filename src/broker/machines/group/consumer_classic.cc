@@ -32,7 +32,7 @@ MemberDetails details_after(const MemberDetails& before, const Caller& caller, c
   if (what.group_instance_id) details.instance_id = what.group_instance_id->str();
   if (subscription.rack_id && !subscription.rack_id->empty()) details.rack_id = subscription.rack_id->str();
   if (what.rebalance_timeout_ms != -1) details.rebalance_timeout_ms = what.rebalance_timeout_ms;
-  details.topics = std::make_shared<const TopicNames>(topic_names_of(subscription.topics));
+  details.topics = make_counted<StateKind::groups>(topic_names_of(subscription.topics));
   details.pattern.clear();  // classic consumers match patterns themselves
   details.client_id = caller.client_id;
   details.client_host = caller.client_host;
@@ -138,7 +138,8 @@ messages::JoinGroupResponse ConsumerGroups::classic_join(ConsumerGroup& group, c
   const LastLook look = last_look(group);
   const ConsumerMember* member = group.find(id);
   const Change change = update_member(
-      group, id, details_after(member == nullptr ? MemberDetails() : member->details, caller, what, *subscription));
+      group, id,
+      details_after(member == nullptr ? MemberDetails() : member->details.value(), caller, what, *subscription));
   refresh_patterns(group, look, caller, now);
   if (change.subscription) {
     begin_epoch(group);

@@ -41,7 +41,7 @@ ErrorCode wrong_epoch(const ConsumerMember& member) {
 
 }  // namespace
 
-MemberDetails::MemberDetails() : topics(std::make_shared<const TopicNames>()) {}
+MemberDetails::MemberDetails() : topics(make_counted<StateKind::groups>(TopicNames())) {}
 
 bool MemberDetails::operator==(const MemberDetails& other) const {
   return instance_id == other.instance_id && rack_id == other.rack_id && client_id == other.client_id &&
@@ -152,7 +152,7 @@ std::size_t ConsumerGroup::pattern_subscribers(std::string_view pattern) const {
 
 std::optional<std::string> ConsumerGroup::preferred_assignor(std::string_view newest) const {
   // Else of equal ones the last by name: Kafka takes "uniform" before "range".
-  const std::pair<const std::string, std::size_t>* most = nullptr;
+  const ById<std::size_t>::value_type* most = nullptr;
   for (const auto& wish : assignors_) {
     const bool is_equal = most != nullptr && wish.second == most->second;
     if (most == nullptr || wish.second > most->second || (is_equal && most->first != newest)) most = &wish;
@@ -213,7 +213,7 @@ void ConsumerGroup::remove_member(std::string_view id) {
 }
 
 void ConsumerGroup::set_target(std::string_view member, Partitions partitions) {
-  targets_.insert_or_assign(std::string(member), std::make_shared<const Partitions>(std::move(partitions)));
+  targets_.insert_or_assign(std::string(member), make_counted<StateKind::groups>(std::move(partitions)));
 }
 
 void ConsumerGroup::remove_target(std::string_view member) {

@@ -17,12 +17,12 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "broker/machines/group/classic_group.h"
 #include "broker/machines/group/group.h"
 #include "broker/machines/group/partitions.h"
+#include "common/foundation/base/counted_hash_map.h"
 #include "common/foundation/base/ids.h"
 
 namespace highwater::group {
@@ -39,6 +39,7 @@ struct ClassicSide {
   std::int32_t session_timeout_ms = 0;
   std::vector<MemberProtocol> protocols;
 
+  std::size_t heap_bytes() const { return heap_bytes_of(protocols); }
   bool operator==(const ClassicSide&) const = default;
 };
 
@@ -55,6 +56,10 @@ struct MemberDetails {
   std::optional<ClassicSide> classic;
 
   MemberDetails();
+  // The shared topics are counted by themselves.
+  std::size_t heap_bytes() const {
+    return heap_bytes_of(instance_id, rack_id, client_id, client_host, pattern, assignor, classic);
+  }
   bool operator==(const MemberDetails& other) const;
 };
 
@@ -76,12 +81,13 @@ struct CurrentAssignment {
   bool is_reconciled_to(std::int32_t assignment_epoch) const {
     return state == MemberState::stable && epoch == assignment_epoch;
   }
+  std::size_t heap_bytes() const { return heap_bytes_of(assigned, revoking); }
   bool operator==(const CurrentAssignment&) const = default;
 };
 
 struct ConsumerMember {
-  MemberDetails details;
-  CurrentAssignment current;
+  GroupValue<MemberDetails> details;
+  GroupValue<CurrentAssignment> current;
 
   bool is_classic() const { return details.classic.has_value(); }
 };
@@ -92,6 +98,7 @@ struct ResolvedPattern {
   Offset image_offset = 0;
   std::int64_t resolved_at_ms = 0;
 
+  std::size_t heap_bytes() const { return heap_bytes_of(topics); }
   bool operator==(const ResolvedPattern&) const = default;
 };
 
@@ -135,10 +142,10 @@ class ConsumerGroup final : public Group {
   bool waits_for_others(std::string_view member) const;
 
   // Names that members subscribe to and names that their patterns matched, each with the number of such reasons.
-  const std::map<std::string, std::size_t, std::less<>>& topics() const { return topics_; }
+  const ById<std::size_t>& topics() const { return topics_; }
   std::size_t pattern_subscribers(std::string_view pattern) const;
-  const std::map<std::string, std::size_t, std::less<>>& patterns() const { return patterns_; }
-  const std::map<std::string, ResolvedPattern, std::less<>>& resolved_patterns() const { return resolved_; }
+  const ById<std::size_t>& patterns() const { return patterns_; }
+  const ById<GroupValue<ResolvedPattern>>& resolved_patterns() const { return resolved_; }
   // What most members wish for; nothing when none has a wish. Of equally many wishes `newest` counts more.
   std::optional<std::string> preferred_assignor(std::string_view newest = {}) const;
   bool wishes_for(std::string_view assignor) const { return assignors_.contains(assignor); }
@@ -188,20 +195,20 @@ class ConsumerGroup final : public Group {
   // Invariant: each has a session timer. One that must revoke partitions has a rebalance timer, unless it is a classic
   // member or has left. Preserved: no partition has two owners, and only such a member has any in `revoking`.
   Members members_;
-  std::map<std::string, Target, std::less<>> targets_;            // Preserved: only of members, and disjoint.
-  std::map<std::string, ResolvedPattern, std::less<>> resolved_;  // Preserved: each pattern has a subscriber.
+  ById<Target> targets_;                        // Preserved: only of members, and disjoint.
+  ById<GroupValue<ResolvedPattern>> resolved_;  // Preserved: each pattern has a subscriber.
 
   // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
-  std::map<std::string, std::string, std::less<>> static_members_;
+  ById<GroupText> static_members_;
   // So that a heartbeat costs the same in large groups. Invariant: each equals a count over `members_` and `resolved_`.
-  std::map<std::shared_ptr<const TopicNames>, std::size_t, ByValue> subscriptions_;
-  std::map<std::string, std::size_t, std::less<>> topics_;
-  std::map<std::string, std::size_t, std::less<>> patterns_;
-  std::map<std::string, std::size_t, std::less<>> assignors_;
-  std::map<std::string, std::size_t, std::less<>> speakers_;  // of each classic protocol
+  CountedMap<StateKind::groups, std::shared_ptr<const TopicNames>, std::size_t, ByValue> subscriptions_;
+  ById<std::size_t> topics_;
+  ById<std::size_t> patterns_;
+  ById<std::size_t> assignors_;
+  ById<std::size_t> speakers_;  // of each classic protocol
   std::size_t classic_members_ = 0;
-  std::map<std::int32_t, std::size_t> stable_members_;  // by member epoch
-  std::unordered_map<TopicPartition, std::uint32_t, TopicPartitionHash> owners_;
+  CountedMap<StateKind::groups, std::int32_t, std::size_t> stable_members_;  // by member epoch
+  CountedHashMap<StateKind::groups, TopicPartition, std::uint32_t, TopicPartitionHash> owners_;
 };
 
 }  // namespace highwater::group

@@ -185,10 +185,10 @@ class ConsumerGroups {
   Book& book_;
   ClassicGroups& classic_;
   TopicHashes hashes_;
-  std::map<std::string, std::int64_t, std::less<>> resolving_;  // groups whose patterns a worker has, and since when
-  std::deque<PatternJob> to_resolve_;                           // those that no worker took yet
-  std::deque<std::string> given_ids_;                           // to classic members, newest last
-  metadata::ImageHandle seen_topics_;                           // as they were when newest_topics_at() looked last
+  ById<std::int64_t> resolving_;       // groups whose patterns a worker has, and since when
+  std::deque<PatternJob> to_resolve_;  // those that no worker took yet
+  std::deque<std::string> given_ids_;  // to classic members, newest last
+  metadata::ImageHandle seen_topics_;  // as they were when newest_topics_at() looked last
   Offset newest_topics_at_ = no_offset;
 };
 

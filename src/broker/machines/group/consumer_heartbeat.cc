@@ -58,7 +58,7 @@ MemberDetails details_after(const MemberDetails& before, const Caller& caller,
   if (what.rebalance_timeout_ms != -1) details.rebalance_timeout_ms = what.rebalance_timeout_ms;
   if (what.server_assignor) details.assignor = what.server_assignor->str();
   if (what.subscribed_topic_names) {
-    details.topics = std::make_shared<const TopicNames>(topic_names_of(*what.subscribed_topic_names));
+    details.topics = make_counted<StateKind::groups>(topic_names_of(*what.subscribed_topic_names));
   }
   if (what.subscribed_topic_regex) details.pattern = what.subscribed_topic_regex->str();
   details.client_id = caller.client_id;
@@ -216,7 +216,8 @@ ConsumerGroups::HeartbeatAnswer ConsumerGroups::heartbeat(const Caller& caller, 
   if (auto why = check_pattern(*found->group, what)) return std::unexpected(std::move(*why));
   if (what.subscribed_topic_names) {
     const ConsumerMember* known = found->group->find(id);
-    const MemberDetails details = details_after(known == nullptr ? MemberDetails() : known->details, caller, what);
+    const MemberDetails details =
+        details_after(known == nullptr ? MemberDetails() : known->details.value(), caller, what);
     if (auto why = check_record(*found->group, id, details)) return std::unexpected(std::move(*why));
   }
 
@@ -224,8 +225,8 @@ ConsumerGroups::HeartbeatAnswer ConsumerGroups::heartbeat(const Caller& caller, 
   if (what.member_epoch == joining_epoch) join(group, id, what.instance_id, "consumer");
   LastLook look = last_look(group);
   const ConsumerMember* member = group.find(id);
-  const Change change =
-      update_member(group, id, details_after(member == nullptr ? MemberDetails() : member->details, caller, what));
+  const Change change = update_member(
+      group, id, details_after(member == nullptr ? MemberDetails() : member->details.value(), caller, what));
   look.has_new = change.new_pattern;
   refresh_patterns(group, look, caller, now);
   if (change.epoch_due) {

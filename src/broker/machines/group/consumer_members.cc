@@ -98,7 +98,7 @@ void ConsumerGroups::replace_static(ConsumerGroup& group, std::string_view old_m
 
 ConsumerGroups::Change ConsumerGroups::update_member(ConsumerGroup& group, std::string_view id, MemberDetails details) {
   const ConsumerMember* member = group.find(id);
-  const MemberDetails before = member == nullptr ? MemberDetails() : member->details;
+  const MemberDetails before = member == nullptr ? MemberDetails() : member->details.value();
   if (member != nullptr && details == before) return {};
   const bool topics_changed = *details.topics != *before.topics;
   const bool pattern_changed = details.pattern != before.pattern;

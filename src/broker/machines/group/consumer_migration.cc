@@ -35,7 +35,7 @@ MemberDetails details_of(const ClassicMember& member, const messages::ConsumerPr
   if (subscription.rack_id && !subscription.rack_id->empty()) details.rack_id = subscription.rack_id->str();
   details.client_id = member.client_id;
   details.client_host = member.client_host;
-  details.topics = std::make_shared<const TopicNames>(topic_names_of(subscription.topics));
+  details.topics = make_counted<StateKind::groups>(topic_names_of(subscription.topics));
   details.rebalance_timeout_ms = member.rebalance_timeout_ms;
   details.classic = ClassicSide{member.session_timeout_ms, member.protocols};
   return details;
@@ -221,8 +221,8 @@ bool ConsumerGroups::downgrade(ConsumerGroup& group, const std::set<std::string,
   classic->choose_protocol();
   for (auto& [id, member] : classic->members()) {
     // Not what it shall have, as in Apache Kafka: another member may still read that.
-    auto bytes =
-        assignment_bytes(held_by(*group.find(id)), member.metadata(classic->protocol().value_or("")), *book_.image);
+    auto bytes = assignment_bytes(held_by(*group.find(id)), member.metadata(classic->protocol().value_or(GroupText())),
+                                  *book_.image);
     if (!bytes) {
       book_.log.warn("Cannot downgrade the consumer group {}: fail to parse the Consumer Protocol {}.", group.id(),
                      consumer_protocol_type);

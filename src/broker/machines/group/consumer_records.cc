@@ -92,7 +92,7 @@ MemberDetails details_of(const messages::ConsumerGroupMemberMetadataValue& value
   details.rack_id = copied(value.rack_id);
   details.client_id = value.client_id.str();
   details.client_host = value.client_host.str();
-  details.topics = std::make_shared<const TopicNames>(topic_names_of(value.subscribed_topic_names));
+  details.topics = make_counted<StateKind::groups>(topic_names_of(value.subscribed_topic_names));
   if (value.subscribed_topic_regex) details.pattern = value.subscribed_topic_regex->str();
   details.rebalance_timeout_ms = value.rebalance_timeout_ms;
   details.assignor = copied(value.server_assignor);

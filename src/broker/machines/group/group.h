@@ -11,7 +11,7 @@
 
 #include "broker/machines/coordination/machine.h"
 #include "broker/machines/coordination/state_records.h"
-#include "common/foundation/base/counted.h"
+#include "broker/machines/group/counted_state.h"
 #include "common/foundation/base/invariants.h"
 #include "common/foundation/base/time.h"
 #include "common/foundation/base/uuid.h"
@@ -48,9 +48,6 @@ struct CommitTopic {
 };
 
 class Timers;
-
-template <class Value>
-using ById = CountedMap<StateKind::groups, std::string, Value>;
 
 class Group : public CountedObject<StateKind::groups> {
  public:
@@ -114,7 +111,7 @@ class Group : public CountedObject<StateKind::groups> {
 
  private:
   std::int64_t last_departure_ms_ = -1;
-  std::string id_;
+  GroupText id_;
 };
 
 }  // namespace highwater::group

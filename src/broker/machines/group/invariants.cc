@@ -15,7 +15,7 @@ namespace {
 using TimerKind = TimerKey::Kind;
 
 template <class Member>
-const std::optional<std::string>& instance_id_of(const Member& member) {
+const auto& instance_id_of(const Member& member) {
   if constexpr (requires { member.details; }) {
     return member.details.instance_id;
   } else {

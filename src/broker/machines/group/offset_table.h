@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/foundation/base/counted.h"
+#include "common/foundation/base/counted_value.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/uuid.h"
 
@@ -17,8 +17,8 @@ namespace highwater::group {
 
 struct CommittedOffset {
   // What most commits do not have.
-  struct Extra {
-    std::string metadata;
+  struct Extra : CountedObject<StateKind::offsets> {
+    CountedString<StateKind::offsets> metadata;
     std::int64_t expires_at = -1;  // wall time, as clients before version 5 of OffsetCommit asked for it
     std::optional<Uuid> topic_id;  // another one than the table's
   };

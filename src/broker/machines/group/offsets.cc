@@ -102,8 +102,11 @@ Offsets::Committed Offsets::committed_of(std::int32_t partition, const OffsetCom
   committed.committed_at = value.commit_timestamp;
   committed.written_at = written_at;
   committed.leader_epoch = value.leader_epoch;
-  if (!value.metadata.empty() || value.expire_timestamp != -1)
-    committed.extra = std::make_unique<Committed::Extra>(value.metadata.str(), value.expire_timestamp);
+  if (!value.metadata.empty() || value.expire_timestamp != -1) {
+    committed.extra = std::make_unique<Committed::Extra>();
+    committed.extra->metadata = value.metadata.view();
+    committed.extra->expires_at = value.expire_timestamp;
+  }
   return committed;
 }
 

@@ -56,7 +56,8 @@ class Offsets {
 
   std::size_t size() const { return size_; }
   std::size_t count(std::string_view group) const;
-  using Topics = CountedMap<StateKind::offsets, std::string, OffsetTable>;
+  using Text = CountedString<StateKind::offsets>;
+  using Topics = CountedMap<StateKind::offsets, Text, OffsetTable>;
   // Null if the group has no offsets.
   const Topics* committed(std::string_view group) const { return find(group); }
 
@@ -74,8 +75,8 @@ class Offsets {
   };
 
   struct Place {
-    std::string group;
-    std::string topic;
+    Text group;
+    Text topic;
     std::int32_t partition = 0;
 
     auto operator<=>(const Place&) const = default;
@@ -109,15 +110,16 @@ class Offsets {
 
   Book& book_;
   ClassicGroups& classic_;
-  std::unordered_map<std::string, Topics, TextHash, SameText> groups_;
+  std::unordered_map<Text, Topics, TextHash, SameText, Counted<std::pair<const Text, Topics>, StateKind::offsets>>
+      groups_;
   std::size_t size_ = 0;
   Offset last_written_ = no_offset;
 
   // Of open transactions, by producer.
   CountedMap<StateKind::offsets, ProducerId, CountedMap<StateKind::offsets, Place, Pending>> pending_;
-  CountedMap<StateKind::offsets, Place, std::set<ProducerId>> open_;
+  CountedMap<StateKind::offsets, Place, CountedSet<StateKind::offsets, ProducerId>> open_;
 
-  std::map<std::string, std::size_t, std::less<>> topic_uses_;  // by groups
+  CountedMap<StateKind::offsets, Text, std::size_t> topic_uses_;  // by groups
   std::vector<GoneTopic> gone_;
   std::string cleaned_up_to_;
 

@@ -70,7 +70,7 @@ const Partitions* ShareGroup::target_of(std::string_view member) const {
 }
 
 void ShareGroup::set_details(std::string_view member, ShareMember::Details details) {
-  ShareMember::Details& stored = members_[std::string(member)].details;
+  auto& stored = members_[std::string(member)].details;
   for (const std::string& topic : details.topics) ++topics_[topic];
   for (const std::string& topic : stored.topics)
     if (--topics_[topic] == 0) topics_.erase(topic);
@@ -113,10 +113,10 @@ bool ShareGroup::apply(const GroupRecordKey& key, std::optional<ByteView> value)
     case ShareGroupCurrentMemberAssignmentKey::message_key:
       return apply_decoded<ShareGroupCurrentMemberAssignmentValue>(value, [&](const auto* stored) {
         if (stored != nullptr) {
-          members_[member].current = {stored->member_epoch, stored->previous_member_epoch,
-                                      stored_partitions(stored->assigned_partitions)};
+          members_[member].current = ShareMember::Current{stored->member_epoch, stored->previous_member_epoch,
+                                                          stored_partitions(stored->assigned_partitions)};
         } else if (members_.contains(member)) {
-          members_[member].current = {left_epoch, left_epoch, {}};
+          members_[member].current = ShareMember::Current{left_epoch, left_epoch, {}};
         }
       });
     default:

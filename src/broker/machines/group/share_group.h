@@ -22,6 +22,7 @@ struct ShareMember {
     std::string client_host;
     std::vector<std::string> topics;  // ascending
 
+    std::size_t heap_bytes() const { return heap_bytes_of(rack_id, client_id, client_host, topics); }
     bool operator==(const Details&) const = default;
   };
   struct Current {
@@ -29,10 +30,11 @@ struct ShareMember {
     std::int32_t previous_epoch = -1;
     Partitions assigned;
 
+    std::size_t heap_bytes() const { return heap_bytes_of(assigned); }
     bool operator==(const Current&) const = default;
   };
-  Details details;
-  Current current;
+  GroupValue<Details> details;
+  GroupValue<Current> current;
 };
 
 // ShareGroupStatePartitionMetadata. Only initialized partitions are assigned.
@@ -44,6 +46,7 @@ struct ShareStateIndex {
 
   bool has(const Uuid& topic) const { return names.contains(topic) || deleting.contains(topic); }
   void forget(const Uuid& topic);
+  std::size_t heap_bytes() const { return heap_bytes_of(initializing, initialized, deleting, names); }
 };
 
 class ShareGroup final : public Group {
@@ -81,7 +84,7 @@ class ShareGroup final : public Group {
   const ShareMember* find(std::string_view member) const;
   const Partitions* target_of(std::string_view member) const;
   // Subscribed topics with their numbers of subscribers.
-  const std::map<std::string, std::size_t, std::less<>>& topics() const { return topics_; }
+  const ById<std::size_t>& topics() const { return topics_; }
   const ShareStateIndex& state() const { return state_; }
 
   // Returns false if the value cannot be decoded.
@@ -102,9 +105,9 @@ class ShareGroup final : public Group {
   // Invariant: each has a session timer. Preserved: one that is at the assignment epoch has nothing beyond its target.
   ById<ShareMember> members_;
   // Preserved: only of members. Their partitions are initialized, unless the topic was deleted.
-  std::map<std::string, Partitions, std::less<>> targets_;
-  std::map<std::string, std::size_t, std::less<>> topics_;  // Invariant: it equals a count over `members_`.
-  ShareStateIndex state_;  // Preserved: a topic that is being deleted has no other entry.
+  ById<GroupValue<Partitions>> targets_;
+  ById<std::size_t> topics_;           // Invariant: it equals a count over `members_`.
+  GroupValue<ShareStateIndex> state_;  // Preserved: a topic that is being deleted has no other entry.
 };
 
 namespace share_records {

@@ -75,7 +75,7 @@ class ShareGroups {
   Book& book_;
   TopicHashes hashes_;
   std::deque<ShareStateJob> new_jobs_;
-  std::map<std::string, RunningJob, std::less<>> running_;  // by group
+  ById<RunningJob> running_;  // by group
 };
 
 }  // namespace highwater::group

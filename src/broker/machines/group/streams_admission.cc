@@ -235,7 +235,7 @@ std::optional<Refusal> StreamsGroups::admit_topology(const Heartbeat& what, Admi
   if (!configured) return std::move(configured.error());
   if (!book_.can_store(largest_assignment(what, *configured))) return record_too_large("list of tasks");
   configuration.metadata_hash = hash;
-  configuration.topology = std::make_shared<const ConfiguredTopology>(std::move(*configured));
+  configuration.topology = make_counted<StateKind::groups>(std::move(*configured));
   return std::nullopt;
 }
 
@@ -261,7 +261,7 @@ std::expected<StreamsGroups::Admitted, Refusal> StreamsGroups::admit(const Calle
       member = group->find(*owner);
       if (what.member_epoch == joining_epoch && member->current.epoch == static_left_epoch) admitted.replaced = *owner;
     }
-  const StreamsMember::Details before = member != nullptr ? member->details : StreamsMember::Details();
+  const StreamsMember::Details before = member != nullptr ? member->details.value() : StreamsMember::Details();
   const StreamsMember::Details details = updated_details(before, caller, what);
   admitted.needs_assignment = member == nullptr || affects_assignment(before, details);
   admitted.changes_endpoint = details.endpoint != before.endpoint;

@@ -148,7 +148,7 @@ ErrorCode StreamsGroup::check_fetch(std::string_view member_id, std::int32_t mem
 void StreamsGroup::set_current(StreamsMember& member, StreamsMember::Current current) {
   for (const StreamsTasks* tasks : {&member.current.assigned, &member.current.revoking})
     for (const auto& [task, epoch] : *tasks) {
-      std::vector<const StreamsMember*>& owners = owners_[task];
+      auto& owners = owners_[task];
       std::erase(owners, &member);
       if (owners.empty()) owners_.erase(task);
     }
@@ -158,7 +158,7 @@ void StreamsGroup::set_current(StreamsMember& member, StreamsMember::Current cur
 }
 
 void StreamsGroup::set_details(const std::string& member, StreamsMember::Details details) {
-  StreamsMember::Details& stored = members_[member].details;
+  auto& stored = members_[member].details;
   if (stored.instance_id) {
     const std::string* owner = static_member(*stored.instance_id);
     if (owner != nullptr && *owner == member) static_members_.erase(*stored.instance_id);
@@ -197,7 +197,7 @@ bool StreamsGroup::apply(const GroupRecordKey& key, std::optional<ByteView> valu
       });
     case StreamsGroupTopologyKey::message_key:
       return apply_decoded<StreamsGroupTopologyValue>(value, [&](const auto* stored) {
-        topology_ = stored != nullptr ? std::make_shared<const StreamsTopology>(*stored) : nullptr;
+        topology_ = stored != nullptr ? make_counted<StateKind::groups>(StreamsTopology(*stored)) : nullptr;
         configuration = {};
       });
     case StreamsGroupMemberMetadataKey::message_key:

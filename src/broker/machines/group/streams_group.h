@@ -21,6 +21,7 @@ struct StreamsMember {
     std::string host;
     std::uint16_t port = 0;
 
+    std::size_t heap_bytes() const { return heap_bytes_of(host); }
     bool operator==(const Endpoint&) const = default;
   };
   struct Details {
@@ -34,6 +35,9 @@ struct StreamsMember {
     std::optional<Endpoint> endpoint;  // for interactive queries
     ClientTags tags;
 
+    std::size_t heap_bytes() const {
+      return heap_bytes_of(instance_id, rack_id, client_id, client_host, process_id, endpoint, tags);
+    }
     bool operator==(const Details&) const = default;
   };
   enum class State : std::int8_t { stable = 1, unrevoked_tasks = 2, unreleased_tasks = 3, unknown = 127 };
@@ -45,16 +49,17 @@ struct StreamsMember {
     StreamsTasks revoking;
 
     bool is_reconciled_to(std::int32_t target_epoch) const { return state == State::stable && epoch == target_epoch; }
+    std::size_t heap_bytes() const { return heap_bytes_of(assigned, revoking); }
     bool operator==(const Current&) const = default;
   };
   // What heartbeats have told this coordinator about the member's local state. It is not stored.
   struct Progress {
     std::optional<bool> is_reported;  // whether the client sends offsets; unknown before its first heartbeat
-    TaskOffsets offsets;
-    TaskOffsets end_offsets;
+    GroupValue<TaskOffsets> offsets;
+    GroupValue<TaskOffsets> end_offsets;
   };
-  Details details;
-  Current current;
+  GroupValue<Details> details;
+  GroupValue<Current> current;
   Progress progress;
 };
 
@@ -64,6 +69,7 @@ struct StreamsEpochInputs {
   std::int32_t validated_topology_epoch = -1;  // -1: the topics do not fit the topology
   std::map<std::string, std::string> assignment_configs;
 
+  std::size_t heap_bytes() const { return heap_bytes_of(assignment_configs); }
   bool operator==(const StreamsEpochInputs&) const = default;
 };
 
@@ -79,6 +85,8 @@ struct DescriptionEpochs {
 struct AssignmentStep {
   std::map<std::string, StreamsTasks, std::less<>> tasks;  // of the members for which it is not their target
   std::map<StreamsTask, Instant> copied_since;             // when a move began to wait for the copy that exists now
+
+  std::size_t heap_bytes() const { return heap_bytes_of(tasks, copied_since); }
 };
 
 class StreamsGroup final : public Group {
@@ -134,10 +142,10 @@ class StreamsGroup final : public Group {
     Offset image_offset = no_offset;  // at which the hash was computed
   };
   Configuration configuration;
-  std::optional<std::string> shutdown_requester;  // until all members have left
+  std::optional<GroupText> shutdown_requester;  // until all members have left
   void end_shutdown_if_all_left();
   std::int32_t endpoints_epoch = 0;
-  AssignmentStep step;
+  GroupValue<AssignmentStep> step;
   std::optional<std::int32_t> step_epoch;  // the assignment epoch for which it was planned
   Instant step_review_at;                  // from when on a stable group plans it again
   StreamsMember::Progress& progress_of(const std::string& member) { return members_.at(member).progress; }
@@ -148,17 +156,18 @@ class StreamsGroup final : public Group {
   void remove_member(const std::string& member);
 
   GroupEpochs epochs_;  // Preserved: each member's epoch <= the assignment epoch <= the group epoch.
-  StreamsEpochInputs inputs_;
+  GroupValue<StreamsEpochInputs> inputs_;
   DescriptionEpochs description_epochs_;
   std::shared_ptr<const StreamsTopology> topology_;  // Preserved: not null while there are members.
   // Invariant: each has a session timer, and a rebalance timer exactly if it must revoke tasks and has not left.
   // Preserved: only such a member has tasks in `revoking`, and none is assigned a task in two roles.
   ById<StreamsMember> members_;
   // Instance id to member id. Invariant: that member has the instance id. Preserved: every static member is listed.
-  std::map<std::string, std::string, std::less<>> static_members_;
-  std::map<std::string, StreamsTasks, std::less<>> targets_;  // Preserved: only of members; no task is active in two.
+  ById<GroupText> static_members_;
+  ById<GroupValue<StreamsTasks>> targets_;  // Preserved: only of members; no task is active in two.
   // Invariant: exactly the members that have a task or are revoking it. Preserved: an active task has one.
-  std::map<StreamsTask, std::vector<const StreamsMember*>> owners_;
+  CountedMap<StateKind::groups, GroupValue<StreamsTask>, CountedVector<StateKind::groups, const StreamsMember*>>
+      owners_;
 };
 
 namespace streams_records {

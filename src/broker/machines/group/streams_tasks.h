@@ -3,12 +3,15 @@
 
 #include <array>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "common/foundation/base/counted_value.h"
 
 namespace highwater::group {
 
@@ -21,6 +24,7 @@ struct StreamsTask {
   std::int32_t partition = 0;
 
   StreamsTask as(TaskRole other) const { return {other, subtopology, partition}; }
+  std::size_t heap_bytes() const { return heap_bytes_of(subtopology); }
   auto operator<=>(const StreamsTask&) const = default;
 };
 

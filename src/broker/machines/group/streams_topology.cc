@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/machines/group/limits.h"
+#include "common/foundation/base/counted_value.h"
 
 namespace highwater::group {
 namespace {
@@ -290,6 +291,33 @@ const Subtopology* StreamsTopology::find(std::string_view id) const {
 const Subtopology* StreamsTopology::reader_of(std::string_view topic) const {
   const auto found = topics.find(topic);
   return found != topics.end() && found->second ? &value.subtopologies[*found->second] : nullptr;
+}
+
+std::size_t StreamsTopology::heap_bytes() const {
+  std::size_t bytes = heap_bytes_of(topics) + capacity_bytes(value.subtopologies);
+  for (const Subtopology& one : value.subtopologies) {
+    bytes += heap_bytes_of(one.subtopology_id, one.source_topics, one.source_topic_regex, one.repartition_sink_topics) +
+             capacity_bytes(one.state_changelog_topics, one.repartition_source_topics, one.copartition_groups);
+    for (const auto* infos : {&one.state_changelog_topics, &one.repartition_source_topics})
+      for (const auto& info : *infos) {
+        bytes += heap_bytes_of(info.name) + capacity_bytes(info.topic_configs);
+        for (const auto& config : info.topic_configs) bytes += heap_bytes_of(config.key, config.value);
+      }
+    for (const auto& group : one.copartition_groups)
+      bytes += heap_bytes_of(group.source_topics, group.source_topic_regex, group.repartition_source_topics);
+  }
+  return bytes;
+}
+
+std::size_t ConfiguredTopology::heap_bytes() const {
+  std::size_t bytes = heap_bytes_of(internal_partitions) + capacity_bytes(tasks, missing_topics);
+  if (problem) bytes += heap_bytes_of(problem->detail);
+  for (const SubtopologyTasks& one : tasks) bytes += heap_bytes_of(one.id);
+  for (const auto& topic : missing_topics) {
+    bytes += heap_bytes_of(topic.name) + capacity_bytes(topic.configs);
+    for (const auto& config : topic.configs) bytes += heap_bytes_of(config.name, config.value);
+  }
+  return bytes;
 }
 
 messages::StreamsGroupTopologyValue topology_value(const messages::StreamsGroupHeartbeatRequest::Topology& topology) {

@@ -26,6 +26,7 @@ struct StreamsTopology {
   const Subtopology* find(std::string_view id) const;
   // The subtopology that consumes the topic; null if none does.
   const Subtopology* reader_of(std::string_view topic) const;
+  std::size_t heap_bytes() const;
 
   messages::StreamsGroupTopologyValue value;  // owns its bytes; subtopologies are sorted by id
   // Source, repartition and changelog topics, each with the index of the subtopology that consumes it.
@@ -43,6 +44,8 @@ struct ConfiguredTopology {
   std::vector<SubtopologyTasks> tasks;                                   // sorted by id; empty unless ready
   std::map<std::string, std::int32_t, std::less<>> internal_partitions;  // by topic
   std::vector<messages::CreateTopicsRequest::CreatableTopic> missing_topics;
+
+  std::size_t heap_bytes() const;
 };
 
 // Refuses with STREAMS_INVALID_TOPOLOGY what is malformed, or beyond the maxima in limits.h.

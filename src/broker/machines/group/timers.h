@@ -5,11 +5,10 @@
 #include <compare>
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <utility>
 
-#include "common/foundation/base/counted.h"
+#include "broker/machines/group/counted_state.h"
 #include "common/foundation/base/time.h"
 
 namespace highwater::group {
@@ -30,8 +29,8 @@ struct TimerKey {
   };
   static constexpr Kind last_kind = Kind::streams_initial_delay;
   Kind kind;
-  std::string group;
-  std::string member;  // empty where the timer is the group's
+  GroupText group;
+  GroupText member;  // empty where the timer is the group's
 
   auto operator<=>(const TimerKey&) const = default;
 };

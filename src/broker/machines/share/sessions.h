@@ -6,15 +6,15 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "common/foundation/base/counted_value.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/result.h"
 #include "common/protocol/api/error_code.h"
@@ -29,8 +29,8 @@ inline constexpr std::size_t session_partitions_max = 1'000'000;
 
 // A member during one session. Requests carry it to the cores of their partitions.
 struct Member {
-  std::string group;
-  std::string id;
+  CountedString<StateKind::fetch_sessions> group;
+  CountedString<StateKind::fetch_sessions> id;
   std::uint64_t session = 0;  // later sessions have higher numbers
   std::atomic<bool> closed = false;
 };
@@ -80,7 +80,7 @@ class Sessions {
     std::uint64_t connection = 0;
     std::int32_t epoch = 1;  // of the next request
     std::size_t fetches = 0;
-    std::map<TopicPartition, bool> partitions = {};  // with must_report
+    CountedMap<StateKind::fetch_sessions, TopicPartition, bool> partitions = {};  // with must_report
   };
 
   Result<Session*, api::ErrorCode> open(const SessionRequest& request);
@@ -89,8 +89,9 @@ class Sessions {
   Session* find(const Member& member);
 
   std::size_t sessions_max_;
-  std::map<Key, Session> sessions_;
-  std::set<std::pair<std::uint64_t, Key>> by_connection_;
+  CountedMap<StateKind::fetch_sessions, Key, Session, std::less<Key>> sessions_;
+  CountedSet<StateKind::fetch_sessions, std::pair<std::uint64_t, Key>, std::less<std::pair<std::uint64_t, Key>>>
+      by_connection_;
   std::size_t partition_count_ = 0;
   std::uint64_t last_session_ = 0;
   std::uint64_t evictions_ = 0;

@@ -49,8 +49,6 @@ Outcome StateMachine::run(const Key& key, const Initialize& initialize, Now now)
   if (is_repeated && initialize.start_offset == -1) return {};
   if (key.group.size() > group_bytes_max)
     return invalid(fmt::format("A group id must have at most {} bytes.", group_bytes_max));
-  if (old == nullptr && count_ >= share_partitions_max)
-    return invalid(fmt::format("A coordinator can hold at most {} share partitions.", share_partitions_max));
   State state;
   state.snapshot_epoch = old == nullptr ? -1 : old->snapshot_epoch;
   state.state_epoch = initialize.state_epoch;
@@ -129,15 +127,13 @@ StateMachine::State* StateMachine::find(const Key& key) {
 }
 
 StateMachine::State& StateMachine::find_or_add(const Key& key) {
-  const auto [entry, is_new] = topics_[key.partition.topic_id].try_emplace({key.partition.index, key.group});
-  if (is_new) ++count_;
-  return entry->second;
+  return topics_[key.partition.topic_id][{key.partition.index, key.group}];
 }
 
 void StateMachine::erase(const Key& key) {
   const auto topic = topics_.find(key.partition.topic_id);
   if (topic == topics_.end()) return;
-  count_ -= topic->second.erase({key.partition.index, key.group});
+  topic->second.erase({key.partition.index, key.group});
   if (topic->second.empty()) topics_.erase(topic);
 }
 

@@ -5,7 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +14,7 @@
 #include "broker/machines/coordination/machine.h"
 #include "broker/machines/share_state/operations.h"
 #include "broker/machines/share_state/settings.h"
+#include "common/foundation/base/counted_value.h"
 
 namespace highwater::messages {
 struct ShareSnapshotValue;
@@ -25,7 +26,6 @@ namespace highwater::share_state {
 // A snapshot of this many ranges, with the longest group id, fits into a batch of the default max.message.bytes.
 inline constexpr std::size_t batches_max = 40'000;
 inline constexpr std::size_t group_bytes_max = 32'767;
-inline constexpr std::size_t share_partitions_max = 1'000'000;  // per partition of the topic
 
 class StateMachine final : public coordination::Machine {
  public:
@@ -33,6 +33,7 @@ class StateMachine final : public coordination::Machine {
 
   // The outcome may be sent when the records written so far are committed.
   Outcome apply(const Key& key, const Operation& operation, coordination::Now now);
+  bool has(const Key& key) { return find(key) != nullptr; }
   // The number of records that wait for their dead letter.
   std::int64_t pending_dead_letters(const Key& key);
   // Records written from now on get offsets at or above `end`.
@@ -57,14 +58,15 @@ class StateMachine final : public coordination::Machine {
     Offset start_offset = -1;
     std::int32_t delivery_complete_count = -1;
     std::int64_t created_ms = 0;
-    std::vector<Batch> batches;
+    CountedValue<StateKind::share_partitions, std::vector<Batch>> batches;
     // Lower epochs are fenced. These never decrease, although Initialize resets the two above.
     std::int32_t highest_state_epoch = -1;
     Epoch highest_leader_epoch = no_epoch;
     std::int32_t updates = 0;    // since the snapshot
     Offset snapshot_offset = 0;  // a lower bound
   };
-  using Topic = std::map<std::pair<std::int32_t, std::string>, State>;  // by partition and group
+  using Place = std::pair<std::int32_t, CountedString<StateKind::share_partitions>>;  // partition and group
+  using Topic = CountedMap<StateKind::share_partitions, Place, State, std::less<Place>>;
 
   Outcome run(const Key& key, const Initialize& initialize, coordination::Now now);
   Outcome run(const Key& key, const Read& read, coordination::Now now);
@@ -88,8 +90,7 @@ class StateMachine final : public coordination::Machine {
 
   Settings settings_;
   metadata::ImageHandle image_;
-  std::map<Uuid, Topic> topics_;
-  std::size_t count_ = 0;
+  CountedMap<StateKind::share_partitions, Uuid, Topic> topics_;
   std::vector<coordination::StateRecord> records_;
   Offset log_end_ = 0;
   std::vector<Key> pending_;  // need a snapshot, or a tombstone if their topic is deleted

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/foundation/base/counted_value.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/invariants.h"
 #include "common/protocol/api/transaction_version.h"
@@ -67,6 +68,7 @@ struct Transaction {
   std::int64_t updated_ms = -1;
   std::int16_t client_version = 0;  // the transaction.version that the client spoke when it was last heard
 
+  std::size_t heap_bytes() const { return heap_bytes_of(partitions); }
   bool operator==(const Transaction&) const = default;
 };
 

@@ -20,7 +20,7 @@
 
 #include "broker/machines/txn/answers.h"
 #include "broker/machines/txn/settings.h"
-#include "common/foundation/base/counted.h"
+#include "common/foundation/base/counted_value.h"
 #include "common/foundation/base/invariants.h"
 #include "common/foundation/base/log.h"
 
@@ -78,7 +78,8 @@ class TxnMachine final : public coordination::Machine {
 
  private:
   struct Entry {
-    Transaction now;     // Invariant: it changes only as transition_violation() allows.
+    CountedValue<StateKind::transactions, Transaction>
+        now;             // Invariant: it changes only as transition_violation() allows.
     Instant open_until;  // a jump of the wall clock neither ends a transaction nor keeps it open
     // The epoch before the last bump: a client whose answer was lost asks again with it (KIP-360). The log does not
     // keep it, as with Kafka.
@@ -123,9 +124,10 @@ class TxnMachine final : public coordination::Machine {
   Logger log_;
   std::int16_t version_ = 0;  // the cluster's transaction.version
   Instant loaded_at_;
-  CountedMap<StateKind::transactions, std::string, Entry> entries_;
+  using Id = CountedString<StateKind::transactions>;
+  CountedMap<StateKind::transactions, Id, Entry> entries_;
   // Invariant: exactly the ongoing transactions that have a timeout, each with its Entry::open_until.
-  std::set<std::pair<Instant, std::string>> open_until_;
+  CountedSet<StateKind::transactions, std::pair<Instant, Id>, std::less<std::pair<Instant, Id>>> open_until_;
   std::vector<StateRecord> records_;
   std::vector<Answered> answers_;
   std::vector<Ending> endings_;  // Invariant: a transaction is added when it is decided, or loaded as decided.

@@ -39,11 +39,11 @@ constexpr std::int64_t late_transaction_margin_ms = 300'000;
 
 // Visits the next entries of a map that may have changed since the last slice. `visit` returns its cost in items.
 // Returns whether entries remain.
-template <class Map, class Visit>
-bool visit_slice(const Map& map, std::optional<typename Map::key_type>& next, Visit visit) {
+template <class Map, class Key, class Visit>
+bool visit_slice(const Map& map, std::optional<Key>& next, Visit visit) {
   auto at = next ? map.lower_bound(*next) : map.begin();
   for (std::size_t cost = 0; at != map.end() && cost < slice_items; ++at) cost += visit(at->first, at->second);
-  next = at != map.end() ? std::optional(at->first) : std::nullopt;
+  next = at != map.end() ? std::optional<Key>(at->first) : std::nullopt;
   return next.has_value();
 }
 

@@ -233,9 +233,11 @@ class HttpEndpoint final : public Endpoint {
     std::erase_if(unsent_, [](const auto& one) { return one.expired(); });
     if (state == NodeState::running && unsent_.size() > 1 && collector_->memory().has_reached(MemoryPressure::throttle))
       return std::unexpected(plain_line(429, "Memory is short, and two scrapes are in progress."));
-    const auto taken = std::make_shared<Scrape>(state == NodeState::running ? collector_->collect() : std::nullopt,
-                                                Report(dialect, baselines_, io::read_monotonic() - started_));
+    const auto taken =
+        std::make_shared<Scrape>(std::nullopt, Report(dialect, baselines_, io::read_monotonic() - started_));
     auto& [snapshot, out] = *taken;
+    write_allocations(out);  // before the snapshot adds to them
+    if (state == NodeState::running) snapshot = collector_->collect();
     if (state == NodeState::running && !snapshot)
       return std::unexpected(plain_line(503, "The node is stopping, or an event loop does not respond."));
     unsent_.push_back(taken);

@@ -5,9 +5,11 @@
 #include "common/foundation/metrics/memory.h"
 
 namespace highwater::node::monitoring {
-namespace {
 
-void write_allocator(Report& out) {
+void write_allocations(Report& out) {
+  for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
+    out.gauge("highwater_memory_state_bytes", "Memory that the containers of a kind of client state have allocated.")
+        .add({{"kind", state_kind_names[kind]}}, counted_bytes(static_cast<StateKind>(kind)).load());
   std::uint64_t epoch = 1;  // writing it refreshes the statistics
   if (mallctl == nullptr || mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch) != 0) return;
   const auto write = [&](const char* statistic, const char* name, const char* help) {
@@ -20,13 +22,8 @@ void write_allocator(Report& out) {
         "Upper bound of the allocator's resident memory, including pages kept for reuse.");
 }
 
-}  // namespace
-
 void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out) {
   metrics::write_memory_gauge(memory, out);
-  for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
-    out.gauge("highwater_memory_state_bytes", "Memory that the containers of a kind of client state have allocated.")
-        .add({{"kind", state_kind_names[kind]}}, counted_bytes(static_cast<StateKind>(kind)).load());
   for (const auto& [part, use] : node.memory) {
     const metrics::Labels labels{{"part", part}};
     out.gauge("highwater_memory_used_bytes", "Memory that a component uses or has reserved.").add(labels, use.bytes);
@@ -37,7 +34,6 @@ void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Repor
                   "Times that a request had to wait for memory to build a listing or to scan a log.")
           .add(labels, use.waits);
   }
-  write_allocator(out);
 }
 
 }  // namespace highwater::node::monitoring

@@ -15,6 +15,7 @@ inline bool has_preferred_leader(const metadata::PartitionImage& partition) {
 
 // Every node.
 void write_network_metrics(const Snapshot& node, Report& out);
+void write_allocations(Report& out);
 void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out);
 void write_raft_metrics(const engine::QuorumMetrics& quorum, Report& out);
 

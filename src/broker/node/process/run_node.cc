@@ -40,6 +40,7 @@
 #include "common/io/linux/resource_limits.h"
 #include "common/io/linux/volume_calls.h"
 #include "common/io/linux/volume_table.h"
+#include "common/io/tls/counted_memory.h"
 #include "common/machines/configs/values.h"
 #include "common/program/daemon/descriptor_limit.h"
 #include "common/program/daemon/signals.h"
@@ -52,7 +53,7 @@ Instant precise_now() {
   return {std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count()};
 }
 
-// The rule is in docs/cluster/memory.md, under Limits.
+// The rule is in docs/cluster/memory.md, under "Large batches".
 void warn_of_large_batches(const configs::BrokerSettings& settings, std::int64_t memory_bytes, std::size_t cores,
                            const Logger& logger) {
   const std::int64_t allowed =
@@ -333,6 +334,7 @@ std::string_view file_engine_name(const io::LinuxReactor& reactor, const io::Vol
 ExitStatus run(LoadedConfig& config, const program::LogOptions& log_options, const Manner& manner,
                AfterSignal after_signal) {
   program::block_signals();
+  io::tls::count_openssl_memory();
   const program::Supervisor supervisor = program::Supervisor::from_environment();
   program::LogWriter log(log_options);
   const Logger logger(log, "kafka.server.KafkaRaftServer");

@@ -114,7 +114,7 @@ void ask_coordinator(Asked& asked, Wanted wanted, const RequestContext& context)
   auto question = [group = sift(asked, context), wanted](const group::GroupMachine& machine) {
     return machine.fetch_offsets(group, wanted);
   };
-  asked.answer = context.doors.groups->query<AnsweredGroup>(id, std::move(question));
+  asked.answer = context.doors.groups->query<AnsweredGroup>(id, context.within_listing_budget(std::move(question)));
 }
 
 // Of all topics of a group: those that the caller may see, and with topic ids, those that have one.

@@ -21,7 +21,7 @@ io::Future<engine::Coordinated<Described>> ask_coordinator(std::string_view grou
   auto question = [id = std::string(group), version = context.version()](const group::GroupMachine& machine) {
     return machine.describe(id, version);
   };
-  return context.doors.groups->query<Described>(group, std::move(question));
+  return context.doors.groups->query<Described>(group, context.within_listing_budget(std::move(question)));
 }
 
 Described refused(const wire::Text& group, ErrorCode error) {

@@ -70,6 +70,7 @@ io::Task<ListGroupsResponse> list_groups(const ListGroupsRequest& request, Reque
         configs::sort_in_timeline_order(groups, [](const auto& group) { return group.group_id.view(); });
         return groups;
       };
+  question = context.within_listing_budget(std::move(question));
   std::vector<engine::Coordinated<Listed>> answers = co_await context.doors.groups->query_all(std::move(question));
   const bool sees_all = context.allows(Operation::describe, Resource::cluster, cluster_resource, Audit::quiet);
   ListGroupsResponse response;

@@ -105,7 +105,7 @@ io::Task<DescribeClientQuotasResponse> describe_client_quotas(const DescribeClie
       auto& shown = entry.entity.emplace_back();
       shown.entity_type = part.type;
       shown.entity_name.reset();
-      if (part.name.has_value()) shown.entity_name = *part.name;
+      if (part.name.has_value()) shown.entity_name = wire::Text::borrow(*part.name);
     }
     for (const auto& [key, value] : values) {
       auto& shown = entry.values.emplace_back();

@@ -3,6 +3,7 @@
 // them, and ControllerApis has no case for it.
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "broker/server/handlers/handlers.h"
 #include "common/protocol/api/error_code.h"
@@ -19,15 +20,15 @@ using Result = DescribeUserScramCredentialsResponse::DescribeUserScramCredential
 
 enum class Mention : std::uint8_t { once, repeated };
 
-std::map<std::string, Mention> users_asked_for(const DescribeUserScramCredentialsRequest& request,
-                                               const metadata::MetadataImage& image) {
-  std::map<std::string, Mention> users;
+std::map<std::string_view, Mention> users_asked_for(const DescribeUserScramCredentialsRequest& request,
+                                                    const metadata::MetadataImage& image) {
+  std::map<std::string_view, Mention> users;
   if (!request.users.has_value() || request.users->empty()) {
     for (const auto& [key, credential] : image.scram_credentials()) users.emplace(key.user, Mention::once);
     return users;
   }
   for (const auto& user : *request.users) {
-    const auto [place, fresh] = users.emplace(user.name.str(), Mention::once);
+    const auto [place, fresh] = users.emplace(user.name.view(), Mention::once);
     if (!fresh) place->second = Mention::repeated;
   }
   return users;
@@ -61,14 +62,15 @@ io::Task<DescribeUserScramCredentialsResponse> describe_user_scram_credentials(
   const auto& credentials = context.image->scram_credentials();
   for (const auto& [user, mention] : users_asked_for(request, *context.image)) {
     Result& result = response.results.emplace_back();
-    result.user = user;
+    result.user = wire::Text::borrow(user);  // the context holds the frame and the image
     if (mention == Mention::repeated) {
       set_error(ErrorCode::duplicate_resource,
-                "Cannot describe SCRAM credentials for the same user twice in a single request: " + user, result);
+                "Cannot describe SCRAM credentials for the same user twice in a single request: " + std::string(user),
+                result);
       continue;
     }
     for (std::int8_t mechanism = 1; mechanism <= 2; ++mechanism) {
-      const metadata::ScramKey key{mechanism, user};
+      const metadata::ScramKey key{mechanism, std::string(user)};
       const auto* credential = credentials.find(key);
       if (credential == nullptr) continue;
       auto& info = result.credential_infos.emplace_back();
@@ -76,8 +78,8 @@ io::Task<DescribeUserScramCredentialsResponse> describe_user_scram_credentials(
       info.iterations = credential->iterations;
     }
     if (!result.credential_infos.empty()) continue;
-    set_error(ErrorCode::resource_not_found, "Attempt to describe a user credential that does not exist: " + user,
-              result);
+    set_error(ErrorCode::resource_not_found,
+              "Attempt to describe a user credential that does not exist: " + std::string(user), result);
   }
   co_return response;
 }

@@ -46,11 +46,12 @@ io::Task<DescribeTransactionsResponse> describe_transactions(const messages::Des
     described.error_code = api::wire_code(refusal_of(id.view(), context));
     asked.emplace_back();
     if (described.error_code != 0) continue;
+    auto question = [id = id.str()](const txn::TxnMachine& machine) -> Found {
+      const txn::Transaction* const found = machine.find(id);
+      return found == nullptr ? std::nullopt : Found(*found);
+    };
     asked.back() =
-        context.doors.transactions->query<Found>(id.view(), [id = id.str()](const txn::TxnMachine& machine) -> Found {
-          const txn::Transaction* const found = machine.find(id);
-          return found == nullptr ? std::nullopt : Found(*found);
-        });
+        context.doors.transactions->query<Found>(id.view(), context.within_listing_budget(std::move(question)));
   }
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (!asked[i]) continue;

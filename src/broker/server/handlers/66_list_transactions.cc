@@ -75,6 +75,7 @@ io::Task<ListTransactionsResponse> list_transactions(const ListTransactionsReque
     });
     return listed;
   };
+  question = context.within_listing_budget(std::move(question));
   auto answers = co_await context.doors.transactions->query_all<std::vector<Listed>>(std::move(question));
   for (const auto& listed : answers) {
     // Also when a write has timed out: the list would be incomplete, and Java's admin client retries no other error.

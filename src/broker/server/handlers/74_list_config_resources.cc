@@ -2,6 +2,7 @@
 // (KIP-714, KIP-1000) · v1 every type (KIP-1142)
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "broker/server/handlers/handlers.h"
 #include "common/protocol/api/error_code.h"
@@ -20,15 +21,15 @@ constexpr std::array<ResourceType, 5> all_types = {ResourceType::group, Resource
                                                    ResourceType::broker_logger, ResourceType::broker,
                                                    ResourceType::topic};
 
-void add(std::string_view name, ResourceType type, ListConfigResourcesResponse& response) {
+void add(wire::Text name, ResourceType type, ListConfigResourcesResponse& response) {
   auto& resource = response.config_resources.emplace_back();
-  resource.resource_name = name;
+  resource.resource_name = std::move(name);
   resource.resource_type = static_cast<std::int8_t>(type);
 }
 
 void add_configured(const metadata::MetadataImage& image, ResourceType type, ListConfigResourcesResponse& response) {
   for (const auto& [resource, values] : image.all_configs())
-    if (resource.type == type && !values.empty()) add(resource.name, type, response);
+    if (resource.type == type && !values.empty()) add(wire::Text::borrow(resource.name), type, response);
 }
 
 void add_brokers(const RequestContext& context, ResourceType type, ListConfigResourcesResponse& response) {
@@ -45,7 +46,7 @@ void add_all(const RequestContext& context, ResourceType type, ListConfigResourc
     case ResourceType::broker:
       return add_brokers(context, type, response);
     case ResourceType::topic:
-      for (const auto& [name, id] : context.image->topic_names()) add(name, type, response);
+      for (const auto& [name, id] : context.image->topic_names()) add(wire::Text::borrow(name), type, response);
       return;
   }
 }

@@ -118,7 +118,8 @@ io::Task<void> fill_starts(GroupStarts& group, RequestContext& context) {
 
 // Without a list: all partitions that have state, except those of topics that the client may not describe.
 io::Task<GroupStarts> initialized_topics(std::string id, RequestContext& context) {
-  auto question = [id](const group::GroupMachine& machine) { return machine.share_partitions(id); };
+  auto question =
+      context.within_listing_budget([id](const group::GroupMachine& machine) { return machine.share_partitions(id); });
   const auto partitions = co_await context.doors.groups->query<group::Partitions>(id, std::move(question));
   if (!partitions) co_return explained<GroupStarts>(partitions.error());
   GroupStarts group;

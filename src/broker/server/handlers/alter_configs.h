@@ -94,7 +94,9 @@ io::Task<Response> altered(const Request& request, RequestContext& context, Chan
     if (!screening.verdicts[i]) left.resources.push_back(request.resources[i]);
   }
   Response decided;
-  if (!left.resources.empty()) {
+  if (const auto refusal = memory_refusal(left, context)) {
+    decided = controller::refused<Response>(left, *refusal);
+  } else if (!left.resources.empty()) {
     engine::ControllerChannel& door = *context.doors.controller;
     const engine::ControllerCaller caller = alter_configs_caller(context);
     auto answer = work->held ? door.ask<Response>(std::shared_ptr<const Request>(work, &left), caller)

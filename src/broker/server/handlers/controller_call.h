@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 
 #include "broker/engine/quorum/membership/controller_channel.h"
 #include "broker/machines/controller/refusals.h"
+#include "broker/server/handlers/metadata_growth.h"
 #include "broker/server/network/request_context.h"
 #include "common/protocol/api/error_code.h"
 
@@ -64,10 +66,25 @@ Work work_on_topics(const Request& request, const RequestContext& context) {
   return any_stands_once(std::move(names)) ? Work::some : Work::none;
 }
 
+template <class Request>
+std::optional<controller::Refusal> memory_refusal(const Request& request, const RequestContext& context) {
+  if constexpr (requires { refused_from(request, *context.image); }) {
+    const MemoryPressure pressure = context.doors.memory->pressure();
+    if (pressure < MemoryPressure::refuse_new) return std::nullopt;
+    if (const MemoryPressure limit = refused_from(request, *context.image);
+        limit != MemoryPressure::none && pressure >= limit)
+      return controller::Refusal{api::ErrorCode::throttling_quota_exceeded,
+                                 "The node is short of memory. Delete what is unused, or raise its memory limit."};
+  }
+  return std::nullopt;
+}
+
 // `request` is what this context is about, as it came.
 template <class Response, class Request>
 io::Future<Response> ask_controller(const Request& request, const RequestContext& context,
                                     engine::ControllerCaller caller) {
+  if (const auto refusal = memory_refusal(request, context))
+    return io::Future<Response>::ready(controller::refused<Response>(request, *refusal));
   engine::ControllerChannel& door = *context.doors.controller;
   if (!context.held) return door.ask<Response>(request, std::move(caller));
   return door.ask<Response>(std::shared_ptr<const Request>(context.held, &request), std::move(caller));

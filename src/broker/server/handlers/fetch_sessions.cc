@@ -19,10 +19,17 @@ constexpr Duration abandoned_after = Duration::from_seconds(600);
 // Consumers ask again within a second, unless they are paused or gone.
 constexpr Duration unused_after = Duration::from_seconds(10);
 constexpr std::size_t evictions_per_call_max = 8;
+// Valid topic names take less in a session that is not wide.
+constexpr std::size_t narrow_name_bytes = wide_fetch_partitions * 2 * 256;
 
 // A share of 0 is that of a process without a limit.
 bool fetches_hold(std::int64_t share) {
   return share != 0 && counted_bytes(StateKind::fetch_sessions) + counted_bytes(StateKind::waiting_fetches) >= share;
+}
+
+// By size, because the copies that a session keeps have no spare capacity.
+std::size_t name_bytes(const FetchKey& key) {
+  return key.name.size() > std::string().capacity() ? 2 * block_bytes(key.name.size() + 1) : 0;
 }
 
 bool is_full(const FetchSessions::Request& request) {
@@ -101,6 +108,7 @@ FetchSession::CachedPartition& FetchSession::put(const RequestedPartition& reque
   CachedPartition*& cached = by_key_[requested.key];
   if (cached == nullptr) {
     const std::uint64_t rank = next_rank_++;
+    names_charge_.set(names_charge_.bytes() + name_bytes(requested.key));
     cached =
         &active_.emplace_hint(active_.end(), rank, CachedPartition{{requested.key, requested.params, rank}})->second;
   } else {
@@ -126,6 +134,7 @@ void FetchSession::forget(const FetchKey& key) {
   const std::optional<TopicPartition> idle_as = found->second->idle_as;
   const std::uint64_t rank = found->second->requested.rank;
   if (idle_as.has_value()) forgotten_.push_back(*idle_as);
+  names_charge_.set(names_charge_.bytes() - name_bytes(key));
   (idle_as.has_value() ? idle_ : active_).erase(rank);
   by_key_.erase(found);
   ++removals_;
@@ -169,9 +178,10 @@ std::int32_t FetchSessions::create(const Request& request, FetchSession::Owner o
                                    Instant now) {
   if (request.epoch != initial_epoch) return no_session;
   evict_for_memory(now);
-  // franz-go never asks again after a refusal, so small sessions are spared.
+  // franz-go never asks again after a refusal, so small sessions are the last to be refused.
   const bool is_wide = entries.size() >= wide_fetch_partitions;
-  if (owner == FetchSession::Owner::consumer && is_wide && is_memory_short()) return no_session;
+  const bool lacks_memory = is_wide ? is_memory_short() : options_.memory->has_reached(MemoryPressure::exhausted);
+  if (owner == FetchSession::Owner::consumer && lacks_memory) return no_session;
   if (!free_slot(owner, entries.size(), now)) return no_session;
   auto session = std::make_unique<FetchSession>();
   session->id_ = new_id();
@@ -208,13 +218,15 @@ void FetchSessions::evict_for_memory(Instant now) {
   std::size_t evicted = 0;
   for (auto at = by_last_use_.begin(); at != by_last_use_.end() && evicted < evictions_per_call_max;) {
     const FetchSession& session = *(at++)->second;
-    const bool is_unused = now - session.last_used_ >= unused_after;
+    const Duration age = now - session.last_used_;
+    const bool is_unused = age >= unused_after;
     // A session doubles in size when its partitions become idle, so those in use can outgrow the share.
     const bool is_urgent =
         fetches_hold(options_.memory->limit() / 3) || options_.memory->has_reached(MemoryPressure::throttle);
     if (!is_urgent && !(is_unused && is_memory_short())) return;
-    if (session.owner_ != FetchSession::Owner::consumer || (!is_unused && session.size() < wide_fetch_partitions))
-      continue;
+    const bool is_narrow = session.size() < wide_fetch_partitions && session.names_charge_.bytes() < narrow_name_bytes;
+    const bool is_waiting = session.is_reading_ && age < options_.stale_after;
+    if (session.owner_ != FetchSession::Owner::consumer || (is_narrow && (!is_unused || is_waiting))) continue;
     remove(session.id_);
     ++evicted;
     ++evictions_;

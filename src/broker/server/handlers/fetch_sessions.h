@@ -11,7 +11,7 @@
 
 #include <cstdint>
 #include <expected>
-#include <map>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,6 +23,7 @@
 #include "broker/machines/replica/fetch_pipeline.h"
 #include "broker/server/network/belongings.h"
 #include "common/foundation/base/counted_hash_map.h"
+#include "common/foundation/base/counted_value.h"
 #include "common/foundation/base/ids.h"
 #include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/random.h"
@@ -81,13 +82,13 @@ struct FetchReader {
   BrokerEpoch replica_epoch = -1;
   std::int16_t version = 0;
   std::int8_t isolation_level = 0;
-  std::string rack = {};
+  CountedString<StateKind::fetch_sessions> rack = {};
   Uuid groups = {};  // a digest
 
   bool operator==(const FetchReader&) const = default;
 };
 
-class FetchSession final : public Belongings {
+class FetchSession final : public Belongings, public CountedObject<StateKind::fetch_sessions> {
  public:
   enum class Naming : std::uint8_t { by_name, by_id };
   enum class Owner : std::uint8_t { consumer, replica };
@@ -142,6 +143,7 @@ class FetchSession final : public Belongings {
   ByRank active_;
   ByRank idle_;
   CountedHashMap<StateKind::fetch_sessions, FetchKey, CachedPartition*> by_key_;  // all of both
+  CountedCharge<StateKind::fetch_sessions> names_charge_;  // for the two copies of each key's name
 
   engine::ReadSession reads_;
   FetchReader reader_;
@@ -217,10 +219,12 @@ class FetchSessions final : public BelongingsKeeper {
 
   FetchSessionOptions options_;
   Random random_;
-  std::map<std::int32_t, std::unique_ptr<FetchSession>> sessions_;
-  std::map<std::pair<Instant, std::int32_t>, FetchSession*> by_last_use_;
-  std::map<EvictionKey, FetchSession*> evictable_by_replicas_;
-  std::map<EvictionKey, FetchSession*> evictable_by_all_;
+  CountedMap<StateKind::fetch_sessions, std::int32_t, std::unique_ptr<FetchSession>> sessions_;
+  template <class Key>
+  using Index = CountedMap<StateKind::fetch_sessions, Key, FetchSession*, std::less<Key>>;
+  Index<std::pair<Instant, std::int32_t>> by_last_use_;
+  Index<EvictionKey> evictable_by_replicas_;
+  Index<EvictionKey> evictable_by_all_;
   std::vector<engine::ReadSession> ended_reads_;
   std::uint64_t evictions_ = 0;
 };

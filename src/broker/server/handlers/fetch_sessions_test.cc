@@ -81,6 +81,18 @@ TEST_CASE("short memory takes the sessions of consumers, the unused ones first, 
   CHECK(table.sessions.find(follower, 1) != nullptr);
 }
 
+TEST_CASE("short memory leaves a narrow session alone while its fetch waits") {
+  MemoryGauge memory(std::int64_t{1} << 40);
+  Table table(10, memory);
+  const std::int32_t abandoned = table.create(2, Owner::consumer, at(0));
+  const std::int32_t waiting = table.create(2, Owner::consumer, at(0));
+  table.sessions.find(waiting, 1)->begin_request({}, {});
+  memory.record_total(memory.limit());
+  table.sessions.evict_for_memory(at(30));
+  CHECK(table.sessions.find(abandoned, 1) == nullptr);
+  CHECK(table.sessions.find(waiting, 1) != nullptr);
+}
+
 TEST_CASE("sessions stop at a quarter of the memory") {
   const MemoryGauge memory(16 << 20);
   Table table(1000, memory);

@@ -51,7 +51,8 @@ io::Task<Response> describe_each_group(const Request& request, RequestContext& c
     auto question = [id = group.str(), describe = how.describe](const group::GroupMachine& machine) {
       return (machine.*describe)(id);
     };
-    asked.push_back(context.doors.groups->query<Described>(group.view(), std::move(question)));
+    asked.push_back(
+        context.doors.groups->query<Described>(group.view(), context.within_listing_budget(std::move(question))));
   }
   for (std::size_t i = 0; i < asked.size(); ++i) {
     engine::Coordinated<Described> answer = co_await std::move(asked[i]);

@@ -18,6 +18,9 @@ namespace {
 
 // A waiting request takes several times the size of a tiny frame, so little is read ahead of a login.
 constexpr std::size_t read_bytes_before_login = 1 << 10;
+// Clients give up after 30 seconds.
+constexpr Duration large_frame_patience = Duration::from_seconds(30);
+constexpr Duration large_frame_pause = Duration::from_ms(50);
 
 // Counts the request for its client, and returns the text for the log.
 std::string report_removed_version(CoreActivity* core, const Peer& peer, const RequestHeader& header) {
@@ -62,6 +65,15 @@ io::Task<void> Connection::reserve_frame() {
   const RequestHeader header = read_request_header(frames_.received()).value_or(RequestHeader{});
   const RequestClass request_class = awaits_login() ? RequestClass::login : classify(header, bytes, peer_);
   io::MemoryPool::Lease reservation = co_await room_.memory.reserve(request_class, bytes);
+  // A pool admits a frame of any size, so a very large one must also fit into the process. It may be copied once.
+  const MemoryGauge& memory = *room_.doors.memory;
+  const auto needed = static_cast<std::int64_t>(2 * bytes);
+  const Instant deadline = room_.reactor.now() + large_frame_patience;
+  while (!closed_ && needed > memory.limit() / 16 && memory.has_reached(MemoryPressure::exhausted, needed)) {
+    if (room_.reactor.now() >= deadline || needed >= memory.threshold(MemoryPressure::exhausted))
+      co_return shed(fmt::format("this node lacks the memory for a request of {} bytes", bytes));
+    co_await room_.reactor.sleep_until(room_.reactor.now() + large_frame_pause);
+  }
   if (closed_ || input_ended_) co_return;
   frame_reservation_ = std::move(reservation);
   frames_.allocate_whole_frame();

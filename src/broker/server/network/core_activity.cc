@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/foundation/base/counted_value.h"
 #include "common/protocol/activity/trim.h"
 
 namespace highwater::server {
@@ -13,6 +14,31 @@ constexpr std::size_t flushes_per_turn = 128;
 // Of slow requests, per interval.
 constexpr std::size_t samples_max = 32;
 constexpr std::size_t samples_per_client_max = 4;
+
+using ClientEntry = decltype(activity::Report::clients)::value_type;
+
+std::size_t partition_bytes(const std::map<activity::PartitionKey, activity::Traffic>& partitions) {
+  std::size_t bytes = 0;
+  for (const auto& entry : partitions) bytes += tree_node_bytes(entry) + heap_bytes_of(entry.first.topic);
+  return bytes;
+}
+
+std::size_t client_bytes(const ClientEntry& entry) {
+  const auto& [key, client] = entry;
+  return tree_node_bytes(entry) + partition_bytes(client.partitions) +
+         heap_bytes_of(key.user, key.address, key.client_id, client.software, client.requests, client.errors,
+                       client.topics, client.groups, client.rebalances);
+}
+
+std::size_t all_client_bytes(const activity::Report& report) {
+  std::size_t bytes = 0;
+  for (const ClientEntry& entry : report.clients) bytes += client_bytes(entry);
+  return bytes;
+}
+
+struct ClosedReport : activity::Report {
+  std::size_t heap_bytes() const { return all_client_bytes(*this) + partition_bytes(partitions); }
+};
 
 }  // namespace
 
@@ -47,9 +73,16 @@ void CoreActivity::detach(ClientUsage& usage) {
 
 void CoreActivity::add(activity::ClientKey key, activity::Client client) {
   const auto [entry, is_new] = open_.clients.try_emplace(std::move(key));
-  if (!is_new) return activity::trim(entry->second += client);
-  entry->second = std::move(client);
-  if (open_.clients.size() >= 2 * interval_size) activity::trim(open_, interval_size);
+  const std::size_t others_bytes = open_charge_.bytes() - (is_new ? 0 : client_bytes(*entry));
+  if (is_new) {
+    entry->second = std::move(client);
+  } else {
+    activity::trim(entry->second += client);
+  }
+  open_charge_.set(others_bytes + client_bytes(*entry));
+  if (open_.clients.size() < 2 * clients_max_) return;
+  activity::trim(open_, clients_max_);
+  open_charge_.set(all_client_bytes(open_));
 }
 
 void CoreActivity::finish(const RequestRecord& record, ClientUsage& client) {
@@ -112,9 +145,11 @@ io::Task<void> CoreActivity::close_intervals() {
       co_await reactor_.sleep_until(reactor_.now());
     open_.partitions = busiest_partitions();
     partitions_.clear();
-    activity::trim(open_, interval_size);
+    activity::trim(open_, clients_max_);
+    open_charge_.set(0);
     const Instant now = reactor_.now();
-    closed_.push_back({std::exchange(opened_, now), now, std::make_shared<activity::Report>(std::exchange(open_, {}))});
+    closed_.push_back({std::exchange(opened_, now), now,
+                       make_counted<StateKind::connections>(ClosedReport{std::exchange(open_, {})})});
     while (now - closed_.front().end >= activity::window_max) closed_.pop_front();
   }
 }

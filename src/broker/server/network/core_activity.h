@@ -10,6 +10,8 @@
 
 #include "broker/server/network/client_warnings.h"
 #include "broker/server/network/diagnostics.h"
+#include "common/foundation/base/counted_charge.h"
+#include "common/foundation/base/memory_gauge.h"
 #include "common/machines/metadata/image.h"
 
 namespace highwater::server {
@@ -27,6 +29,11 @@ class CoreActivity {
   Diagnostics& node() const { return node_; }
   engine::CoreIndex core() const { return core_; }
   const metadata::MetadataImage& image() const { return *image_; }
+
+  // Under memory pressure, intervals keep fewer clients.
+  void fit_to(MemoryPressure pressure) {
+    clients_max_ = pressure >= MemoryPressure::shrink_caches ? interval_size / 8 : interval_size;
+  }
 
   // For ClientUsage.
   void attach(ClientUsage& usage);
@@ -65,7 +72,9 @@ class CoreActivity {
   const metadata::ImageHandle& image_;
   std::vector<ClientUsage*> usages_;  // each knows its index
   Instant opened_;
-  activity::Report open_;  // at most 2 * interval_size clients
+  std::size_t clients_max_ = interval_size;
+  activity::Report open_;                              // at most 2 * clients_max_ clients
+  CountedCharge<StateKind::connections> open_charge_;  // for those clients
   absl::flat_hash_map<TopicPartition, activity::Traffic, TopicPartitionHash> partitions_;  // of the open interval
   std::deque<Closed> closed_;                                                              // oldest first
   io::TaskGroup tasks_;

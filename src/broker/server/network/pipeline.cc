@@ -24,6 +24,9 @@ struct WorkerStep {
   }
 };
 
+// The log cuts a longer reason.
+constexpr std::string_view listing_refusal = "no memory for the reply";
+
 // These run a step of the exchange and count its time toward the request quota.
 io::Task<void> run_on_worker(std::shared_ptr<ExchangeBase> exchange, void (ExchangeBase::*step)(),
                              RequestContext& context) {
@@ -105,7 +108,13 @@ ExchangeBase::ExchangeBase(const RequestContext& context)
 ExchangeBase::~ExchangeBase() = default;
 
 void ExchangeBase::write() {
-  wire::Writer writer;
+  constexpr std::size_t spare_bytes = 256;  // for the header, or for a short response
+  const std::size_t bytes = listing_memory != nullptr ? response_bytes() : 0;
+  if (listing_memory != nullptr && !fits_listing(*listing_memory, bytes)) {
+    answer = {AnswerKind::hang_up, {}, std::string(header.api->name) + ": " + std::string(listing_refusal)};
+    return;
+  }
+  wire::Writer writer(bytes + spare_bytes);
   begin_answer(writer, header);
   encode_response(writer);
   answer = take_answer(writer);
@@ -130,6 +139,8 @@ io::Task<Answer> run(std::unique_ptr<ExchangeBase> owned, RequestContext& contex
   } else if (const Admission admission = authorize(context, rule); admission == Admission::admitted) {
     if (context.listings != nullptr && is_always_listing(context.header.api->key)) co_await context.reserve_listing();
     co_await HandlerCall(exchange, context);
+    if (context.listing_budget != nullptr && context.listing_budget->is_exceeded())
+      co_return refuse(context, listing_refusal);
     if (context.answer != AnswerKind::send) co_return Answer{context.answer, {}, {}};
   } else if (admission == Admission::not_ready) {
     co_return not_ready(context);
@@ -139,6 +150,7 @@ io::Task<Answer> run(std::unique_ptr<ExchangeBase> owned, RequestContext& contex
 
   charge(context);
   exchange.complete_response(context);
+  if (context.listing_budget != nullptr) exchange.listing_memory = context.doors.memory;
   if (shared && (context.held || context.answer_length == AnswerLength::long_list)) {
     exchange.image = context.image;
     co_await run_on_worker(shared, &ExchangeBase::write, context);

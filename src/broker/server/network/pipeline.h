@@ -59,11 +59,13 @@ class ExchangeBase {
   RequestHeader header;
   metadata::ImageHandle image;
   wire::Reader reader;
+  const MemoryGauge* listing_memory = nullptr;  // set for a listing, which is encoded only if it fits
   bool decoded = false;
   Answer answer;
 
  private:
   virtual bool decode_request() = 0;
+  virtual std::size_t response_bytes() const = 0;
   // Also frees the messages, which takes time if they are long.
   virtual void encode_response(wire::Writer& writer) = 0;
 };
@@ -106,6 +108,7 @@ class Exchange final : public ExchangeBase {
 
  private:
   bool decode_request() override { return decode(reader, header.version, request_); }
+  std::size_t response_bytes() const override { return encoded_size(response_, header.version); }
   void encode_response(wire::Writer& writer) override {
     encode(writer, response_, header.version);
     if constexpr (codec == Codec::long_on_worker) {

@@ -37,6 +37,7 @@ void RequestContext::throttle_for(Duration pause) {
 io::Task<void> RequestContext::reserve_listing(std::size_t items) {
   if (listings == nullptr) co_return;
   listing = co_await listings->reserve(header.api->key, items);
+  listing_budget = ListingBudget::of(*doors.memory);
   image = doors.metadata->image();
 }
 

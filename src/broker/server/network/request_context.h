@@ -12,6 +12,7 @@
 #include "broker/server/network/client_quotas.h"
 #include "broker/server/network/core_affinity.h"
 #include "broker/server/network/doors.h"
+#include "broker/server/network/listing_budget.h"
 #include "broker/server/network/listing_memory.h"
 #include "broker/server/network/request_header.h"
 #include "broker/server/network/telemetry_clients.h"
@@ -99,6 +100,7 @@ struct RequestContext {
   api::ErrorCode first_error = api::ErrorCode::none;
   ListingMemory* listings = nullptr;  // null: nothing waits for memory
   io::MemoryPool::Lease listing = {};
+  std::shared_ptr<ListingBudget> listing_budget = {};
   io::MemoryPool::Lease fetch_lease = {};  // of engine::FetchMemory, until the response counts as unsent
 
   std::int16_t version() const { return header.version; }
@@ -120,6 +122,12 @@ struct RequestContext {
   // Waits for memory for a response of about `items` items, and then takes the newest image. Call it at most once,
   // before the response is built.
   io::Task<void> reserve_listing(std::size_t items = 0);
+
+  // Wraps a question to a coordinator, whose answer is part of the listing.
+  template <class Question>
+  auto within_listing_budget(Question question) const {
+    return ListingBudget::limit(listing_budget, std::move(question));
+  }
 
   // For each error code in the response.
   void count_error(std::int16_t code);

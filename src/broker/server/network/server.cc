@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "broker/server/network/core_activity.h"
 #include "broker/server/network/limits.h"
 #include "common/foundation/base/counted_charge.h"
 #include "common/io/address_text.h"
@@ -265,6 +266,7 @@ io::Task<void> Server::watch_deadlines() {
     co_await reactor_.next_tick(interval);
     const Instant now = reactor_.now();
     for (const Seat& seat : seats_) seat.connection->check_deadlines(now);
+    if (room_.doors.activity != nullptr) room_.doors.activity->fit_to(room_.doors.memory->pressure());
     if (room_.memory.has_waiters()) {
       shed_stalled_requests();
       reactor_.request_turn_end(*this);  // frames that wait for a reservation may find room without one by now
@@ -286,10 +288,14 @@ void Server::shed_idle_connection() {
   constexpr Duration idle_time_min = Duration::from_seconds(10);
   // A closed connection tells a controller that its broker is lost.
   if (seats_.size() < seats_min || room_.doors.partitions == nullptr) return;
+  // Halfway from here to the limit, any client's connection has to go, so that their number stops growing.
+  const MemoryGauge& memory = *room_.doors.memory;
+  const bool sheds_busy = memory.used() >= (memory.threshold(MemoryPressure::exhausted) + memory.limit()) / 2;
   Connection* idlest = nullptr;
   for (std::size_t i = 0; i < sample_size; ++i) {
     Connection* const one = seats_[reactor_.random().below(seats_.size())].connection;
-    if (one->peer().is_follower || one->has_work() || reactor_.now() - one->last_active() < idle_time_min) continue;
+    const bool is_idle = !one->has_work() && reactor_.now() - one->last_active() >= idle_time_min;
+    if (one->peer().is_follower || !(is_idle || sheds_busy)) continue;
     if (idlest == nullptr || one->last_active() < idlest->last_active()) idlest = one;
   }
   if (idlest != nullptr) idlest->shed("this node is short of memory, and a new connection takes the place of this one");

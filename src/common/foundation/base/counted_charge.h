@@ -21,6 +21,8 @@ class CountedCharge {
     const auto change = static_cast<std::int64_t>(bytes - std::exchange(bytes_, bytes));
     if (change != 0) counted_bytes(kind).fetch_add(change, std::memory_order_relaxed);
   }
+  std::size_t bytes() const { return bytes_; }
+  void swap(CountedCharge& other) noexcept { std::swap(bytes_, other.bytes_); }
 
  private:
   std::size_t bytes_ = 0;
@@ -29,7 +31,7 @@ class CountedCharge {
 // What these vectors have allocated for their elements.
 template <class... Vectors>
 std::size_t capacity_bytes(const Vectors&... vectors) {
-  return ((vectors.capacity() * sizeof(typename Vectors::value_type)) + ...);
+  return (block_bytes(vectors.capacity() * sizeof(typename Vectors::value_type)) + ...);
 }
 
 }  // namespace highwater

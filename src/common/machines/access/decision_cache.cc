@@ -15,19 +15,19 @@ Decision DecisionCache::decide(const metadata::AclIndex& acls, const Subject& su
   for (const std::string_view part : {subject.principal, subject.host, action.name})
     hash = hash * 31 + std::hash<std::string_view>()(part);
   const Uuid groups = subject.groups_digest();
-  Slot& slot = slots_[(hash + groups.bytes.front()) % slots];
+  auto& slot = slots_[(hash + groups.bytes.front()) % slots];
   const bool hit = slot.generation == generation_ && slot.operation == action.operation &&
                    slot.resource == action.resource && slot.name == action.name &&
                    slot.principal == subject.principal && slot.host == subject.host && slot.groups == groups;
   if (!hit)
-    slot = {generation_,
-            std::string(subject.principal),
-            std::string(subject.host),
-            std::string(action.name),
-            groups,
-            action.operation,
-            action.resource,
-            access::decide(policy_, acls, subject, action)};
+    slot = Slot{generation_,
+                std::string(subject.principal),
+                std::string(subject.host),
+                std::string(action.name),
+                groups,
+                action.operation,
+                action.resource,
+                access::decide(policy_, acls, subject, action)};
   return slot.decision;
 }
 

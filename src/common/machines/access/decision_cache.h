@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/foundation/base/counted_value.h"
 #include "common/machines/access/acl_decision.h"
 
 namespace highwater::access {
@@ -31,12 +32,14 @@ class DecisionCache {
     api::AclOperation operation = api::AclOperation::unknown;
     api::AclResource resource = api::AclResource::any;
     Decision decision;
+
+    std::size_t heap_bytes() const { return heap_bytes_of(principal, host, name); }
   };
 
   const Policy& policy_;
   metadata::AclIndex acls_;  // of the current generation
   std::uint64_t generation_ = 1;
-  std::vector<Slot> slots_;
+  std::vector<CountedValue<StateKind::connections, Slot>> slots_;
 };
 
 }  // namespace highwater::access

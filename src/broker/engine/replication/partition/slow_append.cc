@@ -153,9 +153,16 @@ io::Task<bool> Partition::validate_slowly(std::shared_ptr<Slow> slow, Where wher
     // A window takes memory only as far as it is filled.
     const std::size_t filled = std::min(lease.bytes(), worked += records::validation_slice_bytes);
     charge.set(filled);
-    if (filled > usual_window_bytes && validation_thread_.memory().has_reached(MemoryPressure::exhausted)) {
+    const MemoryGauge& memory = validation_thread_.memory();
+    if (filled > usual_window_bytes && memory.has_reached(MemoryPressure::exhausted)) {
       slow->validation.reset();
       co_return false;
+    }
+    // Compaction, recompression and lookups by time will need this window again, and cannot be refused.
+    if (filled > usual_window_bytes && memory.limit() != 0 && std::cmp_greater(filled, memory.limit() / 8)) {
+      slow->validation.reset();
+      slow->verdict = {.reject = records::RejectReason::inflates_too_large, .message = std::string(window_refusal)};
+      co_return true;
     }
     co_await reactor_.sleep_until(reactor_.now());
     if (slow->validation->step() != records::Progress::more) break;

@@ -85,7 +85,7 @@ class ReadSessions {
   std::size_t size() const { return sessions_.size(); }
 
  private:
-  std::map<ReadSessionId, IdleReads> sessions_;
+  CountedMap<StateKind::fetch_sessions, ReadSessionId, IdleReads> sessions_;
 };
 
 }  // namespace highwater::engine
