@@ -3,12 +3,13 @@
 import selectors
 import struct
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 from tests.harness.node import Node
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.kafka_wire import Connection, record_batch, string
+from tests.harness.wire.group_client import Speaker
+from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch, string, varint
 from tests.harness.wire.wide_topics import end_offsets
 
 METADATA, CREATE_TOPICS = 3, 19
@@ -94,3 +95,23 @@ def ask_for_all_metadata(port: int, clients: int) -> tuple[list[int], float]:
                 if left[connection] == 0:
                     selector.unregister(connection.socket)
         return sizes, longest
+
+
+def zeros_in_a_large_window(size: int) -> bytes:
+    """A zstd batch of one record. Its frame asks for a window of 128 MiB, and has blocks of the types raw (0) and repeated byte (1)."""
+    def block(kind: int, length: int, content: bytes, is_last: bool = False) -> bytes:
+        return (length << 3 | kind << 1 | is_last).to_bytes(3, "little") + content
+
+    head = b"\0" + varint(0) + varint(0) + varint(-1) + varint(size)
+    head = varint(len(head) + size + 1) + head
+    frame = b"\x28\xb5\x2f\xfd\0" + bytes([17 << 3]) + block(0, len(head), head) + block(1, 1 << 17, b"\0") * (size >> 17) + block(0, 1, b"\0", True)
+    tail = struct.pack(">h", 4) + record_batch([b""])[23:61] + frame
+    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
+
+
+def write_zeros(port: int, topic: str, index: int, size: int = 130 << 20) -> int:
+    """Returns the error code."""
+    partition = {"Index": index, "Records": zeros_in_a_large_window(size)}
+    with closing(Speaker(port)) as speaker:
+        response = speaker.call(0, 9, {"Acks": 1, "TimeoutMs": 600_000, "TopicData": [{"Name": topic, "PartitionData": [partition]}]})
+    return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])

@@ -1,14 +1,15 @@
 """A node near its memory limit refuses new state, serves what exists, and stays within the limit. Files state the cgroup's limit and use."""
 
 import json
-import struct
+import os
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
-from tests.broker.support.memory_loads import peak_mib
-from tests.broker.support.request_crowd import RequestCrowd
+from tests.broker.support.memory_loads import peak_mib, write_zeros
+from tests.broker.support.request_crowd import ADD_METADATA, OPEN_AUTHORIZER, RequestCrowd, allocated_bytes, topic_id_of
 from tests.harness.cases.node_case import NodeTest, run
 from tests.harness.faults.memory_limit import in_full_cgroup, state_memory_use
 from tests.harness.faults.power_cut import is_available
@@ -18,35 +19,25 @@ from tests.harness.paths import BINARY
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire.group_client import COMMIT, JOIN, MEMBER_ID_REQUIRED, Speaker, apis, commit, subscription
-from tests.harness.wire.kafka_wire import Connection, crc32c, record_batch, varint
+from tests.harness.wire.kafka_wire import Connection, record_batch
 from tests.harness.wire.wide_topics import end_offsets
 
 MIB = 1 << 20
 LIMIT = 256 * MIB
 PARTITIONS = 100
-FETCH, CREATE_TOPICS, INIT_PRODUCER_ID, DELETE_GROUPS = 1, 19, 22, 42
-LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS, THROTTLING_QUOTA_EXCEEDED = 14, 19, 89
+FETCH, OFFSET_FETCH, CREATE_TOPICS, INIT_PRODUCER_ID, CREATE_ACLS, DELETE_GROUPS, ALTER_CONFIGS = 1, 9, 19, 22, 30, 42, 44
+MESSAGE_TOO_LARGE, LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS, THROTTLING_QUOTA_EXCEEDED = 10, 14, 19, 89
 PERCENT_OF_PRESSURE = {0: 10, 2: 68, 4: 84, 5: 95}
-
-
-def zeros_in_a_large_window(size):
-    """A zstd batch of one record. Its frame asks for a window of 128 MiB, and has blocks of the types raw (0) and repeated byte (1)."""
-    def block(kind, length, content, is_last=False):
-        return (length << 3 | kind << 1 | is_last).to_bytes(3, "little") + content
-
-    head = b"\0" + varint(0) + varint(0) + varint(-1) + varint(size)
-    head = varint(len(head) + size + 1) + head
-    frame = b"\x28\xb5\x2f\xfd\0" + bytes([17 << 3]) + block(0, len(head), head) + block(1, 1 << 17, b"\0") * (size >> 17) + block(0, 1, b"\0", True)
-    tail = struct.pack(">h", 4) + record_batch([b""])[23:61] + frame
-    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
 
 
 @unittest.skipUnless(is_available(), "needs root and loop devices")
 class MemoryGovernor(NodeTest):
-    def start(self, limit=LIMIT):
+    def start(self, limit=LIMIT, settings=None):
         self.http, self.cgroups = free_port(), Path(self.folder, "cgroups")
         self.node = Node(self.folder, BINARY, {"highwater.cores": 1, "highwater.http.listeners": f"http://127.0.0.1:{self.http}",
-                                               "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1})
+                                               "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
+                                               "share.coordinator.state.topic.num.partitions": 1, **(settings or {})})
+        self.node.environment = {**os.environ, "MALLOC_CONF": "tcache:false"}  # the allocator counts its threads' caches as allocated
         self.addCleanup(self.node.kill)
         self.node.format()
         self.node.command = [*in_full_cgroup(self.cgroups, limit), *self.node.command]
@@ -143,23 +134,48 @@ class MemoryGovernor(NodeTest):
         """A sanitizer keeps what was freed."""
         return "libjemalloc" in Path(f"/proc/{self.node.process.process.pid}/maps").read_text()
 
-    def write_zeros(self, index, size=130 * MIB):
-        partition = {"Index": index, "Records": zeros_in_a_large_window(size)}
-        with closing(Speaker(self.node.port)) as speaker:
-            response = speaker.call(0, 9, {"Acks": 1, "TimeoutMs": 600_000, "TopicData": [{"Name": "wide", "PartitionData": [partition]}]})
-        return response["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
-
     def test_large_decompression_windows_take_turns(self):
         self.start(limit=4096 * MIB)
         with ThreadPoolExecutor(8) as pool:
-            self.assertEqual(list(pool.map(self.write_zeros, range(8))), [0] * 8)
+            self.assertEqual(list(pool.map(lambda index: write_zeros(self.node.port, "wide", index), range(8))), [0] * 8)
         if self.is_measurable():
             self.assertLess(peak_mib(self.node), 4 * 128)
 
     def test_a_window_is_refused_only_if_it_fills_more_than_there_is(self):
         self.start()
         self.press(5)
-        self.assertEqual([self.write_zeros(0), self.write_zeros(0, 2 * MIB)], [NOT_ENOUGH_REPLICAS, 0])
+        self.assertEqual([write_zeros(self.node.port, "wide", 0, size) for size in (130 * MIB, 2 * MIB)], [NOT_ENOUGH_REPLICAS, 0])
+        self.press(0)
+        self.assertEqual([write_zeros(self.node.port, "wide", 0, size) for size in (130 * MIB, 16 * MIB)], [MESSAGE_TOO_LARGE, 0])
+
+    def test_a_very_large_request_waits_for_memory_and_one_that_never_fits_is_closed(self):
+        self.start(limit=128 * MIB, settings={"message.max.bytes": 100 * MIB})
+        with Connection(self.node.port) as client, self.assertRaises(ConnectionError):
+            client.produce_batch("wide", 0, record_batch([bytes(80 * MIB)]))
+        self.node.process.wait_for("lacks the memory for a request of")
+        state_memory_use(self.cgroups, 108 * MIB)
+        until(PATIENCE, "the pressure", lambda: Scrape(self.http).sum("highwater_memory_pressure") == 4)
+        with Connection(self.node.port) as client, ThreadPoolExecutor(1) as pool:
+            written = pool.submit(client.produce_batch, "wide", 0, record_batch([bytes(8 * MIB)]))
+            until(PATIENCE, "its reservation", lambda: Scrape(self.http).sum("highwater_memory_used_bytes", part="requests") >= 8 * MIB)
+            self.assertEqual(self.client.produce_batch("wide", 0, record_batch([b"small"])), (0, 0))
+            self.press(0)
+            self.assertEqual(written.result(), (0, 1))
+
+    def test_a_listing_that_does_not_fit_is_not_built(self):
+        def fetch_offsets(count):
+            with closing(Speaker(self.node.port)) as speaker:
+                return len(speaker.call(OFFSET_FETCH, 8, {"Groups": [{"GroupId": "known", "Topics": None}] * count})["Groups"])
+
+        self.start()
+        commit(self.speaker, "known", {"wide": dict.fromkeys(range(PARTITIONS), 0)})
+        self.press(4)
+        self.assertEqual(fetch_offsets(10), 10)
+        if self.is_measurable():
+            before = peak_mib(self.node)
+            self.assertRaises(ConnectionError, fetch_offsets, 4000)
+            self.node.process.wait_for("OffsetFetch version 8: no memory for the reply")
+            self.assertLess(peak_mib(self.node) - before, 40)
 
     def test_a_scrape_is_not_held_whole(self):
         self.start()
@@ -173,27 +189,60 @@ class MemoryGovernor(NodeTest):
         if self.is_measurable():
             self.assertLess(peak_mib(self.node) - before, 20)
 
-    def test_no_request_type_makes_an_exhausted_node_grow(self):
-        self.start()
+    def growing_request_types(self, measure, seed, left_out=(), prepare=lambda: None):
+        self.start(settings=OPEN_AUTHORIZER | {"group.initial.rebalance.delay.ms": 0})
         self.make_coordinators()
-        crowd, repeats = RequestCrowd(self.node.port, "wide", seed=1), 400
-        for key in crowd.keys():
-            crowd.repeat(key, 2)  # creates the internal topics
-        self.press(5)
+        topic = ("wide", topic_id_of(self.node.port, "wide"))
+        crowds = [RequestCrowd(port, topic, seed) for port in (self.node.port, self.node.controller_port)]
+        for key in crowds[0].keys():
+            crowds[0].repeat(key, 1)  # creates the internal topics
+        prepare()
+        if not self.is_measurable():
+            return []
+        return [name for crowd in crowds for key in crowd.keys() if (name := apis()[key].name) not in left_out and crowd.grows(key, measure)]
 
-        def growth(key):
-            def allocated():
-                metrics = Scrape(self.http)
-                return metrics.sum("highwater_allocator_allocated_bytes") - metrics.sum("highwater_memory_used_bytes")
+    def test_all_that_a_request_type_leaves_behind_is_counted(self):
+        self.assertEqual(self.growing_request_types(lambda: allocated_bytes(self.http, without_kinds=".*"), seed=0, left_out=ADD_METADATA), [])
 
-            before = allocated()
-            crowd.repeat(key, repeats)
-            return allocated() - before
+    def test_no_request_type_makes_an_exhausted_node_grow(self):
+        # The last minute's clients and the authorizer's cache have a fixed maximum, and count as connections.
+        growing = self.growing_request_types(lambda: allocated_bytes(self.http, without_kinds="connections"), seed=1, prepare=lambda: self.press(5))
+        self.assertEqual(growing, [])
 
-        if self.is_measurable():
-            # The allocator's caches and the bounded tables fill once. A leak grows in every round.
-            growing = [apis()[key].name for key in crowd.keys() if all(growth(key) > repeats * crowd.name_bytes for _ in range(5))]
-            self.assertEqual(growing, [])
+    def test_metadata_is_changed_but_not_added_to_while_memory_is_short(self):
+        def set_config(kind, name, key):
+            resource = {"ResourceType": kind, "ResourceName": name, "Configs": [{"Name": key, "Value": "50000"}]}
+            return self.speaker.call(ALTER_CONFIGS, 1, {"Resources": [resource]})["Responses"][0]["ErrorCode"]
+
+        def add_acl(permission):
+            acl = {"ResourceType": 2, "ResourceName": "wide", "Principal": "User:ann", "Host": "*", "Operation": 3, "PermissionType": permission}
+            return self.speaker.call(CREATE_ACLS, 3, {"Creations": [acl]})["Results"][0]["ErrorCode"]
+
+        group, topic, deny, allow, timeout = 32, 2, 2, 3, "consumer.session.timeout.ms"
+        self.start(settings=OPEN_AUTHORIZER)
+        self.assertEqual(set_config(group, "known", timeout), 0)
+        self.press(4)
+        self.assertEqual([set_config(group, "new", timeout), add_acl(allow)], [THROTTLING_QUOTA_EXCEEDED] * 2)
+        self.assertEqual([set_config(group, "known", timeout), set_config(topic, "wide", "retention.ms"), add_acl(deny)], [0] * 3)
+
+    def test_a_retry_of_the_oldest_of_many_producers_is_no_duplicate_after_a_restart(self):
+        count, timestamp = 3000, int(time.time() * 1000)  # their snapshot is written and read in pieces
+
+        def batch(producer):
+            return record_batch([b"v"], timestamp, (producer, 0, 0))
+
+        self.start()
+        for first in range(0, count, 100):
+            self.client.socket.sendall(b"".join(self.client.produce_frame("wide", 0, batch(first + index)) for index in range(100)))
+            self.assertEqual([self.client.produced(self.client.correlation - 99 + index) for index in range(100)],
+                             [(0, first + index) for index in range(100)])
+        self.assertLess(Scrape(self.http).sum("highwater_memory_state_bytes", kind="producers"), 16 * count)
+        self.node.stop()
+        self.node.start()
+        with Connection(self.node.port) as client:
+            until(PATIENCE, "every partition", lambda: end_offsets(client, "wide", PARTITIONS))
+            self.assertEqual([client.produce_batch("wide", 0, batch(producer)) for producer in (0, 1500, count - 1, count)],
+                             [(0, 0), (0, 1500), (0, count - 1), (0, count)])
 
 
 if __name__ == "__main__":

@@ -13,8 +13,9 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from tests.broker.hosts.memory_limit.abandoned import ABANDONED
+from tests.broker.hosts.memory_limit.abandoned import ABANDONED, request_crowd
 from tests.broker.hosts.memory_limit.applications import applications
+from tests.broker.hosts.memory_limit.bursts import BURSTS
 from tests.broker.hosts.memory_limit.busy_services import BUSY_SERVICES
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
@@ -22,6 +23,12 @@ from tests.broker.hosts.memory_limit.platform_load import platform
 from tests.broker.hosts.memory_limit.seeded import plan_of, seeded_crowd
 from tests.broker.hosts.memory_limit.starts_and_listings import burst, start
 from tests.harness.paths import BINARY, ROOT
+
+
+def client_crowd(options: Options, seed: int) -> str:
+    print(f"     clients-{seed}: {plan_of(seed)}", flush=True)
+    return seeded_crowd(options, plan=plan_of(seed), seed=seed)
+
 
 Load = Callable[[Options], str]
 LOADS: dict[str, Load] = {
@@ -32,10 +39,12 @@ LOADS: dict[str, Load] = {
     "30000-topics-1500-clients": partial(burst, topics=30_000, clients=1500),
     **EXAMPLES,
     **ABANDONED,
+    **BURSTS,
     **BUSY_SERVICES,
     "applications": applications,
     "platform": platform,
 }
+CROWDS: dict[str, Callable[..., str]] = {"clients": client_crowd, "requests": request_crowd}
 KEPT_LOGS = ROOT / "build/memory-limit"
 
 
@@ -45,6 +54,7 @@ def parse() -> argparse.Namespace:
                         help=f"one of {', '.join(LOADS)}; or `examples` for those from {next(iter(EXAMPLES))} to {list(EXAMPLES)[-1]}")
     parser.add_argument("--seed", action="append", default=[], type=int, help="the crowd of this seed")
     parser.add_argument("--seeds", type=int, default=0, metavar="N", help="the crowds of the seeds 1 to N")
+    parser.add_argument("--crowd", action="append", choices=CROWDS, help="the kind of crowd for those seeds; the default is every kind")
     parser.add_argument("--factor", type=float, default=1, help="multiplies the number of clients")
     parser.add_argument("--limit-mib", type=int, help="replaces the limit of each load")
     parser.add_argument("--binary", default=BINARY, help="the `highwater` program")
@@ -82,8 +92,7 @@ def main() -> int:
     names = [name for chosen in given.only for name in (EXAMPLES if chosen == "examples" else [chosen])]
     results = [passes(name, LOADS[name], given) for name in names]
     for seed in [*given.seed, *range(1, given.seeds + 1)]:
-        print(f"     seed-{seed}: {plan_of(seed)}", flush=True)
-        results.append(passes(f"seed-{seed}", partial(seeded_crowd, plan=plan_of(seed), seed=seed), given))
+        results += [passes(f"{kind}-{seed}", partial(CROWDS[kind], seed=seed), given) for kind in given.crowd or CROWDS]
     print(f"{sum(results)} of {len(results)} passed")
     return 0 if all(results) else 1
 

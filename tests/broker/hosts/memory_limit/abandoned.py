@@ -1,14 +1,18 @@
 """State that clients create and abandon, on one node of 256 MiB. Another client goes on writing, and the node starts again after a kill."""
 
+import random
+import signal
 import struct
 import time
+from base64 import urlsafe_b64encode
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 
 from tests.broker.hosts.memory_limit.limited_cluster import LimitedCluster
 from tests.broker.hosts.memory_limit.options import Options
+from tests.broker.hosts.memory_limit.watch import Watch
 from tests.broker.support.memory_loads import create_topics, peak_mib
-from tests.broker.support.request_crowd import RequestCrowd
+from tests.broker.support.request_crowd import OPEN_AUTHORIZER, RequestCrowd, gauge_sum, topic_id_of
 from tests.harness.monitoring import get
 from tests.harness.node import Node
 from tests.harness.servers import free_port
@@ -17,6 +21,7 @@ from tests.harness.wire.group_client import LIST, Speaker, commit
 from tests.harness.wire.kafka_wire import Connection, record_batch, string
 from tests.harness.wire.wide_topics import end_offsets
 
+REFUSES_NEW_STATE = 4
 Step = Callable[[], None]  # lets the other client write
 
 
@@ -38,13 +43,15 @@ def watched_node(options: Options, partitions: int, figures: list[str], http: in
             yield node, step
         figures.append(f"{peak_mib(node)} MiB, longest write {1000 * max(waits):.0f} ms")
         node.kill()
+        began = time.monotonic()
         node.start()
         with Connection(node.port) as other:
             assert until(PATIENCE, "the other client's records", lambda: end_offsets(other, "other", 1)) == [len(waits)]
             until(PATIENCE, "every partition", lambda: end_offsets(other, "wide", partitions))
+        start_seconds = time.monotonic() - began
         with closing(Speaker(node.port)) as speaker:
             until(PATIENCE, "every group", lambda: speaker.call(LIST, 4, {"StatesFilter": ["Stable"]})["ErrorCode"] == 0)
-        figures.append(f"{peak_mib(node)} MiB at the next start")
+        figures.append(f"{peak_mib(node)} MiB at the next start, which took {start_seconds:.1f} s")
 
 
 def short_lived_producers(options: Options) -> str:
@@ -99,15 +106,35 @@ def abandoned_groups(options: Options) -> str:
     return ", ".join([*figures, f"{refused} groups refused, a scrape of {len(text) >> 20} MiB"])
 
 
-def every_request(options: Options) -> str:
-    figures: list[str] = []
-    with watched_node(options, 1, figures) as (node, step):
-        crowd = RequestCrowd(node.port, "wide", seed=1, name_bytes=8000)
-        for _ in options.clients(10):
-            for key in crowd.keys():
-                crowd.repeat(key, 100)
-                step()
-    return ", ".join(figures)
+def request_crowd(options: Options, seed: int) -> str:
+    """Every request type, until the nodes refuse new state and for a round more. Then a node is killed, and loads its groups again."""
+    draw = random.Random(seed)
+    nodes, name_bytes = draw.choice([1, 1, 3]), draw.choice([8000, 16_000, 30_000])
+    settings = OPEN_AUTHORIZER | {"group.initial.rebalance.delay.ms": 0, "highwater.cores": draw.choice([1, 2])}
+    cluster, http = LimitedCluster(options, nodes, 256, settings), free_port()
+    cluster.nodes[1].add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http}"})
+    with cluster, Watch(cluster) as watch:
+        watch.create_topic("wide", cluster.spread(1))
+        topic = ("wide", topic_id_of(cluster.nodes[1].port, "wide"))
+        crowds = [RequestCrowd(port, topic, seed, name_bytes) for node in cluster.nodes.values() for port in (node.port, node.controller_port)]
+        for kind in range(3):
+            with closing(Speaker(cluster.nodes[1].port)) as speaker:
+                request = {"KeyType": kind, "CoordinatorKeys": [f"first:{urlsafe_b64encode(topic[1]).decode().rstrip('=')}:0"]}
+                watch.wait("a coordinator", lambda speaker=speaker, request=request: not speaker.call(10, 6, request)["Coordinators"][0]["ErrorCode"])
+        rounds_under_pressure = 0
+        for _ in options.clients(12):
+            for crowd in crowds:
+                for key in crowd.keys():
+                    crowd.repeat(key, 60 // nodes)
+                watch.check()
+            pressure = gauge_sum(get(http, "/metrics")[1], "highwater_memory_pressure")
+            rounds_under_pressure += pressure >= REFUSES_NEW_STATE
+            if rounds_under_pressure > options.factor:
+                break
+        watch.restart(1, signal.SIGKILL)
+        with closing(Speaker(cluster.nodes[1].port)) as speaker:
+            watch.wait("every group", lambda: speaker.call(LIST, 4, {"StatesFilter": ["Dead"]})["ErrorCode"] == 0)
+        return f"{nodes} nodes, names of {name_bytes} bytes, pressure {pressure:.0f}: {watch.figures()}"
 
 
-ABANDONED = {load.__name__.replace("_", "-"): load for load in (short_lived_producers, wide_consumers, abandoned_groups, every_request)}
+ABANDONED = {load.__name__.replace("_", "-"): load for load in (short_lived_producers, wide_consumers, abandoned_groups)}

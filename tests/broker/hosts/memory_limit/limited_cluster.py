@@ -17,17 +17,17 @@ class LimitedCluster(Cluster):
     """A context manager. Its exit raises AssertionError if the kernel has killed a node, whatever else has failed because of that."""
 
     def __init__(self, options: Options, nodes: int, limit_mib: int, settings: Settings | None = None, *, has_io_uring: bool = True,
-                 has_tls: bool = False) -> None:
+                 tls_key: tuple[str, ...] | None = None) -> None:
         settings = {**(SINGLE_NODE if nodes == 1 else {"min.insync.replicas": 2}), **(settings or {})}
         super().__init__(options.folder, options.binary, None, dict.fromkeys(range(1, nodes + 1), "highwater"), settings, roles=BOTH)
         self.limit_bytes, self.has_io_uring = options.limit(limit_mib), has_io_uring
         self.limits: dict[int, EnforcedLimit] = {}
         self.tls_ports: dict[int, int] = {}
-        if has_tls:
-            self.add_tls_listeners()
+        if tls_key:
+            self.add_tls_listeners(tls_key)
 
-    def add_tls_listeners(self) -> None:
-        authority = Authority(os.path.join(self.folder, "authority"))
+    def add_tls_listeners(self, key_type: tuple[str, ...]) -> None:
+        authority = Authority(os.path.join(self.folder, "authority"), key_type)
         self.tls_context = authority.context()
         stores = authority.pem_settings(authority.issue("/CN=node"))
         for number, node in self.nodes.items():

@@ -19,6 +19,7 @@ from tests.broker.hosts.memory_limit.ledger import Partition
 from tests.broker.hosts.memory_limit.limited_cluster import LimitedCluster
 from tests.broker.hosts.memory_limit.options import MIB, Options
 from tests.broker.hosts.memory_limit.producer import Producer
+from tests.harness.security.certificates import EC
 from tests.harness.waiting import PATIENCE
 
 PHASE_SECONDS = 2  # at least, before and after each restart
@@ -175,5 +176,5 @@ def plan_of(seed: int) -> Plan:
 def seeded_crowd(options: Options, plan: Plan, seed: int) -> str:
     """The seed draws what the plan leaves open."""
     settings = {"highwater.cores": plan.cores, "transaction.state.log.num.partitions": 6}
-    cluster = LimitedCluster(options, plan.nodes, plan.limit_mib, settings, has_io_uring=plan.has_io_uring, has_tls=plan.tls_share > 0)
+    cluster = LimitedCluster(options, plan.nodes, plan.limit_mib, settings, has_io_uring=plan.has_io_uring, tls_key=EC if plan.tls_share > 0 else None)
     return run(cluster, lambda crowd: SeededLoad(crowd, options, plan, random.Random(f"clients {seed}")).run())
