@@ -45,6 +45,9 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
   Outcome<void> assign(const kafka::Partitions& partitions);
   // The consumer has new credentials, so its errors about the old ones no longer count.
   void note_renewal() { is_renewed_ = true; }
+  // The size of the request that named its topics.
+  std::size_t name_bytes() const { return name_bytes_; }
+  void set_name_bytes(std::size_t bytes) { name_bytes_ = bytes; }
   Outcome<void> unsubscribe();
   std::vector<std::string> subscription();
   kafka::Partitions assignment() const { return consumer_.assignment(); }
@@ -85,6 +88,7 @@ class ConsumerInstance : public std::enable_shared_from_this<ConsumerInstance> {
   Duration timeout_;
   std::size_t prefetch_bytes_max_;
   std::atomic<Instant> last_fetch_end_;
+  std::atomic<std::size_t> name_bytes_ = 0;
   std::atomic<bool> is_closing_ = false;
   std::atomic<bool> is_renewed_ = false;  // since the last fetch began
   std::mutex mutex_;

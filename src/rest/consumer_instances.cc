@@ -246,6 +246,18 @@ kafka::Milliseconds ConsumerInstances::close_expired() {
   return kafka::Milliseconds(std::max(next - io::read_monotonic(), Duration{}).ms() + 1);
 }
 
+// A consumer keeps several copies of its topics' names, and makes more whenever it asks for their metadata. All
+// consumers may do that at once.
+Outcome<void> ConsumerInstances::admit_names(std::size_t bytes) {
+  constexpr std::size_t always_admitted_bytes = 4096, all_copies = 32, transient_copies = 8;
+  if (bytes <= always_admitted_bytes) return {};
+  std::size_t needed = all_copies * bytes;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [key, entry] : instances_) needed += transient_copies * entry.consumer->name_bytes();
+  if (const auto admitted = http::admit_new_state(needed); !admitted) return refuse(admitted.error());
+  return {};
+}
+
 void ConsumerInstances::drop_prefetched() {
   std::vector<ConsumerPtr> all;
   std::unique_lock lock(mutex_);

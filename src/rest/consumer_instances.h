@@ -37,6 +37,8 @@ class ConsumerInstances {
 
   std::size_t max_response_bytes() const { return max_response_bytes_; }
   void count_records(std::size_t records) { consumed_records_ += records; }
+  // Whether there is memory for a subscription or assignment whose request has that size.
+  Outcome<void> admit_names(std::size_t bytes);
   // Of the consumers that no request is using.
   void drop_prefetched();
   // Blocks until the consumers have left their groups.

@@ -7,7 +7,6 @@
 
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
-#include "common/http/server/memory_pressure.h"
 #include "common/http/url.h"
 #include "rest/consumer_instances.h"
 
@@ -177,19 +176,11 @@ constexpr std::array instance_routes{
     InstanceRoute{"POST", "positions/end", seek_to<kafka::latest>, partition_list},
 };
 
-// A consumer keeps several copies of the names that it subscribes to. It needs a few to be of any use.
-Outcome<void> admit_names(const http::Request& request) {
-  constexpr std::size_t always_admitted_bytes = 4096, copies = 32;
-  if (request.body.size() <= always_admitted_bytes) return {};
-  if (const auto admitted = http::admit_new_state(copies * request.body.size()); !admitted)
-    return refuse(admitted.error());
-  return {};
-}
-
 Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consumers, const http::Request& request) {
   const auto consumer = consumers.find(request);
   if (!consumer) return refuse(consumer.error());
-  if (route.handle == post_subscription || route.handle == post_assignments) HW_TRY(admit_names(request));
+  const bool names_topics = route.handle == post_subscription || route.handle == post_assignments;
+  if (names_topics) HW_TRY(consumers.admit_names(request.body.size()));
   const auto body = parse_body(request);
   if (!body) return refuse(body.error());
   if (route.handle == post_offsets && request.body.empty()) {
@@ -197,6 +188,7 @@ Outcome<Json> call_instance(const InstanceRoute& route, ConsumerInstances& consu
     return Json::array();
   }
   Outcome<Json> reply = route.handle(**consumer, *body);
+  if (reply && (names_topics || route.handle == delete_subscription)) (*consumer)->set_name_bytes(request.body.size());
   if (reply && route.handle == post_assignments) (*consumer)->reserve_prefetch(request);
   return reply;
 }

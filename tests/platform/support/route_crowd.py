@@ -170,7 +170,7 @@ class RouteCrowd(ExitStack):
         """By the name of a member, at any level. Those that name a host have this one."""
         constants: dict[str, Any] = {
             "compatibility": "NONE", "mode": "READWRITE", "resourceType": "topic", "associationType": "value", "lifecycle": "WEAK", "opType": "CREATE",
-            "partition": 0, "offset": 0, "partitions_count": 1, "replication_factor": 1, "level": "INFO", "host": "127.0.0.1", "old_workers": [], "apache": {},
+            "partition": 0, "offset": 0, "partitions_count": 1, "replication_factor": 1, "level": "ERROR", "host": "127.0.0.1", "old_workers": [], "apache": {},
             "resource_type": "TOPIC", "pattern_type": "LITERAL", "operation": "READ", "permission": "ALLOW", "type": "STRING", "password": PASSWORD,
             "sample_seconds": 0, "to": "earliest", "mechanism": "SCRAM-SHA-256", "total": 1, "properties": {}, "target": KNOWN}
         values: dict[str, Callable[[], Any]] = {name: partial(constants.get, name) for name in constants}
