@@ -40,7 +40,7 @@ class Meter:
         return int(re.findall(rb"\n" + metric + rb" (\d+)", self.crowd.last_body)[0])
 
     def poll(self, metric: bytes) -> int:
-        time.sleep(0.1)  # a scrape is costly for the service
+        time.sleep(0.25)  # a scrape is costly for the service
         return self.read(metric)
 
     def allocated(self) -> int:
@@ -72,7 +72,7 @@ class Meter:
         """Leaves out the groups of actions that pass their first round together, which saves most scrapes."""
         for start in range(0, len(actions), GROUP_SIZE):
             group = actions[start:start + GROUP_SIZE]
-            for action in group * 2:  # the first requests open clients and add series
+            for action in group * (1 if self.pressure else 2):  # the first requests open clients and add series
                 action.run()
             before = self.allocated()
             for action in group * FIRST_ROUND:

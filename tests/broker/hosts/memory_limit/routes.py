@@ -50,7 +50,8 @@ def fill(services: CrowdedServices, name: str, seed: int, text_bytes: int, share
 
         actions = crowd.actions()
         own = sorted(actions, key=lambda action: action.name)[share]
-        lasting = [action for action in actions if action.is_lasting]
+        # Most of the registry's other changes are small, and each costs a transaction.
+        lasting = [action for action in actions if action.is_lasting for _ in range(30 if action.name.endswith("/versions") else 1)]
         refusals = sum(map(is_refused, own))
         for _ in range(LASTING_CALLS_MAX if lasting else 0):
             refusals += is_refused(crowd.random.choice(lasting))
