@@ -30,6 +30,9 @@ ScanSlots& scan_slots() {
 }  // namespace
 
 SqlResult<std::unique_ptr<ScanSlot>> ScanSlot::take() {
+  if (service_gauge().has_reached(MemoryPressure::refuse_new))
+    return std::unexpected(
+        Error{ErrorKind::too_many, "The server is short of memory. Try again later, or raise its memory limit."});
   const std::int64_t limit = service_gauge().limit();
   ScanSlots& slots = scan_slots();
   const auto is_free = [&] { return limit == 0 || slots.taken < std::max(limit / bytes_per_scan, scans_min); };

@@ -31,7 +31,8 @@ SqlResult<void> OpenQueries::add(const OpenQueryPtr& open) {
   if (open_.at(kind) >= limits_.at(kind))
     return refuse(fmt::format("Too many open queries. Close one, or raise {}.",
                               open->is_pull ? "ksql.query.pull.max.concurrent.requests" : "ksql.max.push.queries"));
-  if (service_gauge().has_reached(MemoryPressure::refuse_new))
+  // A lookup takes little, and ScanSlot refuses a pull query that reads topics sooner.
+  if (service_gauge().has_reached(open->is_pull ? MemoryPressure::exhausted : MemoryPressure::refuse_new))
     return refuse("The server is short of memory. Try again later, or raise its memory limit.");
   const auto is_alike = [&](const auto& entry) {
     return entry.second->is_pull == open->is_pull && entry.second->owner == open->owner;

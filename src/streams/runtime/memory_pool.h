@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "common/foundation/base/reader_share.h"
 #include "streams/runtime/rocks_storage.h"
 
 namespace highwater::streams {
@@ -40,10 +41,10 @@ class MemoryPool {
 
     void update(std::size_t bytes) {
       const std::size_t before = bytes_.exchange(bytes);
-      if ((pool_.used_ += bytes - before) > pool_.limit_ && bytes > before) pool_.on_growth(bytes - before);
+      if ((pool_.used_ += bytes - before) > pool_.limit() && bytes > before) pool_.on_growth(bytes - before);
     }
     std::size_t bytes() const { return bytes_; }
-    bool must_shrink() const { return pool_.used_ > pool_.limit_ && bytes_ > pool_.limit_ / pool_.users_; }
+    bool must_shrink() const { return pool_.used_ > pool_.limit() && bytes_ > pool_.limit() / pool_.users_; }
 
    private:
     friend class MemoryPool;
@@ -54,6 +55,8 @@ class MemoryPool {
   };
 
  private:
+  std::size_t limit() const { return service_gauge().has_reached(MemoryPressure::throttle) ? limit_ / 4 : limit_; }
+
   // Beyond the limit. It visits all shares, so it waits until enough has accumulated.
   void on_growth(std::size_t bytes) {
     if ((growth_ += bytes) < limit_ / 32) return;

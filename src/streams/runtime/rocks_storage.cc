@@ -90,7 +90,7 @@ struct CloseDatabase {
 
 bool has_too_many_databases() {
   constexpr rlim_t descriptors_each = 16;  // about half of them are left for connections
-  constexpr rlim_t few = 64;               // closing them would free little
+  constexpr rlim_t few = 16;               // closing them would free little
   rlimit descriptors{};
   if (service_gauge().limit() == 0 || open_databases <= few || getrlimit(RLIMIT_NOFILE, &descriptors) != 0)
     return false;
@@ -99,8 +99,11 @@ bool has_too_many_databases() {
 
 class RocksStorage final : public DiskStorage {
  public:
-  RocksStorage(std::string directory, std::string identity, rocksdb::Options options)
-      : directory_(std::move(directory)), identity_(std::move(identity)), options_(std::move(options)) {
+  RocksStorage(std::string directory, std::string identity, BlockCache cache, rocksdb::Options options)
+      : directory_(std::move(directory)),
+        identity_(std::move(identity)),
+        cache_(std::move(cache)),
+        options_(std::move(options)) {
     options_.compaction_filter = &expiry_;
   }
   ~RocksStorage() override {
@@ -180,6 +183,8 @@ class RocksStorage final : public DiskStorage {
   }
 
   void close_if_crowded() override {
+    if (service_gauge().has_reached(MemoryPressure::throttle) && cache_->GetUsage() > cache_->GetCapacity() / 4)
+      cache_->EraseUnRefEntries();
     if (!database_ || !has_too_many_databases()) return;
     drop_scanners();
     database_.reset();
@@ -229,6 +234,7 @@ class RocksStorage final : public DiskStorage {
 
   std::string directory_;
   std::string identity_;
+  BlockCache cache_;
   ExpiryFilter expiry_;
   std::map<std::string, std::int64_t> unflushed_limits_;
   rocksdb::Options options_;
@@ -248,7 +254,7 @@ BlockCache create_block_cache(std::size_t bytes) { return rocksdb::NewLRUCache(b
 
 Result<std::unique_ptr<DiskStorage>> DiskStorage::open(std::string directory, std::string identity,
                                                        const BlockCache& cache, std::int64_t compaction_interval_ms) {
-  auto storage = std::make_unique<RocksStorage>(std::move(directory), std::move(identity),
+  auto storage = std::make_unique<RocksStorage>(std::move(directory), std::move(identity), cache,
                                                 database_options(cache, compaction_interval_ms));
   if (const Result<void> opened = storage->open_existing(); !opened) return std::unexpected(opened.error());
   return storage;

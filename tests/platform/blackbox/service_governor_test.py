@@ -36,14 +36,15 @@ class ServiceGovernor(unittest.TestCase):
         """A value of None is a tombstone."""
         produce(self.platform.bootstrap, topic, (f"{key}|{json.dumps(value) if value else ''}" for key, value in rows), "-K|", "-Z", *options)
 
-    def test_a_query_is_refused_while_memory_is_short(self):
-        server = self.restart_with_limit(start_sql(self.platform, [STREAM]))
+    def test_a_scan_is_refused_while_memory_is_short_but_a_lookup_is_not(self):
+        server = self.restart_with_limit(start_sql(self.platform, [STREAM, "CREATE TABLE sums AS SELECT k, SUM(amount) AS total FROM t GROUP BY k;"]))
         write_records(self.platform, 1, 0)
         state_memory_use(self.cgroups, LIMIT * 84 // 100)
         until(PATIENCE, "the pressure", lambda: server.metrics()["highwater_memory_pressure"] == 4)
         response = server.post("/query-stream", {"sql": FIRST_ROW})
         self.assertEqual(response.status, 429)
         self.assertIn("short of memory", response.text)
+        until(PATIENCE, "the lookup", lambda: rows_of(server, "SELECT total FROM sums WHERE k = 'k0';") == [[1]])
         state_memory_use(self.cgroups, 1 << 20)
         until(PATIENCE, "the row", lambda: rows_of(server, FIRST_ROW) == [[1]])
 
