@@ -15,7 +15,7 @@ using test::Client;
 using State = ClassicGroup::State;
 
 ClassicMember speaking(std::string id, std::vector<std::string> protocols) {
-  ClassicMember member{.id = std::move(id), .client_id = "c", .client_host = "/h"};
+  ClassicMember member{.id = std::move(id), .client_id = std::string("c"), .client_host = std::string("/h")};
   for (std::string& name : protocols) member.protocols.push_back({std::move(name), test::bytes_of("m")});
   return member;
 }
@@ -141,7 +141,7 @@ TEST_CASE("offsets of a group that never had members expire one by one") {
 }
 
 TEST_CASE("an empty group of an old record has no time of its own") {
-  const ClassicGroup group("g", {.protocol_type = "consumer"});
+  const ClassicGroup group("g", {.protocol_type = consumer_protocol_type});
   CHECK_FALSE(group.is_simple());
 }
 

@@ -176,10 +176,10 @@ TEST_CASE("a consumer group becomes a classic one with its members, and rebalanc
     CAPTURE(rebalance);
     Bench bench;
     auto group = std::make_unique<ClassicGroup>(
-        "g", ClassicGroup::Start{.state = State::stable, .generation = 7, .protocol_type = "consumer"});
-    group->add({.id = "a",
+        "g", ClassicGroup::Start{.state = State::stable, .generation = 7, .protocol_type = consumer_protocol_type});
+    group->add({.id = std::string("a"),
                 .session_timeout_ms = 10'000,
-                .protocols = {{"range", test::bytes_of("m")}},
+                .protocols = std::vector<MemberProtocol>{{"range", test::bytes_of("m")}},
                 .assignment = test::bytes_of("0")},
                consumer_protocol_type);
     group->choose_protocol();

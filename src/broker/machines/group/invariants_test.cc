@@ -193,11 +193,11 @@ TEST_CASE("no sequence of requests breaks a group's invariants") {
 // The group "g" with the members "a" and "b", which have sessions.
 struct CheckedGroup {
   explicit CheckedGroup(TimerKey::Kind session) {
-    for (const char* member : {"a", "b"}) book.timers.set({session, "g", member}, Instant::never());
+    for (const std::string member : {"a", "b"}) book.timers.set({session, std::string("g"), member}, Instant::never());
   }
   template <class Kind, class... Args>
   Kind& add(Args... args) {
-    return static_cast<Kind&>(*(book.groups["g"] = std::make_unique<Kind>("g", args...)));
+    return static_cast<Kind&>(*(book.groups[std::string("g")] = std::make_unique<Kind>("g", args...)));
   }
   template <class Event>
   std::string violation_after(Event event) {
@@ -211,12 +211,16 @@ struct CheckedGroup {
   Book book{{}, Random(1), Logger(journal, "group")};
 };
 
+ClassicMember member_speaking(std::string id, std::string protocol) {
+  return {.id = std::move(id), .protocols = std::vector<MemberProtocol>{{std::move(protocol), {}}}};
+}
+
 TEST_CASE("the checks notice a corrupted classic group") {
   CheckedGroup checked(TimerKey::Kind::classic_heartbeat);
   auto& group = checked.add<ClassicGroup>(ClassicGroup::Start{.state = ClassicGroup::State::stable});
-  ClassicMember& member = group.add({.id = "a", .protocols = {{"range", {}}}}, "connect");
+  ClassicMember& member = group.add(member_speaking("a", "range"), "connect");
   CHECK(checked.violation_after([&] { group.choose_protocol(); }) == "");
-  CHECK(checked.violation_after([&] { group.add({.id = "b", .protocols = {{"sticky", {}}}}, "connect"); }) ==
+  CHECK(checked.violation_after([&] { group.add(member_speaking("b", "sticky"), "connect"); }) ==
         "the members have no protocol in common");
   CHECK(checked.violation_after([&] { group.transition(ClassicGroup::State::preparing_rebalance, {}); }) ==
         "a rebalance has no deadline");

@@ -12,7 +12,8 @@ TEST_CASE("a second revocation does not take a member beyond the assignment epoc
   const StreamsGroup group("g");
   const StreamsTasks kept{{{TaskRole::active, "0", 0}, 1}};
   StreamsMember member;
-  member.current = {group.epochs().assignment, 0, StreamsMember::State::unrevoked_tasks, kept, {}};
+  member.current =
+      StreamsMember::Current{group.epochs().assignment, 0, StreamsMember::State::unrevoked_tasks, kept, {}};
   const StreamsMember::Current next = next_tasks(group, member, {}, kept);
   CHECK(next.revoking == kept);
   CHECK(next.epoch == group.epochs().assignment);
