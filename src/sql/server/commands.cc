@@ -262,17 +262,26 @@ std::string settings_warning(const Session& session, const PersistentQuery& quer
 }
 
 // Has status 429, as a query that is refused for the same reason.
-SqlResult<void> check_memory_for(const Statement& statement) {
+SqlResult<void> check_memory_for(const Statement& statement, const Engine& engine) {
   constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select,
                              Kind::alter_source,  Kind::create_type,      Kind::create_function};
-  const auto admitted = http::admit_new_state(statement.text.size());
-  if (admitted || std::ranges::count(adding, statement.kind) == 0) return {};
+  if (std::ranges::count(adding, statement.kind) == 0) return {};
+  if (statement.conditional && engine.catalog().find_source(statement.name)) return {};
+  // A statement is parsed, planned, logged and replayed. Each one in progress also copies the engine with the texts of
+  // all queries, and there must stay room for those that drop them.
+  constexpr std::size_t statement_copies = 32;
+  constexpr std::size_t engine_copies = 12;
+  std::size_t bytes = statement_copies * statement.text.size();
+  for (const auto& [id, query] : engine.queries()) bytes += engine_copies * query.statement.size();
+  const auto admitted = http::admit_new_state(bytes);
+  if (admitted) return {};
   return std::unexpected(Error{ErrorKind::too_many, admitted.error().message});
 }
 
 SqlResult<Json> run_one(Session& session, const Statement& statement) {
   Backend& backend = session.backend;
   ClusterEnvironment environment(*session.clients, session.registry);
+  HW_TRY(check_memory_for(statement, session.engine()));
   Engine copy = session.engine();
   HW_ASSIGN(const Validated first, validate_one(session, statement, copy, environment));
   const Applied& expected = first.applied;
@@ -282,7 +291,6 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
       return entity("warning_entity", statement, {{"message", expected.message}});
     return status_entity(statement, expected, "", session.state->sequence);
   }
-  HW_TRY(check_memory_for(statement));
   HW_TRY(check_server_may_run(session, first.query_id, copy));
   if (expected.topic_to_delete) HW_TRY(check_topic_unused(session, expected.topic_to_delete->topic));
   // An owner that cannot be checked is refused before anything is created.

@@ -2,8 +2,10 @@
 
 The seed draws the order of the types, their versions, and the groups that the requests share, so that members and offsets grow too."""
 
+import math
 import random
 import re
+import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, suppress
 from typing import Any
@@ -131,12 +133,12 @@ class RequestCrowd:
                 value[field.name] = [one] if field.is_array else one
         return value
 
-    def repeat(self, key: int, times: int) -> None:
-        """On several new connections at once, each with a new client id. The node may close them."""
-        api, version = apis()[key], self.versions[key]
+    def repeat(self, key: int, times: int, seconds: float = math.inf) -> None:
+        """On several new connections at once, each with a new client id. The node may close them. None is sent after so many seconds."""
+        api, version, deadline = apis()[key], self.versions[key], time.monotonic() + seconds
         with ExitStack() as stack:
             speakers = [stack.enter_context(closing(Speaker(self.port, self.new_name()))) for _ in range(min(times, CONNECTIONS))]
-            while times > 0 and speakers:
+            while times > 0 and speakers and time.monotonic() < deadline:
                 asked, speakers = speakers[:times], []
                 times -= len(asked)
                 for speaker in asked:

@@ -1,8 +1,6 @@
-#include <cstdint>
-
 #include "broker/node/monitoring/node_metrics.h"
-#include "common/foundation/base/allocator.h"
 #include "common/foundation/metrics/memory.h"
+#include "common/foundation/metrics/process.h"
 
 namespace highwater::node::monitoring {
 
@@ -10,16 +8,7 @@ void write_allocations(Report& out) {
   for (std::size_t kind = 0; kind < state_kind_names.size(); ++kind)
     out.gauge("highwater_memory_state_bytes", "Memory that the containers of a kind of client state have allocated.")
         .add({{"kind", state_kind_names[kind]}}, counted_bytes(static_cast<StateKind>(kind)).load());
-  std::uint64_t epoch = 1;  // writing it refreshes the statistics
-  if (mallctl == nullptr || mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch) != 0) return;
-  const auto write = [&](const char* statistic, const char* name, const char* help) {
-    std::size_t bytes = 0;
-    std::size_t size = sizeof bytes;
-    if (mallctl(statistic, &bytes, &size, nullptr, 0) == 0) out.gauge(name, help).add(bytes);
-  };
-  write("stats.allocated", "highwater_allocator_allocated_bytes", "Memory that the process has allocated.");
-  write("stats.resident", "highwater_allocator_resident_bytes",
-        "Upper bound of the allocator's resident memory, including pages kept for reuse.");
+  metrics::write_allocator_metrics(out);
 }
 
 void write_memory_metrics(const Snapshot& node, const MemoryGauge& memory, Report& out) {

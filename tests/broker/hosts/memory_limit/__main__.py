@@ -20,6 +20,7 @@ from tests.broker.hosts.memory_limit.busy_services import BUSY_SERVICES
 from tests.broker.hosts.memory_limit.examples import EXAMPLES
 from tests.broker.hosts.memory_limit.options import Options
 from tests.broker.hosts.memory_limit.platform_load import platform
+from tests.broker.hosts.memory_limit.routes import route_crowd
 from tests.broker.hosts.memory_limit.seeded import plan_of, seeded_crowd
 from tests.broker.hosts.memory_limit.starts_and_listings import burst, start
 from tests.harness.paths import BINARY, ROOT
@@ -44,7 +45,7 @@ LOADS: dict[str, Load] = {
     "applications": applications,
     "platform": platform,
 }
-CROWDS: dict[str, Callable[..., str]] = {"clients": client_crowd, "requests": request_crowd}
+CROWDS: dict[str, Callable[..., str]] = {"clients": client_crowd, "requests": request_crowd, "routes": route_crowd}
 KEPT_LOGS = ROOT / "build/memory-limit"
 
 

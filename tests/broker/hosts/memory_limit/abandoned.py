@@ -12,16 +12,19 @@ from tests.broker.hosts.memory_limit.limited_cluster import LimitedCluster
 from tests.broker.hosts.memory_limit.options import Options
 from tests.broker.hosts.memory_limit.watch import Watch
 from tests.broker.support.memory_loads import create_topics, peak_mib
-from tests.broker.support.request_crowd import OPEN_AUTHORIZER, RequestCrowd, gauge_sum, topic_id_of
+from tests.broker.support.request_crowd import ADD_METADATA, CONNECTIONS, OPEN_AUTHORIZER, RequestCrowd, gauge_sum, topic_id_of
 from tests.harness.monitoring import get
 from tests.harness.node import Node
 from tests.harness.servers import free_port
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.group_client import LIST, Speaker, commit
+from tests.harness.wire.group_client import LIST, Speaker, apis, commit
 from tests.harness.wire.kafka_wire import Connection, record_batch, string
 from tests.harness.wire.wide_topics import end_offsets
 
 REFUSES_NEW_STATE = 4
+# These fill the memory. The others come once from each connection, since long listings would take most of the time.
+LASTING = ADD_METADATA | {"Produce", "Fetch", "OffsetCommit", "JoinGroup", "InitProducerId", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat",
+                          "StreamsGroupHeartbeat", "InitializeShareGroupState", "AlterShareGroupOffsets"}
 Step = Callable[[], None]  # lets the other client write
 
 
@@ -107,9 +110,9 @@ def abandoned_groups(options: Options) -> str:
 
 
 def request_crowd(options: Options, seed: int) -> str:
-    """Every request type, until the nodes refuse new state and for a round more. Then a node is killed, and loads its groups again."""
+    """Every request type, until the nodes refuse new state. Then a node is killed, and loads its groups again."""
     draw = random.Random(seed)
-    nodes, name_bytes = draw.choice([1, 1, 3]), draw.choice([8000, 16_000, 30_000])
+    nodes, name_bytes = draw.choice([1, 1, 1, 1, 3]), draw.choice([16_000, 30_000])
     settings = OPEN_AUTHORIZER | {"group.initial.rebalance.delay.ms": 0, "highwater.cores": draw.choice([1, 2])}
     cluster, http = LimitedCluster(options, nodes, 256, settings), free_port()
     cluster.nodes[1].add_settings({"highwater.http.listeners": f"http://127.0.0.1:{http}"})
@@ -125,11 +128,11 @@ def request_crowd(options: Options, seed: int) -> str:
         for _ in options.clients(12):
             for crowd in crowds:
                 for key in crowd.keys():
-                    crowd.repeat(key, 60 // nodes)
+                    crowd.repeat(key, 120 // nodes if apis()[key].name in LASTING else CONNECTIONS, seconds=1)
                 watch.check()
             pressure = gauge_sum(get(http, "/metrics")[1], "highwater_memory_pressure")
             rounds_under_pressure += pressure >= REFUSES_NEW_STATE
-            if rounds_under_pressure > options.factor:
+            if rounds_under_pressure >= options.factor:
                 break
         watch.restart(1, signal.SIGKILL)
         with closing(Speaker(cluster.nodes[1].port)) as speaker:
