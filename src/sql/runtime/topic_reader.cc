@@ -34,8 +34,10 @@ SqlResult<std::unique_ptr<TopicReader>> TopicReader::open(Clients& clients, cons
                                                           const kafka::Config& overrides,
                                                           std::unique_ptr<ScanSlot> slot) {
   kafka::Config settings = overrides;
-  // A client waits for a bounded read, so that does not queue behind the backlogs of other queries.
-  if (mode == Mode::follow) settings.emplace(client::read_turn_key, "");
+  // A client waits for a bounded read, so that does not queue behind the backlogs of other queries. Nor does a reader
+  // in event time, which would take its wait for a pause in its input.
+  const bool is_ordered = std::ranges::any_of(inputs, &Input::is_ordered);
+  if (mode == Mode::follow && !is_ordered) settings.emplace(client::read_turn_key, "");
   HW_ASSIGN(kafka::Consumer consumer, clients.open_consumer(std::move(settings)));
   std::unique_ptr<TopicReader> reader(new TopicReader(std::move(consumer), mode));
   reader->slot_ = std::move(slot);

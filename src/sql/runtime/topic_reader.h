@@ -26,6 +26,7 @@ class TopicReader {
     bool from_beginning = false;
     std::function<std::int64_t(const kafka::Received&)> timestamp = {};  // default: the record's
     bool is_table = false;
+    bool is_ordered = false;  // keep_order() will be called
   };
   enum class Mode : std::uint8_t {
     bounded,  // ends at the offsets that the partitions had at the start

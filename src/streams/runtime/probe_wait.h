@@ -20,6 +20,10 @@ class ProbeWait {
     if (fetched_at_ && now - *fetched_at_ <= max_pause_ms) due_ = now + max_pause_ms;
     fetched_at_ = now;
   }
+  // After a time in which the reader did not fetch, so that no records could come.
+  void restart(std::int64_t now) {
+    if (due_) due_ = now + max_pause_ms;
+  }
   void expire(std::int64_t now) {
     if (due_ <= now) due_.reset();
   }

@@ -32,6 +32,7 @@ void Worker::restart_timeouts() {
   for (auto& [index, part] : parts_) part.alignment.restart_timeout();
   for (auto& [id, owned] : tasks_) {
     owned.inputs.restart_timeout();
+    for (TaskInput& input : owned.inputs.partitions) input.probes.restart(monotonic_ms());
     owned.blocked_at.reset();
   }
 }

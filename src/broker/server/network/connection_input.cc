@@ -64,12 +64,18 @@ io::Task<void> Connection::reserve_frame() {
   const std::size_t bytes = frames_.frame_bytes();
   const RequestHeader header = read_request_header(frames_.received()).value_or(RequestHeader{});
   const RequestClass request_class = awaits_login() ? RequestClass::login : classify(header, bytes, peer_);
-  io::MemoryPool::Lease reservation = co_await room_.memory.reserve(request_class, bytes);
   // A pool admits a frame of any size, so a very large one must also fit into the process. It may be copied once.
   const MemoryGauge& memory = *room_.doors.memory;
   const auto needed = static_cast<std::int64_t>(2 * bytes);
+  const auto lacks_memory = [&memory, needed] {
+    return needed > memory.limit() / 16 && memory.has_reached(MemoryPressure::exhausted, needed);
+  };
   const Instant deadline = room_.reactor.now() + large_frame_patience;
-  while (!closed_ && needed > memory.limit() / 16 && memory.has_reached(MemoryPressure::exhausted, needed)) {
+  io::MemoryPool::Lease reservation;
+  while (!closed_) {
+    if (!lacks_memory()) reservation = co_await room_.memory.reserve(request_class, bytes);
+    if (reservation.bytes() != 0 && !lacks_memory()) break;
+    reservation = {};  // so that smaller frames pass
     if (room_.reactor.now() >= deadline || needed >= memory.threshold(MemoryPressure::exhausted))
       co_return shed(fmt::format("this node lacks the memory for a request of {} bytes", bytes));
     co_await room_.reactor.sleep_until(room_.reactor.now() + large_frame_pause);

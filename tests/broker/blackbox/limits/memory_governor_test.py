@@ -157,8 +157,8 @@ class MemoryGovernor(NodeTest):
         until(PATIENCE, "the pressure", lambda: Scrape(self.http).sum("highwater_memory_pressure") == 4)
         with Connection(self.node.port) as client, ThreadPoolExecutor(1) as pool:
             written = pool.submit(client.produce_batch, "wide", 0, record_batch([bytes(8 * MIB)]))
-            until(PATIENCE, "its reservation", lambda: Scrape(self.http).sum("highwater_memory_used_bytes", part="requests") >= 8 * MIB)
-            self.assertEqual(self.client.produce_batch("wide", 0, record_batch([b"small"])), (0, 0))
+            until(PATIENCE, "its beginning", lambda: Scrape(self.http).sum("highwater_memory_used_bytes", part="requests") > 0)
+            self.assertEqual(self.client.produce_batch("wide", 0, record_batch([bytes(MIB)])), (0, 0))
             self.press(0)
             self.assertEqual(written.result(), (0, 1))
 
