@@ -280,7 +280,7 @@ SqlResult<std::unique_ptr<TopicReader>> open_sources(const Plan& plan, const Pro
       if (std::ranges::any_of(reader->steps, ignores_time))
         inputs.back().timestamp = [](const kafka::Received&) { return std::int64_t{0}; };
       inputs.back().is_table = kind == SourceKind::table;
-      inputs.back().is_ordered = keeps_order(plan);
+      inputs.back().is_ordered = keeps_order(plan) || needs_order(plan);
     }
   }
   constexpr std::string_view prefix = "consumer.";
