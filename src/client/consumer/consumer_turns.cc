@@ -34,7 +34,8 @@ void Consumer::follow_turn() {
 io::Task<void> Consumer::turn_loop() {
   for (;;) {
     const bool is_idle = turn_state_ == ReadTurn::State::none;
-    co_await turn_changed_.wait(is_idle ? Instant::never() : now() + turn_->check_interval());
+    const Instant due = is_idle ? Instant::never() : now() + turn_->check_interval();
+    co_await turn_changed_.wait(due);
     follow_turn();
   }
 }

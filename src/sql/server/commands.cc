@@ -266,7 +266,10 @@ SqlResult<void> check_memory_for(const Statement& statement, const Engine& engin
   constexpr Kind adding[] = {Kind::create_source, Kind::create_as_select, Kind::insert_select,
                              Kind::alter_source,  Kind::create_type,      Kind::create_function};
   if (std::ranges::count(adding, statement.kind) == 0) return {};
-  if (statement.conditional && engine.catalog().find_source(statement.name)) return {};
+  const Catalog& catalog = engine.catalog();
+  const bool exists = statement.kind == Kind::create_type ? catalog.types.contains(statement.name)
+                                                          : catalog.find_source(statement.name) != nullptr;
+  if (statement.conditional && exists) return {};
   // A statement is parsed, planned, logged and replayed. Each one in progress also copies the engine with the texts of
   // all queries, and there must stay room for those that drop them.
   constexpr std::size_t statement_copies = 32;

@@ -69,7 +69,8 @@ class Defaults(VerifyTest):
     def test_a_dropped_column_is_found_after_a_restart_and_one_that_old_records_lack_stays(self):
         self.mysql.sql("CREATE TABLE r (id int PRIMARY KEY, a int); INSERT INTO r VALUES (1, 1), (2, 2)")
         self.lab.create("r", self.mysql.source("r", "shop.r") | {"highwater.copy": "false"})
-        self.sink("r-copy", "r.shop.r", self.postgres.change_event_sink("r"))
+        # In an event stream, a column that reuses an earlier one's name is a gap, at which the sink would stop.
+        self.sink("r-copy", "r.shop.r", self.postgres.change_event_sink("r") | {"highwater.incomplete.tables": "r.shop.r"})
         self.expect("TABLE r", [(1, 1), (2, 2)])
         self.stop("r-copy")
         self.mysql.sql("ALTER TABLE r DROP a; INSERT INTO r VALUES (3)")

@@ -11,7 +11,7 @@
 
 #include <cstdint>
 #include <expected>
-#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>

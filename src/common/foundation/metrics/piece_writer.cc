@@ -5,9 +5,7 @@
 
 namespace highwater::metrics {
 
-std::string PieceWriter::next(const std::function<void(TextWriter&)>& write) {
-  writer_.pieces_ = this;
-  write(writer_);
+std::string PieceWriter::finish_piece() {
   first_ = std::exchange(end_, {});
   is_done_ = first_.empty();
   bytes_ = 0;

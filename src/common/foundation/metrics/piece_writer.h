@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <string>
 
 #include "common/foundation/metrics/text_writer.h"
@@ -18,12 +17,18 @@ class PieceWriter {
   // Only a piece with a single metric has more bytes of samples.
   explicit PieceWriter(std::size_t piece_bytes) : piece_bytes_(piece_bytes) {}
 
-  std::string next(const std::function<void(TextWriter&)>& write);
+  template <class Write>
+  std::string next(const Write& write) {
+    writer_.pieces_ = this;
+    write(writer_);
+    return finish_piece();
+  }
   bool is_done() const { return is_done_; }
 
  private:
   friend class Family;
   bool includes(const std::string& name) const { return name >= first_ && (end_.empty() || name < end_); }
+  std::string finish_piece();
   void on_sample(std::size_t bytes);
 
   std::size_t piece_bytes_;

@@ -1,3 +1,4 @@
+// Brings OpenSSL under the counting allocator (common/foundation/base/counted.h).
 #pragma once
 
 namespace highwater::io::tls {
