@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Drives the console in Debian's Chromium. HIGHWATER names the binary.
 # Arguments select tests, as for unittest (tests.console.interop.sql_views.SqlViews).
+# With HIGHWATER_CONSOLE_SERVERS=apache, the brokers and the Connect worker are those of Apache Kafka.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 tools=$PWD/build/console
@@ -10,5 +11,8 @@ if [ ! -e "$tools/complete" ]; then
   "$tools/bin/pip" install -q --disable-pip-version-check playwright==1.66.1
   touch "$tools/complete"
 fi
-[ $# -gt 0 ] || set -- tests.console.interop.{page_views,views,record_views,activity_views,lag_views,schema_views,connector_views,connect_cluster_views,mirror_views,sql_views,ldap_views,path_views}
+if [ $# -eq 0 ]; then
+  modules=(tests/console/interop/*views.py)
+  set -- "${modules[@]}"
+fi
 exec "$tools/bin/python" -B -m unittest "$@"
