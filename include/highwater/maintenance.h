@@ -105,6 +105,8 @@ struct RebalancePlan {
 Result<RebalancePlan> plan_rebalance(Admin& admin, const RebalanceOptions& options = {});
 // Cordons the running brokers that the plan drains, so that neither new topics nor balancing fill them again.
 Results<std::int32_t> cordon_drained_brokers(Admin& admin, const RebalancePlan& plan);
+// Whether all log directories of a running broker are cordoned, so that no reassignment may name it.
+Result<bool> is_cordoned(Admin& admin, std::int32_t broker);
 
 struct RebalanceProgress {
   std::size_t moves = 0;
@@ -141,8 +143,18 @@ class Rebalance {
 // How far these reassignments have come. A broker that does not respond counts as having no bytes.
 std::vector<ReplicaMove> measure_reassignments(Admin& admin, const std::map<Partition, Reassignment>& running);
 // Call it before Admin::change_reassignments(). Returns whether any target needs a copy, and so got a throttle.
-Result<bool> throttle_reassignments(Admin& admin, const ReplicaTargets& targets,
-                                    std::int64_t throttle = default_throttle);
+// The rate is shared by all throttled moves. Without `throttle`, the rate in force stays, or the default applies.
+Result<bool> throttle_reassignments(Admin& admin, const ReplicaTargets& targets);
+Result<bool> throttle_reassignments(Admin& admin, const ReplicaTargets& targets, std::int64_t throttle);
+
+// In bytes per second and broker; the lower of the rates for leaders and followers.
+struct ThrottleRates {
+  std::optional<std::int64_t> rate = {};
+  bool is_fixed = false;                                // an operator has set `rate`, so no reassignment changes it
+  std::map<std::int32_t, std::int64_t> by_broker = {};  // these apply instead of `rate`
+};
+// Leaves out a broker that does not respond.
+Result<ThrottleRates> describe_throttle(Admin& admin);
 // Removes the throttles that Highwater has set, and no others. Returns false, and changes nothing,
 // while a reassignment runs. Highwater's controller also removes them; Apache Kafka's does not.
 Result<bool> remove_throttles(Admin& admin);

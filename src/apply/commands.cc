@@ -1,6 +1,5 @@
 // The command lines of `highwater apply` and `highwater export`.
 #include <fmt/format.h>
-#include <highwater/maintenance.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -52,8 +51,8 @@ std::vector<ArgumentRule> with_target_rules(std::vector<ArgumentRule> rules) {
 
 Result<declared::PlanOptions> read_options(const tools::Arguments& arguments) {
   declared::PlanOptions options{.resets_secrets = arguments.has("--reset-secrets"),
-                                .throttle = arguments.long_integer("--throttle").value_or(kafka::default_throttle)};
-  if (options.throttle < 1) return failure("--throttle must be at least 1.");
+                                .throttle = arguments.long_integer("--throttle")};
+  if (options.throttle.value_or(1) < 1) return failure("--throttle must be at least 1.");
   for (const std::string& list : arguments.values("--prune")) {
     for (const std::string_view section : http::split_list(list)) {
       if (std::ranges::find(prunable, section) == std::end(prunable))
@@ -251,7 +250,8 @@ int apply_command(std::span<const std::string> words) {
        {"--reset-secrets", "", Takes::nothing, Need::none,
         "Also set passwords and secret settings whose current value cannot be checked."},
        {"--throttle", "", Takes::long_integer, Need::none,
-        "Rate limit for copying new replicas, in bytes per second per broker (default: 50 MiB)."},
+        "Rate limit for copying new replicas, in bytes per second per broker (default: that of running moves, or 50 "
+        "MiB)."},
        output_format_rule});
   return run(
       {"highwater apply",

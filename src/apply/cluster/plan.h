@@ -43,7 +43,8 @@ struct Problem {
 struct PlanOptions {
   std::set<std::string> prune = {};  // the sections whose undeclared objects are deleted
   bool resets_secrets = false;       // also sets those that cannot be compared
-  std::int64_t throttle = 0;         // for new replicas, in bytes per second and broker
+  // For new replicas, in bytes per second and broker. Without it, the rate of running moves stays.
+  std::optional<std::int64_t> throttle = {};
 };
 
 // What the plan will do, for later steps that ask the cluster as it is now.

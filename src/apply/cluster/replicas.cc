@@ -35,8 +35,9 @@ Result<balance::Replicas> usable_brokers(kafka::Admin& admin, const kafka::Metad
 }
 
 Result<void> copy_replicas(kafka::Admin& admin, const kafka::ReplicaTargets& targets, const kafka::Partitions& awaited,
-                           std::int64_t throttle) {
-  if (!targets.empty()) HW_TRY(checked(kafka::throttle_reassignments(admin, targets, throttle)));
+                           std::optional<std::int64_t> throttle) {
+  HW_TRY(checked(throttle ? kafka::throttle_reassignments(admin, targets, *throttle)
+                          : kafka::throttle_reassignments(admin, targets)));
   for (auto& [partition, result] : admin.change_reassignments(targets)) HW_TRY(checked(std::move(result)));
   for (int polls = 1;; ++polls) {
     HW_ASSIGN(const auto running, checked(admin.list_reassignments()));

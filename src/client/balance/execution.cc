@@ -41,6 +41,11 @@ std::unexpected<admin::Error> no_room(const Move& move, const std::map<NodeId, s
                   broker, move.partition.text(), bytes_text(move.bytes)));
 }
 
+void count_as_done(const Move& move, Progress& progress) {
+  ++progress.moves_done;
+  progress.bytes_done += move.bytes_to_copy();
+}
+
 }  // namespace
 
 io::Task<std::map<PartitionName, std::int64_t>> bytes_arrived(admin::Client client, std::vector<Move> moves) {
@@ -108,15 +113,20 @@ io::Task<void> Execution::measure(const RunningMoves& running) {
   Progress now = finished_;
   now.awaited = running.size();
   now.unavailable = unavailable_destinations(running);
-  std::vector<Move> copying;
+  std::vector<Move> copying, ended;
   for (const Move& move : batch_) {
     if (const auto found = by_name.find(move.partition); found != by_name.end()) {
       --now.awaited;
       if (found->second->unavailable.empty()) copying.push_back(move);
-    } else if (!cancelled_.contains(move.partition)) {
-      ++now.moves_done;
-      now.bytes_done += move.bytes_to_copy();
+    } else {
+      ended.push_back(move);
     }
+  }
+  if (!ended.empty()) {
+    // A move also ends when somebody cancels it.
+    const auto assignments = co_await read_assignments();
+    for (const Move& move : ended)
+      if (assignments && has_arrived(move, *assignments)) count_as_done(move, now);
   }
   auto arrived = co_await bytes_arrived(client_, copying);
   for (const Move& move : copying) now.bytes_done += std::min(arrived[move.partition], move.bytes_to_copy());
@@ -187,24 +197,31 @@ io::Task<admin::Result<Execution::Assignments>> Execution::read_assignments() {
   co_return assignments;
 }
 
+// Nothing is left to do for a topic that was deleted.
+bool Execution::has_arrived(const Move& move, const Assignments& assignments) const {
+  const auto found = assignments.find(move.partition);
+  return !cancelled_.contains(move.partition) && (found == assignments.end() || found->second == move.to);
+}
+
 io::Task<admin::Result<bool>> Execution::batch_has_arrived() {
   const auto assignments = co_await read_assignments();
   if (!assignments) co_return std::unexpected(assignments.error());
   const Instant now = client_.cluster->reactor().now();
   if (!batch_ended_) batch_ended_ = now;
-  for (const Move& move : batch_) {
-    const auto found = assignments->find(move.partition);
-    if (found == assignments->end() || found->second == move.to || cancelled_.contains(move.partition)) continue;
-    if (now - *batch_ended_ < metadata_delay_max) co_return false;
-    co_return changed_by_others(move.partition);
-  }
-  for (const Move& move : std::exchange(batch_, {})) {
-    if (cancelled_.contains(move.partition)) continue;
-    elections_.insert(key_of(move.partition));
-    ++finished_.moves_done;
-    finished_.bytes_done += move.bytes_to_copy();
-  }
   progress_ = finished_;
+  const Move* missing = nullptr;
+  for (const Move& move : batch_) {
+    if (has_arrived(move, *assignments)) {
+      count_as_done(move, progress_);
+    } else if (missing == nullptr && !cancelled_.contains(move.partition)) {
+      missing = &move;
+    }
+  }
+  if (missing != nullptr && now - *batch_ended_ < metadata_delay_max) co_return false;
+  if (missing != nullptr) co_return changed_by_others(missing->partition);
+  for (const Move& move : std::exchange(batch_, {}))
+    if (!cancelled_.contains(move.partition)) elections_.insert(key_of(move.partition));
+  finished_ = progress_;
   co_return true;
 }
 

@@ -49,6 +49,7 @@ class Execution {
   io::Task<admin::Status> edit(ConfigEdits edits);
   io::Task<admin::Status> release();
   io::Task<admin::Result<Assignments>> read_assignments();
+  bool has_arrived(const Move& move, const Assignments& assignments) const;
   io::Task<admin::Result<bool>> batch_has_arrived();
   io::Task<admin::Status> start_batch();
   io::Task<admin::Status> elect();

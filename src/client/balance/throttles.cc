@@ -2,6 +2,7 @@
 
 #include "client/admin/call.h"
 #include "client/admin/configs.h"
+#include "common/foundation/base/whole_number.h"
 #include "common/protocol/messages/incremental_alter_configs_request.h"
 #include "common/protocol/messages/incremental_alter_configs_response.h"
 
@@ -45,6 +46,35 @@ io::Task<admin::Result<ThrottleConfigs>> read_throttles(admin::Client client, st
     }
   }
   co_return configs;
+}
+
+std::optional<std::int64_t> rate_in(const Configs& configs) {
+  std::optional<std::int64_t> lowest;
+  for (const std::string_view key : {leader_rate_key, follower_rate_key}) {
+    const auto found = configs.find(key);
+    const auto rate = found == configs.end() ? std::nullopt : whole_number<std::int64_t>(found->second);
+    if (rate && (!lowest || *rate < *lowest)) lowest = rate;
+  }
+  return lowest;
+}
+
+bool has_fixed_rate(const ThrottleConfigs& configs) {
+  const ConfigEdits edits = rate_edits(configs, default_throttle, Owner::manual);
+  return !edits.cluster.contains(std::string(leader_rate_key)) ||
+         !edits.cluster.contains(std::string(follower_rate_key));
+}
+
+io::Task<std::map<NodeId, std::int64_t>> read_broker_rates(admin::Client client, std::set<NodeId> brokers) {
+  client.options.retries = 0;
+  std::set<admin::ConfigResource> resources;
+  for (const NodeId id : brokers) resources.insert({admin::ConfigKind::broker, std::to_string(id)});
+  const admin::ConfigQuery query{{std::string(leader_rate_key), std::string(follower_rate_key)}};
+  const auto described = co_await admin::describe_configs(client, std::move(resources), query);
+  std::map<NodeId, std::int64_t> rates;
+  for (const NodeId id : brokers)
+    if (const auto& entries = described.at({admin::ConfigKind::broker, std::to_string(id)}))
+      if (const auto rate = rate_in(set_at(api::ConfigSource::this_broker, *entries))) rates[id] = *rate;
+  co_return rates;
 }
 
 io::Task<admin::Status> edit_configs(admin::Client client, ConfigEdits edits) {

@@ -8,6 +8,7 @@
 #include "client/balance/execution.h"
 #include "client/health/health.h"
 #include "client/library/admin_body.h"
+#include "common/protocol/api/internal_topics.h"
 
 namespace highwater::kafka {
 namespace {
@@ -75,6 +76,24 @@ std::vector<balance::Move> copying_moves(const admin::Metadata& metadata, const 
   return moves;
 }
 
+Result<bool> throttle_copies(const AdminBody& body, const ReplicaTargets& targets,
+                             std::optional<std::int64_t> throttle) {
+  std::set<std::string> names;
+  for (const auto& [partition, target] : targets)
+    if (target) names.insert(partition.topic);
+  if (names.empty()) return false;
+  HW_ASSIGN(const auto metadata, body.run(setting_throttle, client::admin::fetch_metadata(body.handle(), names)));
+  const std::vector<balance::Move> moves = copying_moves(metadata, targets);
+  if (moves.empty()) return false;
+  names.clear();
+  for (const balance::Move& move : moves) names.insert(move.partition.topic);
+  HW_ASSIGN(const auto configs, body.run(setting_throttle, balance::read_throttles(body.handle(), names)));
+  const std::int64_t rate = throttle.value_or(balance::rate_in(configs.cluster).value_or(default_throttle));
+  const auto edits = balance::throttle_edits(configs, moves, rate, balance::Owner::manual);
+  HW_TRY(body.run(setting_throttle, balance::edit_configs(body.handle(), edits)));
+  return true;
+}
+
 }  // namespace
 
 Result<ClusterHealth> check_health(Admin& admin, Milliseconds limit) {
@@ -132,6 +151,15 @@ Results<std::int32_t> cordon_drained_brokers(Admin& admin, const RebalancePlan& 
   return results;
 }
 
+Result<bool> is_cordoned(Admin& admin, std::int32_t broker) {
+  const AdminBody& body = AdminBody::of(admin);
+  // Without a partition, the broker would list all of its logs.
+  const client::admin::Partitions any{{std::string(api::group_offsets_topic), 0}};
+  HW_ASSIGN(const auto report, body.run(fmt::format("Describing the log directories of broker {}", broker),
+                                        balance::report_disks(body.handle(), broker, any)));
+  return report.is_cordoned && !report.disks.empty();
+}
+
 class RebalanceBody {
  public:
   RebalanceBody(AdminBody body, const balance::Plan& plan, std::int64_t throttle)
@@ -182,22 +210,23 @@ std::vector<ReplicaMove> measure_reassignments(Admin& admin, const std::map<Part
   return measured;
 }
 
+Result<bool> throttle_reassignments(Admin& admin, const ReplicaTargets& targets) {
+  return throttle_copies(AdminBody::of(admin), targets, std::nullopt);
+}
+
 Result<bool> throttle_reassignments(Admin& admin, const ReplicaTargets& targets, std::int64_t throttle) {
   HW_TRY(check_throttle(throttle));
+  return throttle_copies(AdminBody::of(admin), targets, throttle);
+}
+
+Result<ThrottleRates> describe_throttle(Admin& admin) {
   const AdminBody& body = AdminBody::of(admin);
-  std::set<std::string> names;
-  for (const auto& [partition, target] : targets)
-    if (target) names.insert(partition.topic);
-  if (names.empty()) return false;
-  HW_ASSIGN(const auto metadata, body.run(setting_throttle, client::admin::fetch_metadata(body.handle(), names)));
-  const std::vector<balance::Move> moves = copying_moves(metadata, targets);
-  if (moves.empty()) return false;
-  names.clear();
-  for (const balance::Move& move : moves) names.insert(move.partition.topic);
-  HW_ASSIGN(const auto configs, body.run(setting_throttle, balance::read_throttles(body.handle(), names)));
-  const auto edits = balance::throttle_edits(configs, moves, throttle, balance::Owner::manual);
-  HW_TRY(body.run(setting_throttle, balance::edit_configs(body.handle(), edits)));
-  return true;
+  HW_ASSIGN(const auto configs, body.run("Reading the throttle", balance::read_throttles(body.handle(), {})));
+  HW_ASSIGN(const auto cluster, admin.describe_cluster());
+  std::set<NodeId> brokers;
+  for (const Broker& broker : cluster.brokers) brokers.insert(broker.id);
+  return ThrottleRates{balance::rate_in(configs.cluster), balance::has_fixed_rate(configs),
+                       body.wait(balance::read_broker_rates(body.handle(), std::move(brokers)))};
 }
 
 Result<bool> remove_throttles(Admin& admin) {
