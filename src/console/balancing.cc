@@ -7,6 +7,8 @@
 #include <functional>
 
 #include "common/io/linux/clock.h"
+#include "console/parts.h"
+#include "console/reassignment_routes.h"
 #include "console/token_renewal.h"
 
 namespace highwater::console {
@@ -105,6 +107,15 @@ kafka::ReplicaTargets read_targets(Input& input) {
   return targets;
 }
 
+// For a caller who has chosen a rate.
+void warn_of_other_rates(kafka::Admin& admin, Json& warnings) {
+  const auto rates = kafka::describe_throttle(admin);
+  if (!rates) return;
+  if (rates->is_fixed) warnings.push("A throttle rate is configured for all brokers, and applies instead of yours.");
+  for (const auto& [id, rate] : rates->by_broker)
+    warnings.push(fmt::format("A throttle rate is configured for broker {}, and applies there instead of yours.", id));
+}
+
 }  // namespace
 
 Balancing::Operator::Operator(const Call& call)
@@ -119,6 +130,7 @@ Balancing::Balancing(Api& api, const kafka::Runtime& runtime) : task_(runtime.cr
   // It takes a plan as it was returned.
   api.add("POST", "/reassignments", std::bind_front(&Balancing::post_reassignments, this),
           {.members = "version throttle partitions{topic partition replicas current}"});
+  add_reassignment_routes(api);
 }
 
 kafka::Milliseconds Balancing::step() {
@@ -177,13 +189,22 @@ Reply Balancing::post_plan(Call& call) {
   if (rebalance_ || !running.empty())
     return refuse(409, "Replicas are being moved. Wait until the reassignments have finished.");
   Json warnings = Json::array();
-  for (const auto& [id, cordoned] : kafka::cordon_drained_brokers(admin, plan))
-    if (!cordoned)
-      warnings.push(fmt::format(
-          "Broker {} could not be cordoned (excluded from replica placement) and may get new replicas.", id));
+  if (throttle) warn_of_other_rates(admin, warnings);
   HW_ASSIGN(auto rebalance, checked(kafka::Rebalance::open(admin, plan, throttle.value_or(kafka::default_throttle))));
+  std::string cordons;
+  for (const auto& [id, cordoned] : kafka::cordon_drained_brokers(admin, plan)) {
+    if (cordoned) {
+      cordons += fmt::format("Broker {} is now cordoned, but the plan has failed. ", id);
+    } else {
+      warnings.push(
+          fmt::format("Broker {} could not be cordoned and may get new replicas. {}", id, cordoned.error().text));
+    }
+  }
   // The first step is taken here, so that the caller learns of missing rights.
-  HW_TRY(checked(rebalance.step()));
+  if (auto stepped = rebalance.step(); !stepped) {
+    stepped.error().text.insert(0, cordons);
+    return refuse(stepped.error());
+  }
   const std::lock_guard lock(status_mutex_);
   status_ = {"running", "", rebalance.progress()};
   rebalance_ = std::move(rebalance);
@@ -227,9 +248,16 @@ Reply Balancing::post_reassignments(Call& call) {
   for (const auto& [partition, target] : targets)
     if (call.objects.empty() || call.objects.back() != partition.topic)
       call.audit("REASSIGN PARTITIONS", partition.topic);
+  std::set<NodeId> destinations;
+  for (const auto& [partition, target] : targets)
+    if (target) destinations.insert(target->begin(), target->end());
+  HW_TRY(refuse_cordoned(call, destinations));
   kafka::Admin admin = call.admin();
+  Json warnings = Json::array();
+  if (rate) warn_of_other_rates(admin, warnings);
   const std::lock_guard work(work_mutex_);
-  const auto is_throttled = kafka::throttle_reassignments(admin, targets, rate.value_or(kafka::default_throttle));
+  const auto is_throttled =
+      rate ? kafka::throttle_reassignments(admin, targets, *rate) : kafka::throttle_reassignments(admin, targets);
   // The right to reassign does not include the right to configure.
   if (!is_throttled && (rate || !is_denied(is_throttled.error()))) return refuse(is_throttled.error());
   if (is_throttled.value_or(false)) {
@@ -237,10 +265,9 @@ Reply Balancing::post_reassignments(Call& call) {
     throttled_at_ = io::read_monotonic();
     task_.wake();
   }
-  for (const auto& [partition, result] : admin.change_reassignments(targets)) HW_TRY(changed(result));
-  Json reply = Json::object();
-  if (!is_throttled) reply.add("warning", "No throttle is set, because you may not change configurations.");
-  return reply;
+  HW_TRY(changed_in_parts(admin.change_reassignments(targets), "were reassigned"));
+  if (!is_throttled) warnings.push("The move is not throttled, because you may not change configurations.");
+  return Json::object({{"warnings", warnings}});
 }
 
 }  // namespace highwater::console

@@ -1,4 +1,4 @@
-// The partition map, reassignments and leader elections.
+// The partition map.
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -9,7 +9,6 @@
 #include "client/internal/console.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
-#include "console/placement.h"
 
 namespace highwater::console {
 namespace {
@@ -17,7 +16,6 @@ namespace {
 namespace admin = client::admin;
 
 constexpr std::int64_t map_rows_max = 500;
-constexpr std::size_t planned_partitions_max = 10'000;
 
 using MapRow = std::pair<admin::Partition, const admin::PartitionDescription*>;
 using MapRows = std::vector<MapRow>;
@@ -74,14 +72,6 @@ Json map_rows(const kafka::AdminBody& body, const MapRows& rows) {
   return list;
 }
 
-Outcome<kafka::Metadata> metadata_of(const Call& call, const std::set<std::string>& names) {
-  auto metadata = checked(call.admin().describe_topics(names));
-  if (!metadata) return metadata;
-  for (const auto& [name, topic] : metadata->topics)
-    if (!topic) return refuse(topic.error());
-  return metadata;
-}
-
 // Sorts the worst first: no leader, then the fewest replicas in sync. Within each rank, the users' topics lead.
 std::tuple<std::size_t, bool, const admin::Partition&> soundness(const MapRow& row) {
   return {row.second->leader == no_node ? 0 : 1 + row.second->isr.size(), api::holds_platform_state(row.first.topic),
@@ -120,87 +110,11 @@ Reply get_partition_map(Call& call) {
       {{"brokers", map_brokers(body, *metadata)}, {"total", total}, {"partitions", map_rows(body, page)}});
 }
 
-Reply get_reassignments(Call& call) {
-  const auto moves = checked(call.admin().list_reassignments());
-  if (!moves) return std::unexpected(moves.error());
-  Json list = Json::array();
-  for (const auto& [partition, move] : *moves)
-    list.push(Json::object({{"topic", partition.topic},
-                            {"partition", partition.index},
-                            {"replicas", json_array(move.replicas)},
-                            {"adding", json_array(move.adding)},
-                            {"removing", json_array(move.removing)}}));
-  return list;
-}
-
-Outcome<Racks> racks_of(const std::vector<NodeId>& ids, const std::vector<kafka::Broker>& live) {
-  Racks racks;
-  for (const NodeId id : ids) {
-    const auto found = std::ranges::find(live, id, &kafka::Broker::id);
-    if (found == live.end()) return refuse(400, fmt::format("Broker {} is not available.", id));
-    racks[id] = found->rack;
-  }
-  return racks;
-}
-
-Reply plan_moves(const kafka::Results<std::string, kafka::TopicFacts>& topics, const Racks& racks,
-                 std::optional<std::size_t> replica_count) {
-  std::vector<kafka::Partition> partitions;
-  Placement current;
-  for (const auto& [name, topic] : topics) {
-    for (const auto& partition : topic->partitions) {
-      if (const std::size_t count = replica_count.value_or(partition.replicas.size()); count > racks.size())
-        return refuse(400, fmt::format("Topic '{}' needs {} brokers for its replicas.", name, count));
-      partitions.push_back({name, partition.index});
-      current.push_back(partition.replicas);
-    }
-  }
-  if (current.size() > planned_partitions_max)
-    return refuse(400, fmt::format("A plan may cover at most {} partitions.", planned_partitions_max));
-  const Placement planned = plan_placement(current, racks, replica_count);
-  Json moves = Json::array();
-  for (std::size_t i = 0; i < planned.size(); ++i)
-    if (planned[i] != current[i])
-      moves.push(Json::object({{"topic", partitions[i].topic},
-                               {"partition", partitions[i].index},
-                               {"current", json_array(current[i])},
-                               {"replicas", json_array(planned[i])}}));
-  return Json::object({{"partitions", moves}});
-}
-
-Reply plan_reassignment(Call& call) {
-  Input& input = call.input;
-  const Json& body = input.body();
-  std::set<std::string> names;
-  for (const Json& name : input.list(body, "topics")) {
-    if (!name.is_string() || name.text().size() > name_bytes_max) input.reject("\"topics\" must be topic names.");
-    names.insert(name.text());
-  }
-  const std::vector<NodeId> brokers = input.ids(body, "brokers");
-  const auto replica_count = input.optional_integer(body, "replicas", {1, INT16_MAX});
-  if (names.empty() || brokers.empty()) input.reject("A plan needs at least one topic and one broker.");
-  if (input.failed()) return input.error();
-  const auto metadata = metadata_of(call, names);
-  if (!metadata) return std::unexpected(metadata.error());
-  const auto racks = racks_of(brokers, metadata->brokers);
-  if (!racks) return std::unexpected(racks.error());
-  return plan_moves(metadata->topics, *racks, replica_count);
-}
-
-Reply elect_preferred_leaders(Call& call) {
-  HW_ASSIGN(const auto results, checked(call.admin().elect_all_leaders(kafka::Admin::Election::preferred)));
-  const auto elected = std::ranges::count_if(results, [](const auto& entry) { return entry.second.has_value(); });
-  return Json::object({{"elected", elected}, {"failed", std::ssize(results) - elected}});
-}
-
 }  // namespace
 
 void add_partition_routes(Api& api) {
   api.add("GET", "/partitions", get_partition_map,
           {.parameters = "topic search skip limit problems:bool internal:bool"});
-  api.add("GET", "/reassignments", get_reassignments);
-  api.add_read("POST", "/reassignments/plan", plan_reassignment, {.members = "topics brokers replicas"});
-  api.add("POST", "/elections", elect_preferred_leaders);
 }
 
 }  // namespace highwater::console
