@@ -43,7 +43,7 @@ class Guide(DocTest):
         self.assertEqual([records.findall(output) for output in self.run_steps(steps)], [records.findall(expected) for _, expected in steps])
 
     def test_with_broker_returns_the_status_of_its_command_and_removes_the_broker(self):
-        steps = STEP.findall((GUIDE / "applications.md").read_text(encoding="utf-8"))
+        steps = STEP.findall((GUIDE / "applications.md").read_text(encoding="utf-8").split("## Test against a real broker")[1])
         self.run_steps([*steps, ("./with-broker sh -c 'exit 7' || echo status $?\n", "status 7")])
         self.assertEqual(list(Path(self.folder).glob("tmp.*")), [])
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Schema Registry with Confluent's Python and JavaScript clients and franz-go, and under failures on Apache's brokers.
+# The Schema Registry with Confluent's Python and JavaScript clients and franz-go, the guide's programs, and failures on Apache's brokers.
 # SCHEMAS names a folder of schemas for spellings.py, and REGISTRY_CASES one of schema pairs for conformance.py.
 set -euo pipefail
 schemas=${SCHEMAS:+$(realpath -e "$SCHEMAS")}
@@ -22,6 +22,11 @@ install_clients() {
 if install_clients; then
   go -C "$here/go" build -mod=readonly -o "$tools/go_client" .
   step "$tools/python/bin/python" -m tests.registry.interop.round_trips "$binaries" "$tools"
+  if kafka=$(tests/harness/apache/jars.sh) && avro=$(tests/harness/apache/jars.sh avro); then
+    step env PATH="$tools/python/bin:$PATH" CLASSPATH="$kafka/*:$avro/*" python3 -B -m tests.registry.interop.guide_programs
+  else
+    echo "NOT RUN: the guide's programs with schemas"
+  fi
   if [ -n "$schemas" ]; then
     step "$tools/python/bin/python" -m tests.registry.interop.spellings "$schemas" --highwater "$binaries/highwater"
   else
