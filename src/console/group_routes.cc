@@ -3,9 +3,11 @@
 
 #include <algorithm>
 
+#include "client/internal/admin.h"
 #include "console/api.h"
 #include "console/confirmation.h"
 #include "console/group_lags.h"
+#include "console/parts.h"
 
 namespace highwater::console {
 namespace {
@@ -141,33 +143,52 @@ Reply preview_reset(Call& call) {
   return Json::object({{"offsets", offsets}, {"left_out", left_out}});
 }
 
-// A first offset of a partition replaces nothing.
-Outcome<void> confirm_moved_offsets(const Call& call, const std::string& id, const kafka::Offsets& offsets) {
-  if (is_confirmed(call.request)) return {};
+using NewOffsets = std::map<lag::Partition, Offset>;
+using SeenOffsets = std::map<lag::Partition, std::optional<Offset>>;
+
+// A first offset of a partition replaces nothing. `seen` has the committed offsets of the caller's preview.
+Outcome<void> check_moved_offsets(const Call& call, const std::string& id, const NewOffsets& offsets,
+                                  const SeenOffsets& seen) {
+  if (is_confirmed(call.request) && seen.empty()) return {};
   const auto group = checked(read_group_lag(call.admin(), {.id = id}, LagDepth::positions));
   if (!group && group.error().status == 404) return {};
   HW_TRY(group);
-  for (const auto& [name, partition] : group->partitions)
-    if (const auto wanted = offsets.find({name.topic, name.index});
-        wanted != offsets.end() && partition.offset && *partition.offset != wanted->second)
-      return require_confirmation(
-          call.request, fmt::format("Group '{}' would move from offset {} to {} in {}, and skip or repeat records.", id,
-                                    *partition.offset, wanted->second, name.text()));
+  for (const auto& [name, partition] : group->partitions) {
+    const auto wanted = offsets.find(name);
+    if (wanted == offsets.end() || !partition.offset || *partition.offset == wanted->second) continue;
+    if (seen.contains(name) && seen.at(name) != partition.offset)
+      return refuse(409,
+                    fmt::format("Since the preview, group '{}' has moved to offset {} in {}, so nothing was reset. "
+                                "Stop its consumers, and preview again.",
+                                id, *partition.offset, name.text()));
+    HW_TRY(require_confirmation(
+        call.request, fmt::format("Group '{}' would move from offset {} to {} in {}, and skip or repeat records.", id,
+                                  *partition.offset, wanted->second, name.text())));
+  }
   return {};
 }
 
 Reply put_offsets(Call& call) {
   Input& input = call.input;
   const std::string id = input.required_query("id");
-  kafka::Offsets offsets;
-  for (const Json& entry : input.list(input.body(), "offsets"))
-    offsets[{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))}] =
-        input.integer(entry, "offset", non_negative);
+  NewOffsets offsets;
+  SeenOffsets seen;
+  for (const Json& entry : input.list(input.body(), "offsets")) {
+    const lag::Partition name{input.text(entry, "topic"), static_cast<std::int32_t>(input.integer(entry, "partition"))};
+    offsets[name] = input.integer(entry, "offset", non_negative);
+    if (entry.contains("committed")) seen[name] = input.optional_integer(entry, "committed", non_negative);
+  }
   if (offsets.empty()) input.reject("\"offsets\" needs at least one entry.");
   if (input.failed()) return input.error();
   call.audit("SET GROUP OFFSETS", id);
-  HW_TRY(confirm_moved_offsets(call, id, offsets));
-  Reply reply = changed(call.admin("Setting the offset of").set_group_offsets(id, offsets));
+  HW_TRY(check_moved_offsets(call, id, offsets, seen));
+  const kafka::Admin admin = call.admin();
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  auto results = body.convert_each("Setting the offset of",
+                                   body.wait(client::admin::alter_group_offsets(body.handle(), id, offsets)));
+  for (auto& [partition, result] : results)
+    result = body.denials().explain(std::move(result), {"READ", partition.topic, "READ", id});
+  Reply reply = changed_in_parts(results, "were reset");
   if (!reply && reply.error().status == 409) return refuse(409, "The group has active members. Stop them first.");
   return reply;
 }

@@ -93,6 +93,9 @@ Reply get_warnings(Call& call) {
 Reply change_acls(decltype(&kafka::Admin::create_acls) change, std::string_view action, Call& call) {
   using kafka::Acl;
   Input& input = call.input;
+  if (change == &kafka::Admin::create_acls)
+    for (const Json& entry : input.list(input.body(), "acls"))
+      for (const char* key : {"name", "principal", "host"}) input.new_name(entry, key);
   std::vector<Acl> acls;
   std::set<std::tuple<Acl::Resource, std::string, Acl::Pattern>> resources;
   for (const Json& entry : input.list(input.body(), "acls")) {
@@ -129,13 +132,41 @@ std::string read_mechanism(Input& input) {
   return mechanism;
 }
 
+// Quotas and credentials name a user without the type that ACLs have.
+void check_new_user(Input& input, const Json& object, std::string_view key) {
+  const std::string name = input.new_name(object, key);
+  if (name.starts_with("User:")) input.reject("Give the user's name without \"User:\", which only ACLs have.");
+  if (name.starts_with("Group:")) input.reject("Only ACLs can name a group. Give the name of a user.");
+}
+
+// Sets the password for every mechanism that the user has, or the old one would still work. `mechanism` adds one.
 Reply put_user(Call& call) {
-  const std::string name = call.input.text(call.input.body(), "name");
-  const std::string password = call.input.text(call.input.body(), "password");
-  const std::string mechanism = read_mechanism(call.input);
-  if (call.input.failed()) return call.input.error();
-  call.audit("SET PASSWORD", fmt::format("{} ({})", name, mechanism));
-  return changed(call.admin("Setting the password").set_scram_password(name, mechanism, password, scram_iterations));
+  Input& input = call.input;
+  const Json& body = input.body();
+  const std::string name = input.text(body, "name");
+  const std::string password = input.text(body, "password");
+  const std::string added = body["mechanism"].is_null() ? "" : read_mechanism(input);
+  if (input.failed()) return input.error();
+  call.audit("SET PASSWORD", added.empty() ? name : fmt::format("{} ({})", name, added));
+  HW_ASSIGN(auto users, checked(call.admin("Reading the user's credentials").describe_scram_users()));
+  std::map<std::string, std::int32_t> iterations;  // by mechanism
+  for (const kafka::ScramFacts& credential : users[name]) iterations[credential.mechanism] = credential.iterations;
+  if (iterations.empty() && added.empty())
+    return refuse(404, fmt::format("User '{}' has no password. To add one, give its \"mechanism\".", name));
+  if (iterations.empty()) check_new_user(input, body, "name");
+  if (input.failed()) return input.error();
+  if (!iterations.empty() && call.request.query_flag("if_new"))
+    return refuse(409, fmt::format("User '{}' exists already.", name));
+  if (!added.empty()) iterations.emplace(added, scram_iterations);
+  // A request may name a user only once.
+  std::string done;
+  for (const auto& [mechanism, count] : iterations) {
+    auto result = call.admin(fmt::format("{}Setting the password for {}", done, mechanism))
+                      .set_scram_password(name, mechanism, password, count);
+    HW_TRY(changed(result));
+    done += fmt::format("Only {} has the new password. ", mechanism);
+  }
+  return Json::object();
 }
 
 Reply remove_user(Call& call) {
@@ -166,20 +197,50 @@ Reply get_quotas(Call& call) {
   return list;
 }
 
-// A null name is the default entity, and a null value removes the quota.
+using QuotaValues = std::map<std::string, std::optional<double>>;
+
+QuotaValues read_quotas(Input& input, std::string_view member) {
+  QuotaValues values;
+  for (const auto& [key, value] : input.members(input.body(), member)) {
+    if (!value.is_number() && !value.is_null()) input.reject("A quota must be a number or null.");
+    values[key] = value.as_double();
+  }
+  return values;
+}
+
+// The brokers store any name, also one that no client can have.
+void check_new_entity(Input& input, const kafka::QuotaEntity& entity) {
+  const Json& names = input.body()["entity"];
+  for (const auto& [type, name] : entity) {
+    if (!name) continue;
+    if (name == "*" || name == "<default>")
+      input.reject(fmt::format("'{}' is no wildcard here. The default for all has no name.", *name));
+    if (type == "user") {
+      check_new_user(input, names, type);
+    } else if (!name->empty()) {
+      input.new_name(names, type);
+    }
+  }
+}
+
+// A null name is the default entity, and a null value removes the quota. `expected` has the values that the caller saw.
 Reply patch_quotas(Call& call) {
   Input& input = call.input;
-  const Json& body = input.body();
   kafka::QuotaEntity entity;
-  for (const auto& member : input.members(body, "entity")) entity[member.key] = input.optional_text(member);
-  std::map<std::string, std::optional<double>> changes;
-  for (const auto& [key, value] : input.members(body, "quotas")) {
-    if (!value.is_number() && !value.is_null()) input.reject("A quota must be a number or null.");
-    changes[key] = value.as_double();
-  }
+  for (const auto& member : input.members(input.body(), "entity")) entity[member.key] = input.optional_text(member);
+  const QuotaValues changes = read_quotas(input, "quotas"), expected = read_quotas(input, "expected");
   if (entity.empty() || changes.empty()) input.reject("\"entity\" and \"quotas\" are required.");
   if (input.failed()) return input.error();
   call.audit("CHANGE QUOTAS", entity_json(entity).dump());
+  HW_ASSIGN(const kafka::Quotas current, checked(call.admin().describe_quotas(entity)));
+  if (current.empty()) check_new_entity(input, entity);
+  if (input.failed()) return input.error();
+  for (const auto& [key, seen] : expected) {
+    const auto now = current.contains(key) ? std::optional(current.at(key)) : std::nullopt;
+    if (now != seen)
+      return refuse(409, fmt::format("Somebody else has {}, so nothing was saved. Open the quota again.",
+                                     now ? fmt::format("set {} to {}", key, *now) : "removed " + key));
+  }
   return changed(call.admin().change_quotas(entity, changes));
 }
 
@@ -193,10 +254,10 @@ void add_security_routes(Api& api) {
   api.add("POST", "/acls", std::bind_front(change_acls, &kafka::Admin::create_acls, "CREATE ACL"), acls);
   api.add("DELETE", "/acls", std::bind_front(change_acls, &kafka::Admin::delete_acls, "DELETE ACL"), acls);
   api.add("GET", "/users", get_users);
-  api.add("PUT", "/users", put_user, {.members = "name mechanism password"});
+  api.add("PUT", "/users", put_user, {.parameters = "if_new:bool", .members = "name mechanism password"});
   api.add("DELETE", "/users", remove_user, {.members = "name mechanism"});
   api.add("GET", "/quotas", get_quotas);
-  api.add("PATCH", "/quotas", patch_quotas, {.members = "entity quotas"});
+  api.add("PATCH", "/quotas", patch_quotas, {.members = "entity quotas expected"});
 }
 
 }  // namespace highwater::console

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "client/internal/admin.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
+#include "console/parts.h"
 #include "console/topic_use.h"
 
 namespace highwater::console {
@@ -154,6 +156,52 @@ Reply add_partitions(Call& call) {
   return changed(call.admin("Adding partitions").add_partitions(call.request.parameter("name"), total));
 }
 
+// Empty if the settings allow a purge, or cannot be read. The brokers would only say POLICY_VIOLATION.
+std::string purge_refusal(const Call& call, const std::string& topic) {
+  auto settings = call.admin().describe_settings(kafka::Owner::topic, topic, {{"cleanup.policy", "highwater.mirror"}});
+  if (!settings) return "";
+  const std::string policy = (*settings)["cleanup.policy"].value.value_or("");
+  const bool is_mirror = !(*settings)["highwater.mirror"].value.value_or("").empty();
+  if (is_mirror || !policy.contains("compact") || policy.contains("delete")) return "";
+  return fmt::format(
+      "Topic '{}' has cleanup.policy=compact, and the brokers do not purge such a topic. Change the policy to "
+      "compact,delete for the purge; until you change it back, retention also deletes old records.",
+      topic);
+}
+
+// Null if the caller may not find out.
+Json creates_missing_topics(const Call& call) {
+  const std::string key = "auto.create.topics.enable";
+  const auto cluster = call.admin().describe_cluster();
+  if (!cluster || cluster->brokers.empty()) return {};
+  auto settings =
+      call.admin().describe_settings(kafka::Owner::broker, std::to_string(cluster->brokers.front().id), {{key}});
+  return settings && (*settings)[key].value ? Json((*settings)[key].value == "true") : Json();
+}
+
+// What a user should know before a purge or a deletion, beside the topic's uses.
+Reply get_deletion(Call& call) {
+  HW_ASSIGN(const kafka::TopicFacts topic, call.topic(call.request.parameter("name")));
+  return Json::object({{"purge_refusal", text_or_null(purge_refusal(call, topic.name))},
+                       {"auto_create", creates_missing_topics(call)}});
+}
+
+Reply purge(const Call& call, const std::string& topic, const std::map<client::admin::Partition, Offset>& below) {
+  const kafka::Admin admin = call.admin();
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  auto starts = body.convert_each("Deleting the records of",
+                                  body.wait(client::admin::delete_records(body.handle(), below, body.leaderless())));
+  kafka::Results<kafka::Partition> results;
+  for (auto& [partition, start] : starts) {
+    if (!start && has_code(start.error(), api::ErrorCode::policy_violation))
+      return refuse(409,
+                    fmt::format("The brokers do not purge topic '{}', because its cleanup.policy is compact.", topic));
+    kafka::Result<void>& result = results[partition];
+    if (!start) result = std::unexpected(body.denials().explain(std::move(start.error()), {"DELETE", topic}));
+  }
+  return changed_in_parts(results, "were purged");
+}
+
 Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
   const auto only = call.input.query_integer("partition");
   // A script's unset variable must not select all partitions.
@@ -161,14 +209,14 @@ Reply remove_records(const std::vector<Upstream>& upstreams, Call& call) {
   if (call.input.failed()) return call.input.error();
   HW_TRY(refuse_loss(call.request.parameter("name")));
   HW_ASSIGN(const kafka::TopicFacts topic, call.topic(call.request.parameter("name")));
-  kafka::Offsets below;
+  std::map<client::admin::Partition, Offset> below;
   for (const auto& partition : partitions_of(topic))
-    if (!only || partition.index == *only) below[partition] = kafka::latest;
+    if (!only || partition.index == *only) below[{partition.topic, partition.index}] = kafka::latest;
   if (below.empty()) return refuse(404, "The topic has no such partition.");
+  if (const std::string refusal = purge_refusal(call, topic.name); !refusal.empty()) return refuse(409, refusal);
   HW_TRY(require_unused_or_confirmed(upstreams, call, topic.name, api::AclOperation::remove,
                                      "Its records would be deleted."));
-  HW_TRY(checked(call.admin("Deleting the records of").delete_records(below)));
-  return Json::object();
+  return purge(call, topic.name, below);
 }
 
 }  // namespace
@@ -179,6 +227,7 @@ void add_topic_routes(Api& api, const std::vector<Upstream>& upstreams) {
   api.add("POST", "/topics", post_topic, {.members = "name partitions replicas config"});
   api.add("GET", "/topics/{name}", get_topic);
   api.add("GET", "/topics/{name}/uses", std::bind_front(get_topic_uses, std::cref(upstreams)));
+  api.add("GET", "/topics/{name}/deletion", get_deletion);
   api.add("DELETE", "/topics/{name}", std::bind_front(remove_topic, std::cref(upstreams)),
           {.parameters = "confirm:bool if_unused:bool"});
   api.add("POST", "/topics/{name}/partitions", add_partitions, {.members = "total"});

@@ -16,15 +16,7 @@ constexpr std::size_t neighbours_max = 3;  // for each use
 
 Outcome<usage::UseMap> survey_topic(const std::vector<Upstream>& upstreams, const Call& call,
                                     const std::string& topic) {
-  usage::Services services;
-  for (const Upstream& upstream : upstreams) {
-    using enum usage::Service;
-    const usage::Service service = upstream.name() == "connect" ? connect : upstream.name() == "sql" ? sql : registry;
-    services.settings[service] = upstream.url_key();
-    for (const auto& [url, send] : upstream.installations(call.caller))
-      services.addresses.push_back({.service = service, .send = send, .url = url});
-  }
-  return checked(usage::survey(call.admin(), services, topic));
+  return checked(usage::survey(call.admin(), services_of(upstreams, call.caller), topic));
 }
 
 Json neighbours_json(const usage::Use& use, const std::string& topic) {
