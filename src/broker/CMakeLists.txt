@@ -233,7 +233,7 @@ highwater_module(broker/node/init ADMIN
 highwater_module(broker/node/monitoring
   DEPS broker/engine/coordination broker/engine/cleaner broker/engine/log/journal broker/engine/quorum broker/engine/quorum/metadata_log
     broker/engine/remote/reads broker/engine/remote/tiering broker/engine/replication/fetcher broker/engine/replication/partition
-    broker/recovery/repair broker/engine/share broker/node broker/server/handlers broker/server/network common/foundation/metrics
+    broker/recovery/repair broker/engine/share broker/machines/group broker/node broker/server/handlers broker/server/network common/foundation/metrics
     common/http common/http/server common/io common/io/linux common/link common/machines/configs common/machines/metadata
     common/protocol/api common/protocol/messages
   LIBRARIES PkgConfig::CRYPTO

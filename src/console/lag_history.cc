@@ -22,6 +22,16 @@ kafka::Result<lag::GroupLag> sample_group(const kafka::Result<AdminPtr>& client,
   return read_group_lag(admin, {.id = group}, LagDepth::counts);
 }
 
+// As in the brokers' metrics, a topic has no sum while one of its partitions is unavailable.
+std::map<std::string, double> unread_by_topic(const lag::GroupLag& group) {
+  std::map<std::string, double> sums;
+  for (const auto& [name, partition] : group.partitions)
+    if (partition.unread) sums[name.topic] += static_cast<double>(*partition.unread);
+  for (const auto& [name, partition] : group.partitions)
+    if (partition.basis == lag::Basis::unavailable) sums.erase(name.topic);
+  return sums;
+}
+
 }  // namespace
 
 LagHistory::LagHistory(Duration length, Duration interval, std::size_t bytes_max)
@@ -63,9 +73,7 @@ void LagHistory::sample(History::Round round, const std::function<kafka::Result<
       problems[group] = lags.error().text;
       continue;
     }
-    // The figure that the brokers' metrics have for the other groups.
-    for (const auto& [topic, total] : lag::totals_by_topic(*lags))
-      if (total.committed_lag) round.values[{group, topic}] = static_cast<double>(*total.committed_lag);
+    for (const auto& [topic, unread] : unread_by_topic(*lags)) round.values[{group, topic}] = unread;
   }
   const std::lock_guard lock(mutex_);
   history_.add(time_ms, round);

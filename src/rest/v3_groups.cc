@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "client/internal/admin.h"
+#include "client/internal/lag.h"
 #include "common/http/url.h"
 #include "rest/v3_resources.h"
 
@@ -131,33 +133,33 @@ Outcome<Json> get_assignment(const AdminRequest& request) {
   return select_partition(list_assignments(request), request);
 }
 
+// A partition without a commit has the offset -1.
 Outcome<Json> list_lags(const AdminRequest& request) {
+  namespace lag = client::lag;
   const std::string& id = request.http.parameter("group");
-  const auto group = find_group(request, id);
-  if (!group) return refuse(group.error());
-  const auto committed = request.admin("Reading offsets").group_offsets(id, kafka::Admin::Pending::ignore);
-  if (!committed) return refuse(committed.error());
-  kafka::Partitions partitions;
-  for (const auto& [partition, offset] : *committed) partitions.insert(partition);
-  const auto ends = find_offsets(request, partitions, kafka::latest);
-  if (!ends) return refuse(ends.error());
-  std::map<kafka::Partition, const kafka::MemberFacts*> owners;
-  for (const kafka::MemberFacts& member : group->members)
-    for (const kafka::Partition& partition : member.partitions) owners[partition] = &member;
-  const kafka::MemberFacts nobody;
+  HW_ASSIGN(const auto group, find_group(request, id));
+  const kafka::Admin admin = request.admin("Reading offsets");
+  const kafka::AdminBody& body = kafka::AdminBody::of(admin);
+  const client::admin::ListedGroup listed{id, group.type, group.protocol, group.state};
+  HW_ASSIGN(const auto behind,
+            checked(body.run("", lag::read_lag(body.handle(), listed, {lag::LagOptions::Depth::counts}))));
   Json lags = Json::array();
-  for (const auto& [partition, offset] : *committed) {
-    const kafka::MemberFacts& owner = owners.contains(partition) ? *owners[partition] : nobody;
-    lags.push(v3_resource(request, "KafkaConsumerLag", lag_path(id, partition),
+  for (const auto& [name, partition] : behind.partitions) {
+    // The user may not describe the topic, or the group's consumers do not read the partition.
+    if (!partition.exists || partition.basis == lag::Basis::unused) continue;
+    if (!partition.unread)
+      return refuse(Code::kafka_retriable, fmt::format("The leader of {} is not available.", name.text()));
+    const lag::Owner owner = partition.owners.empty() ? lag::Owner() : partition.owners.back();
+    lags.push(v3_resource(request, "KafkaConsumerLag", lag_path(id, {name.topic, name.index}),
                           {{"consumer_group_id", id},
-                           {"topic_name", partition.topic},
-                           {"partition_id", partition.index},
-                           {"consumer_id", owner.id},
-                           {"instance_id", instance_id(owner)},
+                           {"topic_name", name.topic},
+                           {"partition_id", name.index},
+                           {"consumer_id", owner.member_id},
+                           {"instance_id", owner.instance_id ? Json(*owner.instance_id) : Json()},
                            {"client_id", owner.client_id},
-                           {"current_offset", offset},
-                           {"log_end_offset", ends->at(partition)},
-                           {"lag", std::max<Offset>(ends->at(partition) - offset, 0)}}));
+                           {"current_offset", partition.offset.value_or(no_offset)},
+                           {"log_end_offset", partition.end.value_or(no_offset)},
+                           {"lag", *partition.unread}}));
   }
   return v3_list(request, "KafkaConsumerLag", group_path(id) + "/lags", std::move(lags));
 }
@@ -173,7 +175,7 @@ Outcome<Json> get_lag_summary(const AdminRequest& request) {
     total += each["lag"].as_int().value_or(0);
     if (worst == nullptr || each["lag"].as_int() > (*worst)["lag"].as_int()) worst = &each;
   }
-  if (worst == nullptr) return refuse(Code::not_found, "The group has committed no offset.");
+  if (worst == nullptr) return refuse(Code::not_found, "The group has no offset and no assignment.");
   const Json& lag = *worst;
   const std::string& id = request.http.parameter("group");
   const auto index = static_cast<std::int32_t>(lag["partition_id"].as_int().value_or(0));

@@ -16,6 +16,7 @@
 #include "broker/engine/share/share_node.h"
 #include "broker/engine/share/share_partitions.h"
 #include "broker/node/fencing_watch.h"
+#include "broker/node/monitoring/group_samples.h"
 #include "broker/node/monitoring/replica_sync.h"
 #include "broker/node/partition_alerts.h"
 #include "broker/recovery/repair/disk_monitor.h"
@@ -23,7 +24,6 @@
 #include "broker/server/handlers/fetch_sessions.h"
 #include "broker/server/network/process_source.h"
 #include "broker/server/network/server.h"
-#include "common/foundation/base/counted_charge.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/metrics/process.h"
 
@@ -129,12 +129,6 @@ void add_core_counters(const CoreComponents& core, Snapshot& out) {
   if (core.tiering != nullptr) add_tiering_counters(core, out.tiering ? *out.tiering : out.tiering.emplace());
 }
 
-bool take_group_bytes(std::size_t bytes, Snapshot& out) {
-  if (bytes > out.group_bytes_left) return false;
-  out.group_bytes_left -= bytes;
-  return true;
-}
-
 std::size_t add_share_partition(const share_state::Key& key, const engine::ShareDriver& driver, Snapshot& out) {
   if (!take_group_bytes(sizeof(SharePartitionEntry) + key.group.size(), out)) return 1;
   out.share_partitions.push_back({key.group, key.partition, driver.sample()});
@@ -172,32 +166,6 @@ std::size_t add_replica(const TopicPartition& id, const engine::HostedPartition&
   out.memory["active_indexes"].bytes += active.offsets.memory() + active.times.memory();
   out.follower_lag_max = std::max(out.follower_lag_max, partition.follower_lag());
   return 1 + store.segments().count() / 8;
-}
-
-std::size_t add_group(const group::Group& source, const group::Offsets& offsets, Snapshot& out) {
-  ++out.groups_by_state[std::string(source.type_name())][std::string(source.state_name())];
-  if (source.type() == group::Group::Type::share) return 1;
-  GroupSample sample{source.id(), source.member_count(), {}};
-  std::size_t cost = 1;
-  std::size_t bytes = sizeof sample + sample.id.size();
-  if (const auto* topics = offsets.committed(sample.id)) {
-    for (const auto& [name, table] : *topics) {
-      GroupSample::Topic& topic = sample.topics.emplace_back();
-      topic.name = name;
-      topic.committed.reserve(table.size());
-      table.each([&](const group::CommittedOffset& each) {
-        if (each.offset >= 0) topic.committed.emplace_back(each.partition, each.offset);
-      });
-      bytes += sizeof topic + name.size() + capacity_bytes(topic.committed);
-      cost += 1 + table.size() / 16;
-    }
-  }
-  if (take_group_bytes(bytes, out)) {
-    out.groups.push_back(std::move(sample));
-  } else {
-    ++out.omitted_groups;
-  }
-  return cost;
 }
 
 }  // namespace
@@ -249,6 +217,7 @@ std::optional<Snapshot> Collector::collect() {
   out.core_cpu_seconds = core_cpu_seconds_;
   // A counter that starts at zero lets rate() see the first records of a topic.
   for (const ReplicaSample& replica : out.replicas) out.topics.try_emplace(replica.id.topic_id);
+  add_uncommitted_partitions(out);
   out.end_offsets = end_offsets_.read(out);
   return out;
 }

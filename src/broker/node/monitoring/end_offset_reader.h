@@ -1,4 +1,4 @@
-// Finds the high watermarks that consumer lag needs. A group's coordinator rarely leads the partitions that the group
+// Finds the ends of the logs that consumer lag needs. A group's coordinator rarely leads the partitions that the group
 // reads, so it sends ListOffsets to their leaders, which may be Apache Kafka brokers.
 #pragma once
 
@@ -21,6 +21,7 @@ class EndOffsetReader {
  private:
   struct Round;
   io::Task<void> query(std::shared_ptr<Round> round, NodeId leader);
+  io::Task<bool> list_offsets(Round& round, NodeId leader, std::int64_t timestamp);
 
   io::Reactor& reactor_;
   CoreCaller& caller_;

@@ -74,10 +74,14 @@ void each_topic(const Snapshot& node, const auto& visit) {
   }
 }
 
+std::optional<Offset> if_known(Offset offset) { return offset >= 0 ? std::optional(offset) : std::nullopt; }
+
+// Only a group that subscribes has a partition without a commit here, so its kind makes no difference.
 std::optional<Offset> lag_of(const Snapshot& node, const TopicPartition& partition, Offset committed) {
-  const auto end = node.end_offsets.find(partition);
-  if (end == node.end_offsets.end() || end->second < 0) return std::nullopt;
-  return std::max<Offset>(end->second - committed, 0);
+  const auto log = node.end_offsets.find(partition);
+  if (log == node.end_offsets.end()) return std::nullopt;
+  const api::unread::Position position{if_known(committed), if_known(log->second.start), if_known(log->second.end)};
+  return api::unread::count(position, api::unread::GroupKind::subscribed).unread;
 }
 
 // `value` takes a partition and its committed offset, and returns an optional.
@@ -108,25 +112,31 @@ auto summed_by_topic(const Snapshot& node, auto value) {
 
 // The histories are copied, because the next scrape changes them while this one is sent.
 void write_lags(const Snapshot& node, const OffsetHistories& histories, Report& out) {
-  const auto offset = [](const TopicPartition&, Offset committed) { return std::optional(committed); };
+  const auto offset = [](const TopicPartition&, Offset committed) { return if_known(committed); };
+  const auto offset_or_zero = [](const TopicPartition&, Offset committed) {
+    return std::optional(std::max<Offset>(committed, 0));
+  };
   const auto lag = [&node](const TopicPartition& partition, Offset committed) {
     return lag_of(node, partition, committed);
   };
-  auto age = [lag, histories](const TopicPartition& partition, Offset committed) {
+  auto age = [&node, lag, histories](const TopicPartition& partition, Offset committed) {
     return lag(partition, committed).transform([&](Offset) {
-      return std::round(1000 * histories.at(partition).age_seconds(committed)) / 1000;
+      const Offset first_unread = std::max(committed, node.end_offsets.at(partition).start);
+      return std::round(1000 * histories.at(partition).age_seconds(first_unread)) / 1000;
     });
   };
   out.stream_gauge("kafka_consumergroup_members", "Members of a group.", [&node](SampleStream& members) {
     for (const GroupSample& group : node.groups) members.add({{"consumergroup", group.id}}, group.members);
   });
   out.stream_gauge("kafka_consumergroup_current_offset_sum",
-                   "A group's committed offsets, summed over a topic's partitions.", summed_by_topic(node, offset));
+                   "A group's committed offsets, summed over a topic's partitions.",
+                   summed_by_topic(node, offset_or_zero));
   out.stream_gauge("kafka_consumergroup_lag_sum",
                    "A group's lag, summed over a topic's partitions; reported only if every partition's lag is known.",
                    summed_by_topic(node, lag));
   out.stream_gauge("kafka_consumergroup_current_offset", "The committed offset.", for_each_offset(node, offset));
-  out.stream_gauge("kafka_consumergroup_lag", "The high watermark minus the committed offset.",
+  out.stream_gauge("kafka_consumergroup_lag",
+                   "Offsets that a group has yet to read: from its commit, or from the log's start if there is none.",
                    for_each_offset(node, lag));
   out.stream_gauge("highwater_consumergroup_lag_seconds",
                    "Estimated time since the oldest uncommitted record was written.",
@@ -136,7 +146,7 @@ void write_lags(const Snapshot& node, const OffsetHistories& histories, Report& 
     for (const auto& [index, committed] : offsets) unknown += lag({topic, index}, committed) ? 0U : 1U;
   });
   out.gauge("highwater_consumergroup_unknown_lags",
-            "Committed offsets whose lag is unknown because no leader returned a high watermark.")
+            "Partitions of groups whose lag is unknown because no leader returned their offsets.")
       .add(unknown);
 }
 
@@ -144,8 +154,8 @@ void write_lags(const Snapshot& node, const OffsetHistories& histories, Report& 
 
 void write_group_metrics(const Snapshot& node, OffsetHistories& histories, Instant now, Report& out) {
   std::erase_if(histories, [&](const auto& entry) { return !node.end_offsets.contains(entry.first); });
-  for (const auto& [id, end] : node.end_offsets)
-    if (end >= 0) histories[id].observe(end, now);
+  for (const auto& [id, log] : node.end_offsets)
+    if (log.end >= 0) histories[id].observe(log.end, now);
 
   write_group_states(node, out);
   write_group_protocols(node, out);

@@ -16,6 +16,7 @@
 #include "broker/recovery/repair/options.h"
 #include "broker/server/network/server_metrics.h"
 #include "common/io/memory_pool.h"
+#include "common/protocol/api/unread.h"
 
 namespace highwater::node::monitoring {
 
@@ -44,11 +45,13 @@ struct CleanerSample {
 struct GroupSample {
   struct Topic {
     std::string name;
-    std::vector<std::pair<std::int32_t, Offset>> committed;  // by partition
+    // By partition. A group that subscribes has no_offset for those without a commit.
+    std::vector<std::pair<std::int32_t, Offset>> committed;
   };
   std::string id;
   std::size_t members = 0;
   std::vector<Topic> topics;
+  api::unread::GroupKind kind = api::unread::GroupKind::subscribed;
 };
 
 struct SharePartitionEntry {
@@ -100,7 +103,13 @@ struct TieringSample {
   Duration longest_failure;
 };
 
-using EndOffsets = std::map<TopicPartition, Offset>;
+// no_offset if the leader did not respond. The start is read only where a group has not reached the end.
+struct LogRange {
+  Offset start = no_offset;
+  Offset end = no_offset;  // the high watermark
+  Offset lowest_commit = INT64_MAX;
+};
+using EndOffsets = std::map<TopicPartition, LogRange>;
 
 struct Snapshot {
   metadata::ImageHandle image;
@@ -157,7 +166,7 @@ struct Snapshot {
   std::size_t group_bytes_left = 0;  // for `groups` and `share_partitions`
   std::size_t omitted_groups = 0;
   std::size_t loaded_group_partitions = 0;  // of __consumer_offsets, whose groups were all visited
-  EndOffsets end_offsets;  // of the partitions with committed offsets; no_offset if the leader did not respond
+  EndOffsets end_offsets;                   // of the groups' partitions
 };
 
 }  // namespace highwater::node::monitoring
