@@ -1,10 +1,10 @@
 // The configuration of a topic or a broker.
 import { ReactNode, useState } from "react";
-import { api, ApiError, confirmed, HIDDEN, useResource } from "../api";
+import { api, ApiError, confirmed, useResource } from "../api";
 import { bytes, duration, includes } from "../format";
 import { useParam } from "../router";
 import { DialogButton, FormDialog, KEEP_OPEN } from "./dialog";
-import { Checkbox, Input, Search } from "./form";
+import { Checkbox, Input, Search, TextArea } from "./form";
 import { Badge, Card, Empty, Loaded, Notice } from "./page";
 import { Table } from "./table";
 
@@ -37,7 +37,9 @@ export function Config({ path, owner }: { path: string; owner: "topic" | "broker
           <div className="toolbar">
             <Search label="Filter settings" value={search} onChange={setSearch} />
             {owner === "topic" && (
-              <DialogButton dialog={(close) => <Add path={path} onClose={close} />}>Add setting</DialogButton>
+              <DialogButton dialog={(close) => <Add path={path} entries={entries} onClose={close} />}>
+                Add setting
+              </DialogButton>
             )}
           </div>
           <Table
@@ -94,19 +96,24 @@ export function Config({ path, owner }: { path: string; owner: "topic" | "broker
 interface ChangeProps {
   path: string;
   title: string;
-  config: Record<string, string | null>;
+  name: string;
+  /** Null removes the override. */
+  value: string | null;
+  /** The override that the user has seen. The server refuses the change if there is another by now. */
+  seen: string | null;
   disabled?: boolean;
   onClose: () => void;
   children: ReactNode;
 }
 
 /** If the server finds that records could be lost, the dialog says so, and a second press saves the same change. */
-function Change({ path, config, children, ...rest }: ChangeProps) {
+function Change({ path, name, value, seen, children, ...rest }: ChangeProps) {
+  const config = { [name]: value };
   const [warning, setWarning] = useState<{ change: string; loss: string }>();
   const change = JSON.stringify(config);
   const loss = warning?.change === change ? warning.loss : undefined;
   const save = () =>
-    api("PATCH", loss ? confirmed(path) : path, { config }).catch((error: ApiError) => {
+    api("PATCH", loss ? confirmed(path) : path, { config, expected: { [name]: seen } }).catch((error: ApiError) => {
       if (error.causeName !== "unconfirmed") throw error;
       setWarning({ change, loss: (error.body as { loss: string }).loss });
       return KEEP_OPEN;
@@ -120,13 +127,27 @@ function Change({ path, config, children, ...rest }: ChangeProps) {
 }
 
 // For the keys that a topic lists only where it sets them.
-function Add({ path, onClose }: { path: string; onClose: () => void }) {
+function Add({ path, entries, onClose }: { path: string; entries: Entry[]; onClose: () => void }) {
   const [key, setKey] = useState("");
   const [value, setValue] = useState("");
+  const existing = entries.find((entry) => entry.name === key.trim() && entry.source === "topic");
   return (
-    <Change path={path} title="Add a setting" config={{ [key.trim()]: value }} onClose={onClose}>
-      <Input label="Key" value={key} onChange={setKey} hint="For example log.durability" />
+    <Change
+      path={path}
+      title="Add a setting"
+      name={key.trim()}
+      value={value}
+      seen={null}
+      disabled={!!existing}
+      onClose={onClose}
+    >
+      <Input label="Key" value={key} onChange={setKey} hint="For example log.durability" required />
       <Input label="Value" value={value} onChange={setValue} />
+      {existing && (
+        <Notice tone="warn">
+          The topic has <code>{`${existing.name}=${existing.value ?? ""}`}</code> already. Edit it in the list.
+        </Notice>
+      )}
       {canDelete(key) && <DeletionNotice />}
     </Change>
   );
@@ -138,27 +159,29 @@ function DeletionNotice() {
   return <Notice tone="warn">Records that the new value does not retain are deleted permanently.</Notice>;
 }
 
-function Edit({ path, entry, isOwn, onClose }: { path: string; entry: Entry; isOwn: boolean; onClose: () => void }) {
-  const [value, setValue] = useState(entry.value ?? "");
+function Edit({ path, onClose, ...listed }: { path: string; entry: Entry; isOwn: boolean; onClose: () => void }) {
+  // The list may be reloaded meanwhile, and the dialog must remember what the user has seen.
+  const [{ entry, isOwn }] = useState(listed);
+  const shown = entry.value ?? "";
+  const [value, setValue] = useState(shown);
   const [resets, setResets] = useState(false);
-  // The page does not have a secret, so it must not write back what it shows instead.
-  const keepsSecret = !resets && value === (entry.value ?? "") && (entry.sensitive || value.includes(HIDDEN));
+  const field = { label: "Value", value, onChange: setValue, disabled: resets, hint: inWords(entry.name, value) };
+  // Saving what was not edited would turn a default into an override, or replace a secret with what stands for it.
   return (
     <Change
       path={path}
       title={`Edit ${entry.name}`}
-      config={{ [entry.name]: resets ? null : value }}
-      disabled={keepsSecret}
+      name={entry.name}
+      value={resets ? null : value}
+      seen={isOwn ? shown : null}
+      disabled={!resets && value === shown}
       onClose={onClose}
     >
-      <Input
-        label="Value"
-        type={entry.sensitive ? "password" : "text"}
-        value={value}
-        onChange={setValue}
-        disabled={resets}
-        hint={inWords(entry.name, value)}
-      />
+      {shown.includes("\n") ? (
+        <TextArea {...field} />
+      ) : (
+        <Input type={entry.sensitive ? "password" : "text"} {...field} />
+      )}
       {isOwn && <Checkbox label="Remove the override and use the default" value={resets} onChange={setResets} />}
       {canDelete(entry.name) && <DeletionNotice />}
     </Change>

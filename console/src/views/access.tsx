@@ -24,11 +24,11 @@ export function Access() {
   const isCluster = resource === "CLUSTER";
   const question = {
     resource,
-    name: isCluster ? "kafka-cluster" : name,
+    name: isCluster ? "kafka-cluster" : name.trim(),
     operation,
-    user,
-    groups: user && groups,
-    host,
+    user: user.trim(),
+    groups: user.trim() && groups,
+    host: host.trim(),
   };
   const path = useDebounced(question.name && `/api/acls/explanation?${query(question)}`, 400);
   const explanation = useResource<Explanation>(path || null);
@@ -44,7 +44,7 @@ export function Access() {
               value={resource}
               onChange={(value) => setQuery({ resource: value, operation: "" })}
             />
-            <Input label="Name" disabled={isCluster} value={question.name} onChange={setName} />
+            <Input label="Name" disabled={isCluster} value={isCluster ? question.name : name} onChange={setName} />
             <Select
               label="Operation"
               options={[["", "Each"], ...labelled(operations)]}

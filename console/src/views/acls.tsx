@@ -1,12 +1,13 @@
 import { useState } from "react";
 import { api, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog } from "../components/dialog";
-import { Checkboxes, Input, Search, Select } from "../components/form";
+import { Checkboxes, Input, newName, Search, Select } from "../components/form";
 import { Icon } from "../components/icon";
-import { Badge, Card, Empty, Loaded, Notice, Page } from "../components/page";
+import { Badge, Card, Empty, Loaded, Notice, Page, Unread } from "../components/page";
 import { Table } from "../components/table";
 import { includes, plural } from "../format";
 import { useParam } from "../router";
+import { exactName, newPrincipal } from "./principals";
 
 type Acl = Record<"principal" | "host" | "permission" | "operation" | "resource" | "name" | "pattern", string>;
 
@@ -33,7 +34,8 @@ export const labelled = (names: string[]) => names.map((name): [string, string] 
 
 export function Acls() {
   const acls = useResource<Acl[]>("/api/acls", 10_000);
-  const warnings = useResource<string[]>(acls.data ? "/api/acls/warnings" : null).data ?? [];
+  const check = useResource<string[]>(acls.data ? "/api/acls/warnings" : null);
+  const warnings = check.data ?? [];
   const [search, setSearch] = useParam("q");
   const rows = acls.data?.filter((acl) => includes(Object.values(acl).join(" "), search)) ?? [];
   return (
@@ -47,6 +49,7 @@ export function Acls() {
         )
       }
     >
+      <Unread what="The warnings about these ACLs" resource={check} />
       {warnings.slice(0, 10).map((warning) => (
         <Notice key={warning} tone="warn">
           {warning}
@@ -65,7 +68,7 @@ export function Acls() {
               rowKey={(acl) => JSON.stringify(acl)}
               empty={<Empty title={search ? "No ACL matches" : "No ACLs"} icon="shield" />}
               columns={[
-                { title: "Principal", value: (acl) => acl.principal },
+                { title: "Principal", value: (acl) => exactName(acl.principal) },
                 {
                   title: "Permission",
                   value: (acl) => acl.permission,
@@ -81,7 +84,7 @@ export function Acls() {
                   value: (acl) => acl.name,
                   cell: (acl) => (
                     <>
-                      <code>{acl.name}</code> {acl.pattern === "PREFIXED" && <Badge>prefix</Badge>}
+                      <code>{exactName(acl.name)}</code> {acl.pattern === "PREFIXED" && <Badge>prefix</Badge>}
                     </>
                   ),
                 },
@@ -138,8 +141,8 @@ function Add({ onClose }: { onClose: () => void }) {
   const operations = chosen.filter((operation) => OPERATIONS[acl.resource].includes(operation));
   const isCluster = acl.resource === "CLUSTER";
   const add = () => {
-    const principal = acl.principal.includes(":") ? acl.principal.trim() : `User:${acl.principal.trim()}`;
-    const shared = { ...acl, principal, ...(isCluster && { name: "kafka-cluster", pattern: "LITERAL" }) };
+    const resource = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : { name: newName(acl.name, "name") };
+    const shared = { ...acl, ...resource, principal: newPrincipal(acl.principal), host: newName(acl.host, "host") };
     return api("POST", "/api/acls", { acls: operations.map((operation) => ({ ...shared, operation })) });
   };
   return (

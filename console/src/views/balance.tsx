@@ -2,13 +2,14 @@ import { useState } from "react";
 import { useAnswer } from "../answer";
 import { api, useResource } from "../api";
 import { ActionButton } from "../components/action";
-import { DialogButton, FormDialog, toast } from "../components/dialog";
+import { DialogButton, FormDialog } from "../components/dialog";
 import { Checkboxes } from "../components/form";
-import { Badge, Card, Empty, Loaded, Meter, Notice, Page, Stats } from "../components/page";
+import { Badge, Card, Empty, Loaded, Meter, Notice, Page, Stats, Unread } from "../components/page";
 import { Column, Table } from "../components/table";
 import { bytes, count, plural, UNKNOWN } from "../format";
 import type { MapBroker } from "./partition_types";
-import { Replicas, ThrottleInput, throttleOf } from "./reassignments";
+import { Replicas } from "./reassignments";
+import { RateInForce, ThrottleInput, throttleOf } from "./throttle";
 
 interface Load {
   bytes: number;
@@ -80,6 +81,7 @@ export function Balance() {
           return (
             <>
               {now.state !== "idle" && <Run progress={now} />}
+              {now.reassignments > 0 && <RateInForce />}
               {isMoving ? <Copies progress={now} /> : <Planning />}
             </>
           );
@@ -125,7 +127,7 @@ function Copies({ progress }: { progress: Progress }) {
 }
 
 function Planning() {
-  const brokers = useResource<{ brokers: MapBroker[] }>("/api/partitions?limit=0").data?.brokers ?? [];
+  const brokers = useResource<{ brokers: MapBroker[] }>("/api/partitions?limit=0");
   const [chosen, setChosen] = useState<string[]>([]);
   const drain = chosen.map(Number);
   return (
@@ -136,10 +138,14 @@ function Planning() {
             label="Drain"
             value={chosen}
             onChange={setChosen}
-            options={brokers.map(({ id, up }) => [String(id), `Broker ${id}${up ? "" : " (down)"}`])}
+            options={(brokers.data?.brokers ?? []).map(({ id, up }) => [
+              String(id),
+              `Broker ${id}${up ? "" : " (down)"}`,
+            ])}
           />
         </div>
       </Card>
+      <Unread what="The brokers" resource={brokers} />
       <Preview key={chosen.join()} drain={drain} />
     </>
   );
@@ -209,11 +215,7 @@ function Preview({ drain }: { drain: number[] }) {
 
 function Start({ plan, drain, onClose }: { plan: Plan; drain: number[]; onClose: () => void }) {
   const [throttle, setThrottle] = useState("");
-  const start = async () => {
-    const request = { drain, throttle: throttleOf(throttle) };
-    const { warnings } = await api<{ warnings: string[] }>("POST", "/api/balance", request);
-    warnings.forEach((warning) => toast(warning));
-  };
+  const start = () => api("POST", "/api/balance", { drain, throttle: throttleOf(throttle) });
   return (
     <FormDialog title="Balance the cluster?" action="Start" done="Balancing started" onSubmit={start} onClose={onClose}>
       <p>

@@ -171,6 +171,9 @@ function Activity({ summary }: { summary: Summary }) {
   const [search, setSearch] = useParam("search");
   const matches = (row: Client) =>
     [nameOf(row), row.user, row.address, ...row.topics.map(({ name }) => name)].some((text) => includes(text, search));
+  // The notes say which brokers, topics and groups are left out.
+  const none = (title: string) => <Empty title={summary.notes.length ? "None in what could be read" : title} />;
+  const unlisted = summary.findings.length - LISTED_FINDINGS;
   return (
     <>
       {summary.findings.slice(0, LISTED_FINDINGS).map(({ kind, text, remedy }, i) => (
@@ -179,6 +182,7 @@ function Activity({ summary }: { summary: Summary }) {
           <div>{remedy}</div>
         </Notice>
       ))}
+      {unlisted > 0 && <Notice tone="warn">highwater top lists {plural(unlisted, "more finding")}.</Notice>}
       {summary.notes.length > 0 && <Notice tone="plain">{summary.notes.join(" ")}</Notice>}
       <Card>
         <div className="toolbar">
@@ -198,7 +202,7 @@ function Activity({ summary }: { summary: Summary }) {
           columns={SLOW_COLUMNS}
           rowKey={(row) => summary.slow_requests.indexOf(row)}
           pageSize={10}
-          empty={<Empty title="No slow requests" />}
+          empty={none("No slow requests")}
         />
       </Card>
       <Card title="Busiest partitions">
@@ -207,7 +211,7 @@ function Activity({ summary }: { summary: Summary }) {
           columns={PARTITION_COLUMNS}
           rowKey={(row) => `${row.topic}-${row.partition}`}
           pageSize={10}
-          empty={<Empty title="No records were written or read" />}
+          empty={none("No records were written or read")}
         />
       </Card>
       <Card title="Lagging groups">
@@ -216,7 +220,7 @@ function Activity({ summary }: { summary: Summary }) {
           columns={GROUP_COLUMNS}
           rowKey={(row) => row.group}
           pageSize={10}
-          empty={<Empty title="No lagging groups" />}
+          empty={none("No lagging groups")}
         />
       </Card>
     </>
@@ -231,7 +235,14 @@ export function Clients() {
     <Page
       title="Clients"
       badge={
-        data && (found ? <Badge tone="warn">{plural(found, "finding")}</Badge> : <Badge tone="good">no findings</Badge>)
+        data &&
+        (found ? (
+          <Badge tone="warn">{plural(found, "finding")}</Badge>
+        ) : data.notes.length ? (
+          <Badge>no known findings</Badge>
+        ) : (
+          <Badge tone="good">no findings</Badge>
+        ))
       }
       subtitle={
         data &&

@@ -1,11 +1,13 @@
 import { useState } from "react";
-import { api, confirmed, url, useResource } from "../api";
+import { api, asError, confirmed, url, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog, KEEP_OPEN } from "../components/dialog";
 import { Input, optionalNumber, Select } from "../components/form";
-import { Card, Empty, Loaded, Notice, Page, Stats } from "../components/page";
+import { Part } from "../components/outcome";
+import { Card, Loaded, Notice, Page, Stats } from "../components/page";
 import { Table } from "../components/table";
 import { count, localTime, plural, UNKNOWN } from "../format";
 import { navigate, Params } from "../router";
+import { Member, Members } from "./group_parts";
 import { GROUP_REFRESH_MS, GroupState } from "./groups";
 import { CONSUMER_COLUMN, GroupLag, LagNotes, lagStats, Offsets, partitionName } from "./lag";
 import { LagHistory } from "./lag_history";
@@ -16,7 +18,7 @@ interface Details {
   state: string;
   assignor: string;
   coordinator: number;
-  members: { id: string; instance_id: string | null; client_id: string; host: string; partitions: number }[];
+  members: (Member & { partitions: number })[];
   offsets: { topic: string }[];
   lag: GroupLag;
 }
@@ -31,12 +33,13 @@ const topicsOf = (rows: { topic: string }[]) => [...new Set(rows.map((row) => ro
 export function Group({ params: { id } }: { params: Params }) {
   const resource = useResource<Details>(url`/api/group?id=${id}`, GROUP_REFRESH_MS);
   const { data } = resource;
+  const [lastReset, setLastReset] = useState<{ id: string; offsets: Target[] }>();
   return (
     <Page
       title={id}
       parent={["Consumer groups", "/groups"]}
       badge={data && <GroupState state={data.state} />}
-      actions={data && <Actions group={data} />}
+      actions={data && <Actions group={data} onReset={(offsets) => setLastReset({ id, offsets })} />}
     >
       <Loaded resource={resource}>
         {(group) => (
@@ -51,23 +54,19 @@ export function Group({ params: { id } }: { params: Params }) {
                 ["Coordinator", `Broker ${group.coordinator}`],
               ]}
             />
+            {lastReset?.id === id && (
+              <Card title="Last reset" actions={<button onClick={() => setLastReset(undefined)}>Dismiss</button>}>
+                <ResetTable offsets={lastReset.offsets} formerTitle="Old offset" />
+              </Card>
+            )}
             <LagNotes lag={group.lag} />
-            <LagHistory id={id} lag={group.lag} />
+            <LagHistory id={id} />
             <Offsets lag={group.lag} offsetTitle="Committed" owners={CONSUMER_COLUMN} />
-            <Card title="Members">
-              <Table
-                rows={group.members}
-                rowKey={(member) => member.id}
-                empty={<Empty title="No active members" />}
-                columns={[
-                  { title: "Client id", value: (member) => member.client_id },
-                  { title: "Member id", kind: "wrap", cell: (member) => <code>{member.id}</code> },
-                  { title: "Instance id", value: (member) => member.instance_id ?? UNKNOWN },
-                  { title: "Host", value: (member) => member.host.replace(/^\//, "") },
-                  { title: "Partitions", kind: "number", value: (member) => member.partitions },
-                ]}
-              />
-            </Card>
+            <Members
+              rows={group.members}
+              lag={group.lag}
+              more={[{ title: "Partitions", kind: "number", value: (member) => member.partitions }]}
+            />
           </>
         )}
       </Loaded>
@@ -75,7 +74,7 @@ export function Group({ params: { id } }: { params: Params }) {
   );
 }
 
-function Actions({ group }: { group: Details }) {
+function Actions({ group, onReset }: Omit<ResetProps, "onClose">) {
   const remove = () => api("DELETE", confirmed(url`/api/group?id=${group.id}`)).then(() => navigate("/groups"));
   return (
     <>
@@ -99,7 +98,7 @@ function Actions({ group }: { group: Details }) {
       >
         Delete
       </DialogButton>
-      <DialogButton className="primary" dialog={(close) => <Reset group={group} onClose={close} />}>
+      <DialogButton className="primary" dialog={(close) => <Reset group={group} onReset={onReset} onClose={close} />}>
         Reset offsets
       </DialogButton>
     </>
@@ -137,7 +136,12 @@ interface Preview {
   left_out: string[];
 }
 
-function Reset({ group, onClose }: GroupDialog) {
+interface ResetProps extends GroupDialog {
+  /** Receives the partitions that were reset, with their old offsets. */
+  onReset: (offsets: Target[]) => void;
+}
+
+function Reset({ group, onReset, onClose }: ResetProps) {
   const [topic, setTopic] = useState("");
   const [partition, setPartition] = useState("");
   const [to, setTo] = useState("earliest");
@@ -153,8 +157,20 @@ function Reset({ group, onClose }: GroupDialog) {
   const { offsets, left_out = [] } = preview?.request === JSON.stringify(request) ? preview : {};
   const isActive = group.members.length > 0;
 
+  const reset = async (targets: Target[]) => {
+    try {
+      await api("PUT", confirmed(url`/api/group/offsets?id=${group.id}`), { offsets: targets });
+      onReset(targets);
+    } catch (caught) {
+      const { parts = [] } = (asError(caught).body ?? {}) as { parts?: Part[] };
+      const done = new Set(parts.filter((part) => !part.error).map((part) => part.name));
+      if (done.size) onReset(targets.filter((target) => done.has(partitionName(target))));
+      setPreview(undefined);
+      throw caught;
+    }
+  };
   const submit = async () => {
-    if (offsets) return api("PUT", confirmed(url`/api/group/offsets?id=${group.id}`), { offsets });
+    if (offsets) return reset(offsets);
     const found = await api<Preview>("POST", url`/api/group/reset-preview?id=${group.id}`, request);
     setPreview({ request: JSON.stringify(request), ...found });
     return KEEP_OPEN;
@@ -213,31 +229,33 @@ function Reset({ group, onClose }: GroupDialog) {
           {left_out.length > 8 && ", …"}
         </Notice>
       )}
-      {offsets && <ResetPreview offsets={offsets} />}
+      {offsets && (
+        <Card>
+          <ResetTable offsets={offsets} formerTitle="Committed" />
+        </Card>
+      )}
     </FormDialog>
   );
 }
 
-function ResetPreview({ offsets }: { offsets: Target[] }) {
+function ResetTable({ offsets, formerTitle }: { offsets: Target[]; formerTitle: string }) {
   const effect = ({ committed, offset }: Target) => {
     if (committed === null) return "first commit";
     if (committed === offset) return "no change";
     return `${offset < committed ? "replays" : "skips"} ${count(Math.abs(offset - committed))}`;
   };
   return (
-    <Card>
-      <Table
-        rows={offsets}
-        rowKey={partitionName}
-        pageSize={8}
-        columns={[
-          { title: "Partition", kind: "wide", cell: partitionName },
-          { title: "Committed", kind: "number", value: (row) => row.committed },
-          { title: "New offset", kind: "number", value: (row) => row.offset },
-          { title: "New lag", kind: "number", value: (row) => row.high_watermark - row.offset },
-          { title: "Effect", cell: effect },
-        ]}
-      />
-    </Card>
+    <Table
+      rows={offsets}
+      rowKey={partitionName}
+      pageSize={8}
+      columns={[
+        { title: "Partition", kind: "wide", cell: partitionName },
+        { title: formerTitle, kind: "number", value: (row) => row.committed },
+        { title: "New offset", kind: "number", value: (row) => row.offset },
+        { title: "New lag", kind: "number", value: (row) => row.high_watermark - row.offset },
+        { title: "Effect", cell: effect },
+      ]}
+    />
   );
 }

@@ -1,6 +1,6 @@
 import { query, useDebounced, useResource } from "../api";
 import { Search } from "../components/form";
-import { Badge, Card, Empty, Loaded, Page } from "../components/page";
+import { Badge, Card, Empty, Loaded, Notice, Page, Unread } from "../components/page";
 import { Table } from "../components/table";
 import { includes, plural, UNKNOWN } from "../format";
 import { href, Link, useParam } from "../router";
@@ -73,57 +73,80 @@ export function GroupTable({ topic }: { topic?: string }) {
         isComplete: areComplete(topics),
       };
     });
+  const unanswered = lags.data?.unanswered ?? 0;
+  const mayLackGroups = !!topic && (unanswered > 0 || lags.data?.complete === false);
   const highest = rows.reduce((most, { lag }) => Math.max(most, lag ?? 0), 0);
   return (
     <Loaded<unknown> resource={topic && groups.data ? lags : groups}>
       {() => (
-        <Card>
-          <div className="toolbar">
-            <Search label="Filter groups" value={search} onChange={setSearch} />
-            {lags.data?.complete === false && (
-              <span className="muted">Lag is loaded for the first 500 groups. Filter to see others.</span>
-            )}
-            <span className="total">{plural(rows.length, "group")}</span>
-          </div>
-          <Table
-            rows={rows}
-            rowKey={(group) => group.id}
-            empty={
-              <Empty title={search ? "No group matches" : "No consumer groups"} icon="group">
-                {!search && "Groups that you may describe appear here."}
-              </Empty>
-            }
-            columns={[
-              {
-                title: "Group",
-                value: ({ id }) => id,
-                cell: ({ id, type }) => (
-                  <Link to={groupPath({ id, type })} title={id}>
-                    {id || "(empty id)"}
-                  </Link>
-                ),
-              },
-              { title: "State", value: (group) => group.state, cell: (group) => <GroupState state={group.state} /> },
-              {
-                title: "Type",
-                value: ({ type, protocol }) =>
-                  type.toLowerCase() +
-                  (["", "consumer", type.toLowerCase()].includes(protocol) ? "" : ` (${protocol})`),
-              },
-              { title: "Topics", kind: "wide", value: (group) => group.topics },
-              {
-                title: "Lag",
-                kind: "number",
-                value: (group) => group.lag,
-                cell: ({ lag, isComplete }) => (
-                  <>
-                    {lag === null ? UNKNOWN : atLeast(lag, isComplete)} <LagMeter lag={lag} highest={highest} />
-                  </>
-                ),
-              },
-            ]}
-          />
-        </Card>
+        <>
+          {topic ? (
+            <Unread what="The list of groups" resource={groups} />
+          ) : (
+            !groups.error && <Unread what="The lag" resource={{ ...lags, data: undefined }} />
+          )}
+          {unanswered > 0 && (
+            <Notice tone="warn">
+              The topics and the lag of {plural(unanswered, "group")} are unknown, because no coordinator responded.
+            </Notice>
+          )}
+          <Card>
+            <div className="toolbar">
+              <Search label="Filter groups" value={search} onChange={setSearch} />
+              {lags.data?.complete === false && (
+                <span className="muted">Lag is loaded for the first 500 groups. Filter to see others.</span>
+              )}
+              <span className="total">{plural(rows.length, "group")}</span>
+            </div>
+            <Table
+              rows={rows}
+              rowKey={(group) => group.id}
+              empty={
+                <Empty
+                  title={
+                    mayLackGroups
+                      ? "Not all groups could be checked"
+                      : search
+                        ? "No group matches"
+                        : "No consumer groups"
+                  }
+                  icon="group"
+                >
+                  {!search && !mayLackGroups && "Groups that you may describe appear here."}
+                </Empty>
+              }
+              columns={[
+                {
+                  title: "Group",
+                  value: ({ id }) => id,
+                  cell: ({ id, type }) => (
+                    <Link to={groupPath({ id, type })} title={id}>
+                      {id || "(empty id)"}
+                    </Link>
+                  ),
+                },
+                { title: "State", value: (group) => group.state, cell: (group) => <GroupState state={group.state} /> },
+                {
+                  title: "Type",
+                  value: ({ type, protocol }) =>
+                    type.toLowerCase() +
+                    (["", "consumer", type.toLowerCase()].includes(protocol) ? "" : ` (${protocol})`),
+                },
+                { title: "Topics", kind: "wide", value: (group) => group.topics },
+                {
+                  title: "Lag",
+                  kind: "number",
+                  value: (group) => group.lag,
+                  cell: ({ lag, isComplete }) => (
+                    <>
+                      {lag === null ? UNKNOWN : atLeast(lag, isComplete)} <LagMeter lag={lag} highest={highest} />
+                    </>
+                  ),
+                },
+              ]}
+            />
+          </Card>
+        </>
       )}
     </Loaded>
   );

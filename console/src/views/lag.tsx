@@ -15,7 +15,8 @@ export interface PartitionLag {
   basis: string;
   age_ms: number | null;
   age_state: string;
-  clients: string[];
+  /** The names of those to which it is assigned. */
+  members: string[];
 }
 
 export interface TotalLag {
@@ -25,8 +26,16 @@ export interface TotalLag {
   ages_complete: boolean;
 }
 
+export interface MemberLag extends TotalLag {
+  /** Unique in its group. */
+  name: string;
+  member_id: string;
+  partitions: { topic: string; partition: number }[];
+}
+
 export interface GroupLag extends TotalLag {
   notes: string[];
+  members: MemberLag[];
   partitions: PartitionLag[];
 }
 
@@ -77,7 +86,7 @@ const ageText = ({ unread, age_ms, age_state }: PartitionLag) =>
 export const CONSUMER_COLUMN: Column<PartitionLag> = {
   title: "Consumer",
   kind: "wide",
-  value: ({ clients }) => (clients.length ? clients[0] || "(empty id)" : UNKNOWN),
+  value: ({ members }) => members[0] ?? UNKNOWN,
 };
 
 export function Offsets(props: { lag: GroupLag; offsetTitle: string; owners: Column<PartitionLag> }) {

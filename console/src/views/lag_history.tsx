@@ -4,7 +4,6 @@ import { TimeChart } from "../components/chart";
 import { History, HistoryNotes, RangeTitle, useRange } from "../components/history";
 import { Notice } from "../components/page";
 import { compact, plural } from "../format";
-import { GroupLag } from "./lag";
 
 interface Lags extends History {
   topics: { name: string; lag: (number | null)[] }[];
@@ -14,7 +13,7 @@ interface Lags extends History {
   problem: string | null;
 }
 
-export function LagHistory({ id, lag }: { id: string; lag: GroupLag }) {
+export function LagHistory({ id }: { id: string }) {
   const { data, error } = useResource<Lags>(url`/api/group/lag-history?id=${id}`, 3000);
   return (
     <>
@@ -23,18 +22,15 @@ export function LagHistory({ id, lag }: { id: string; lag: GroupLag }) {
       {data?.problem && (
         <Notice tone="warn">The console cannot sample this lag with its own credentials. {data.problem}</Notice>
       )}
-      {data && (
-        <Lines lags={data} uncommitted={lag.partitions.filter((row) => row.offset === null && row.unread).length} />
-      )}
+      {data && <Lines lags={data} />}
     </>
   );
 }
 
-function Lines({ lags, uncommitted }: { lags: Lags; uncommitted: number }) {
+function Lines({ lags }: { lags: Lags }) {
   const { range, series } = useRange(lags);
   const lines = lags.topics.map(({ name, lag }) => series(name, lag));
   const notes = [
-    uncommitted > 0 && `The chart leaves out ${plural(uncommitted, "partition")} without a commit.`,
     lags.omitted > 0 && `Not drawn: ${plural(lags.omitted, "topic")} with less lag.`,
     lags.on_demand && "This group is sampled only for an hour after its page has been opened.",
   ];

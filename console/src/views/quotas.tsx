@@ -1,11 +1,12 @@
 import { useState } from "react";
 import { api, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog } from "../components/dialog";
-import { Input, optionalNumber, Select } from "../components/form";
+import { Input, newName, optionalNumber, Select } from "../components/form";
 import { Icon } from "../components/icon";
-import { Card, Empty, Loaded, Page } from "../components/page";
+import { Card, Empty, Loaded, Notice, Page } from "../components/page";
 import { Column, Table } from "../components/table";
 import { bytes, UNKNOWN } from "../format";
+import { exactName, withoutType } from "./principals";
 
 interface Quota {
   /** Names by type. Null is the default of that type. */
@@ -36,8 +37,16 @@ const KINDS = [
 const nameOf = ({ entity }: Quota) =>
   Object.keys(TYPES)
     .filter((type) => type in entity)
-    .map((type) => `${TYPES[type]} ${entity[type] ?? "(default)"}`)
+    .map((type) => `${TYPES[type]} ${entity[type] === null ? "(default)" : exactName(entity[type])}`)
     .join(", ");
+
+const isSame = (a: Quota["entity"], b: Quota["entity"]) => Object.keys(TYPES).every((type) => a[type] === b[type]);
+
+/** The server refuses the change if one of these limits is no longer as in `seen`. */
+function change(seen: Quota, quotas: Record<string, number | null>) {
+  const expected = Object.fromEntries(Object.keys(quotas).map((key) => [key, seen.quotas[key] ?? null]));
+  return api("PATCH", "/api/quotas", { entity: seen.entity, quotas, expected });
+}
 
 export function Quotas() {
   const quotas = useResource<Quota[]>("/api/quotas", 10_000);
@@ -53,7 +62,7 @@ export function Quotas() {
       subtitle="Limits per broker. A client that exceeds one is slowed down."
       actions={
         quotas.data && (
-          <DialogButton className="primary" dialog={(close) => <Edit onClose={close} />}>
+          <DialogButton className="primary" dialog={(close) => <Edit all={quotas.data!} onClose={close} />}>
             <Icon name="plus" /> Add quota
           </DialogButton>
         )
@@ -74,7 +83,10 @@ export function Quotas() {
                   kind: "buttons",
                   cell: (row) => (
                     <>
-                      <DialogButton className="quiet" dialog={(close) => <Edit quota={row} onClose={close} />}>
+                      <DialogButton
+                        className="quiet"
+                        dialog={(close) => <Edit quota={row} all={rows} onClose={close} />}
+                      >
                         Edit
                       </DialogButton>
                       <DialogButton className="quiet" dialog={(close) => <Delete quota={row} onClose={close} />}>
@@ -99,7 +111,7 @@ function Delete({ quota, onClose }: { quota: Quota; onClose: () => void }) {
       title="Delete these quotas?"
       action="Delete quotas"
       done="Quotas deleted"
-      onSubmit={() => api("PATCH", "/api/quotas", { entity: quota.entity, quotas })}
+      onSubmit={() => change(quota, quotas)}
       onClose={onClose}
     >
       The limits of <b>{nameOf(quota)}</b> are removed. Default quotas still apply.
@@ -107,20 +119,32 @@ function Delete({ quota, onClose }: { quota: Quota; onClose: () => void }) {
   );
 }
 
-function Edit({ quota, onClose }: { quota?: Quota; onClose: () => void }) {
+function Edit({ quota, all, onClose }: { quota?: Quota; all: Quota[]; onClose: () => void }) {
+  // The list is refreshed meanwhile, and the dialog must remember what the user has seen.
+  const [known] = useState(all);
   const [types, setTypes] = useState("user");
   const [names, setNames] = useState<Record<string, string>>({});
   const [values, setValues] = useState<Record<string, string>>({});
-  const entity = quota?.entity ?? Object.fromEntries(types.split(",").map((type) => [type, names[type] || null]));
+  const meant = (type: string) =>
+    !names[type] ? null : type === "user" ? withoutType(names[type]) : names[type].trim();
+  const entity = quota?.entity ?? Object.fromEntries(types.split(",").map((type) => [type, meant(type)]));
+  const existing = known.find((other) => isSame(other.entity, entity));
+  const seen = existing ?? { entity, quotas: {} };
   const kinds = KINDS.filter(({ key }) => (key === "connection_creation_rate") === "ip" in entity);
-  const changed = kinds.filter(({ key }) => key in values).map(({ key }) => [key, optionalNumber(values[key])]);
+  const changed = kinds
+    .filter(({ key }) => key in values && optionalNumber(values[key]) !== (seen.quotas[key] ?? null))
+    .map(({ key }) => [key, optionalNumber(values[key])] as const);
+  const save = async () => {
+    if (!existing) for (const name of Object.values(entity)) if (name !== null) newName(name, "name");
+    return change(seen, Object.fromEntries(changed));
+  };
   return (
     <FormDialog
       title={quota ? nameOf(quota) : "Add quota"}
       action="Save"
       done="Quotas saved"
       disabled={!changed.length}
-      onSubmit={() => api("PATCH", "/api/quotas", { entity, quotas: Object.fromEntries(changed) })}
+      onSubmit={save}
       onClose={onClose}
     >
       {!quota && (
@@ -140,6 +164,16 @@ function Edit({ quota, onClose }: { quota?: Quota; onClose: () => void }) {
               onChange={(name) => setNames({ ...names, [type]: name })}
             />
           ))}
+          {existing && (
+            <Notice tone="warn">
+              {nameOf(existing)} has quotas already:{" "}
+              {KINDS.flatMap(({ key, title, format }) => {
+                const value = existing.quotas[key];
+                return value === undefined ? [] : `${title} ${format(value)}`;
+              }).join(", ")}
+              . Saving changes those that you edit.
+            </Notice>
+          )}
         </>
       )}
       <div className="row">
@@ -151,7 +185,7 @@ function Edit({ quota, onClose }: { quota?: Quota; onClose: () => void }) {
             min={0}
             step="any"
             placeholder="No limit"
-            value={values[key] ?? String(quota?.quotas[key] ?? "")}
+            value={values[key] ?? String(seen.quotas[key] ?? "")}
             onChange={(value) => setValues({ ...values, [key]: value })}
           />
         ))}

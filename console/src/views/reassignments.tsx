@@ -2,36 +2,44 @@ import { useState } from "react";
 import { api, useResource } from "../api";
 import { Confirm, DialogButton, FormDialog, KEEP_OPEN, toast } from "../components/dialog";
 import { Checkboxes, Input, optionalNumber, TextArea } from "../components/form";
-import { Badge, Card, Empty, Loaded, Page } from "../components/page";
+import { Badge, Card, Empty, Loaded, Page, Unknown, Unread } from "../components/page";
 import { Table } from "../components/table";
 import { plural } from "../format";
 import { href, Link } from "../router";
-import type { MapBroker, MapRow } from "./partition_types";
+import type { MapRow } from "./partition_types";
+import { RateInForce, ThrottleInput, throttleOf } from "./throttle";
 
 interface Move {
   topic: string;
   partition: number;
   replicas: number[];
 }
-type Running = Move & { adding: number[]; removing: number[] };
+type Running = Move & { adding: number[]; removing: number[]; throttled: boolean | null };
 type Planned = Move & { current: number[] };
+
+interface Destination {
+  id: number;
+  rack: string | null;
+  cordoned: boolean | null;
+}
 
 const keyOf = (move: Move) => `${move.topic}-${move.partition}`;
 const words = (text: string) => text.split(/[\s,]+/).filter(Boolean);
 
-/** Bytes per second, or null for the default. */
-export const throttleOf = (mebibytes: string) => (mebibytes === "" ? null : Number(mebibytes) * 2 ** 20);
-
-export function ThrottleInput(props: { value: string; onChange: (value: string) => void }) {
-  const hint = "MiB per second and broker. The throttle is removed when the moves have ended.";
-  return <Input label="Throttle" type="number" min={1} placeholder="50" hint={hint} {...props} />;
+function reassign(moves: Move[], throttle: string) {
+  const partitions = moves.map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
+  return api("POST", "/api/reassignments", { partitions, throttle: throttleOf(throttle) });
 }
 
-async function reassign(moves: Move[], throttle: string) {
-  const partitions = moves.map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
-  const request = { partitions, throttle: throttleOf(throttle) };
-  const { warning } = await api<{ warning?: string }>("POST", "/api/reassignments", request);
-  if (warning) toast(warning);
+/** The running brokers, and the ids of those that take replicas. */
+function useDestinations() {
+  const resource = useResource<Destination[]>("/api/destinations");
+  return { resource, usable: resource.data?.filter(({ cordoned }) => !cordoned).map(({ id }) => String(id)) };
+}
+
+function Throttled({ move: { throttled } }: { move: Running }) {
+  if (throttled === null) return <Unknown />;
+  return throttled ? <>yes</> : <Badge tone="warn">not throttled</Badge>;
 }
 
 export function Replicas(props: { ids: number[]; adding?: number[]; removing?: number[] }) {
@@ -63,6 +71,7 @@ export function Reassignments() {
         </>
       }
     >
+      {!!running.data?.length && <RateInForce />}
       <Loaded resource={running}>
         {(rows) => (
           <Card title="In progress">
@@ -86,6 +95,7 @@ export function Reassignments() {
                   title: "Replicas",
                   cell: (row) => <Replicas ids={row.replicas} adding={row.adding} removing={row.removing} />,
                 },
+                { title: "Throttled", cell: (row) => <Throttled move={row} /> },
                 {
                   title: "Actions",
                   kind: "buttons",
@@ -122,8 +132,9 @@ function Cancel({ move, onClose }: { move: Move; onClose: () => void }) {
 
 function Elect({ onClose }: { onClose: () => void }) {
   const elect = async () => {
-    const { elected, failed } = await api<{ elected: number; failed: number }>("POST", "/api/elections");
-    toast(`${plural(elected, "leader")} changed${failed ? `, ${failed} not available` : ""}`);
+    const result = await api<{ elected: number }>("POST", "/api/elections");
+    toast(`${plural(result.elected, "leader")} changed`);
+    return result;
   };
   return (
     <FormDialog title="Elect preferred leaders?" action="Elect" onSubmit={elect} onClose={onClose}>
@@ -133,14 +144,13 @@ function Elect({ onClose }: { onClose: () => void }) {
 }
 
 function Plan({ onClose }: { onClose: () => void }) {
-  const brokers =
-    useResource<{ brokers: MapBroker[] }>("/api/partitions?limit=0").data?.brokers.filter((one) => one.up) ?? [];
+  const { resource: brokers, usable } = useDestinations();
   const [topics, setTopics] = useState("");
   const [chosen, setChosen] = useState<string[]>();
   const [replicas, setReplicas] = useState("");
   const [throttle, setThrottle] = useState("");
   const [preview, setPreview] = useState<{ request: string; partitions: Planned[] }>();
-  const targets = chosen ?? brokers.map((broker) => String(broker.id));
+  const targets = chosen ?? usable ?? [];
   const request = { topics: words(topics), brokers: targets.map(Number), replicas: optionalNumber(replicas) };
   const plan = preview?.request === JSON.stringify(request) ? preview.partitions : undefined;
 
@@ -156,7 +166,7 @@ function Plan({ onClose }: { onClose: () => void }) {
       title="Plan a reassignment"
       action={plan?.length ? `Reassign ${plural(plan.length, "partition")}` : "Preview"}
       done="Reassignment started"
-      disabled={plan?.length === 0}
+      disabled={!usable || plan?.length === 0}
       onSubmit={submit}
       onClose={onClose}
     >
@@ -172,8 +182,12 @@ function Plan({ onClose }: { onClose: () => void }) {
         label="Spread over"
         value={targets}
         onChange={setChosen}
-        options={brokers.map(({ id, rack }) => [String(id), `Broker ${id}${rack ? ` (${rack})` : ""}`])}
+        options={(brokers.data ?? []).map(({ id, rack, cordoned }) => [
+          String(id),
+          `Broker ${id}${rack ? ` (${rack})` : ""}${cordoned ? ", cordoned" : ""}`,
+        ])}
       />
+      <Unread what="The brokers" resource={brokers} />
       <Input
         label="Replication factor"
         type="number"
@@ -207,12 +221,13 @@ function Plan({ onClose }: { onClose: () => void }) {
           />
         </Card>
       )}
-      {!!plan?.length && <ThrottleInput value={throttle} onChange={setThrottle} />}
+      {!!plan?.length && <ThrottleInput joins value={throttle} onChange={setThrottle} />}
     </FormDialog>
   );
 }
 
-export function MoveReplicas({ row, brokers, onClose }: { row: MapRow; brokers: MapBroker[]; onClose: () => void }) {
+export function MoveReplicas({ row, onClose }: { row: MapRow; onClose: () => void }) {
+  const { resource: brokers, usable } = useDestinations();
   const [replicas, setReplicas] = useState(row.replicas.join(", "));
   const [throttle, setThrottle] = useState("");
   const move = { topic: row.topic, partition: row.partition, replicas: words(replicas).map(Number) };
@@ -229,12 +244,11 @@ export function MoveReplicas({ row, brokers, onClose }: { row: MapRow; brokers: 
         value={replicas}
         onChange={setReplicas}
         required
-        hint={`Broker ids, the preferred leader first. Available: ${brokers
-          .filter((one) => one.up)
-          .map((one) => one.id)
-          .join(", ")}.`}
+        pattern="[\s,]*\d+([\s,]+\d+)*[\s,]*"
+        hint={`Broker ids, the preferred leader first.${usable ? ` Available: ${usable.join(", ")}.` : ""}`}
       />
-      <ThrottleInput value={throttle} onChange={setThrottle} />
+      <Unread what="The brokers" resource={brokers} />
+      <ThrottleInput joins value={throttle} onChange={setThrottle} />
       <p className="muted">Replicas that you remove are deleted once the new ones are in sync.</p>
     </FormDialog>
   );

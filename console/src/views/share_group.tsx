@@ -38,14 +38,16 @@ export function ShareGroup({ params: { id } }: { params: Params }) {
             ]}
           />
           <LagNotes lag={group.lag} />
-          <LagHistory id={id} lag={group.lag} />
+          <LagHistory id={id} />
           <Offsets
             lag={group.lag}
             offsetTitle="Start offset"
-            owners={{ title: "Members", kind: "number", value: (row) => row.clients.length }}
+            owners={{ title: "Members", kind: "number", value: (row) => row.members.length }}
           />
           <Members
             rows={group.members}
+            lag={group.lag}
+            sharesPartitions
             more={[{ title: "Assignment", kind: "wrap", cell: (member) => listed(member.assignment) }]}
           />
         </>

@@ -18,7 +18,6 @@ interface Subtopology {
 
 interface StreamsMember extends Member {
   process_id: string;
-  instance_id: string | null;
   tags: Record<string, string>;
   active: string[];
   standby: string[];
@@ -53,10 +52,11 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
             ]}
           />
           <LagNotes lag={group.lag} />
-          <LagHistory id={id} lag={group.lag} />
+          <LagHistory id={id} />
           <Topology subtopologies={group.subtopologies} />
           <Members
             rows={group.members}
+            lag={group.lag}
             more={[
               { title: "Process", kind: "wrap", value: (member) => member.process_id },
               { title: "Active tasks", kind: "wrap", cell: (member) => listed(member.active) },
@@ -73,7 +73,6 @@ export function StreamsGroup({ params: { id } }: { params: Params }) {
 
 const OPTIONAL_COLUMNS: [title: string, entries: (member: StreamsMember) => string[]][] = [
   ["Warm-up tasks", (member) => member.warmup],
-  ["Instance id", (member) => (member.instance_id ? [member.instance_id] : [])],
   ["Tags", (member) => Object.entries(member.tags).map(([key, value]) => `${key}=${value}`)],
 ];
 

@@ -13,8 +13,9 @@ import { PartitionMap } from "./partitions";
 import { Produce } from "./produce";
 import { Records } from "./records";
 import { TopicActivity } from "./topic_activity";
+import { TopicState, useTopicStates } from "./topic_state";
 import { ConfirmDeletion } from "./topic_uses";
-import { TopicSize, TopicState, TopicSummary } from "./topics";
+import { TopicSize, TopicSummary } from "./topics";
 
 type Details = TopicSummary & TopicSize;
 
@@ -34,6 +35,7 @@ export function Topic({ params: { name, tab } }: { params: Params }) {
   const path = url`/api/topics/${name}`;
   const resource = useResource<Details>(path, 5000);
   const { data } = resource;
+  const states = useTopicStates();
   const base = href`/topics/${name}`;
   return (
     <Page
@@ -42,7 +44,7 @@ export function Topic({ params: { name, tab } }: { params: Params }) {
       badge={
         data && (
           <>
-            <TopicState topic={data} />
+            <TopicState topic={data} states={states} />
             {data.internal && <Badge>internal</Badge>}
           </>
         )
@@ -89,6 +91,7 @@ function Actions({ topic, path }: { topic: Details; path: string }) {
             action="Delete records"
             done="Records deleted"
             topic={name}
+            purges
             path={`${path}/records`}
             onDeleted={() => dispatchEvent(new Event("records-changed"))}
             onClose={close}

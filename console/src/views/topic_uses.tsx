@@ -1,7 +1,7 @@
 // What writes, reads or needs a topic, and the confirmation before it or its records are deleted.
 import { ReactNode } from "react";
 import { api, confirmed, url, useResource, useSession } from "../api";
-import { Confirm } from "../components/dialog";
+import { Confirm, Modal } from "../components/dialog";
 import { ownerName } from "../components/owner";
 import { Notice } from "../components/page";
 import { count, printable } from "../format";
@@ -96,6 +96,8 @@ function UseList({ map }: { map: UseMap }) {
 
 interface DeletionProps {
   topic: string;
+  /** Only the records are deleted. */
+  purges?: boolean;
   /** Takes a DELETE. */
   path: string;
   title: string;
@@ -106,32 +108,63 @@ interface DeletionProps {
   children: ReactNode;
 }
 
+interface Deletion {
+  purge_refusal: string | null;
+  /** Null if the user may not read the brokers' settings. */
+  auto_create: boolean | null;
+}
+
+function RecreationHint({ isCertain }: { isCertain: boolean }) {
+  return (
+    <Notice tone="warn">
+      Stop the topic's clients first. {isCertain ? "Because" : "If"} the brokers have{" "}
+      <code>auto.create.topics.enable</code>, a producer or consumer that may create the topic brings it back, empty and
+      with default settings.
+    </Notice>
+  );
+}
+
 /** The server checks again, unless the user has been shown that the topic is or may be in use. */
-export function ConfirmDeletion({ topic, path, action, onDeleted, ...rest }: DeletionProps) {
+export function ConfirmDeletion({ topic, purges, path, action, onDeleted, ...rest }: DeletionProps) {
   const { data, error } = useUses(topic);
+  const deletion = useResource<Deletion>(url`/api/topics/${topic}/deletion`);
+  const autoCreate = deletion.data?.auto_create;
+  const refusal = purges && deletion.data?.purge_refusal;
   const isDoubtful = data ? data.verdict !== "unused" : !!error;
+  const isChecking = (!data && !error) || (!deletion.data && !deletion.error);
+  if (refusal)
+    return (
+      <Modal title="This topic cannot be purged" onClose={rest.onClose}>
+        <div className="body">
+          <Notice>{refusal}</Notice>
+        </div>
+      </Modal>
+    );
   return (
     <Confirm
       {...rest}
       action={isDoubtful ? `${action} anyway` : action}
       typed={topic}
-      disabled={!data && !error}
+      disabled={isChecking}
       onSubmit={() => api("DELETE", isDoubtful ? confirmed(path) : path).then(onDeleted)}
       details={
-        data ? (
-          <>
-            <UseList map={data} />
-            <Unknowns map={data} />
-          </>
-        ) : error ? (
-          <Notice tone="warn">
-            <strong>Could not determine what uses this topic.</strong> {error.message}
-          </Notice>
-        ) : (
-          <p className="muted" role="status">
-            Checking what uses this topic…
-          </p>
-        )
+        <>
+          {data ? (
+            <>
+              <UseList map={data} />
+              <Unknowns map={data} />
+            </>
+          ) : error ? (
+            <Notice tone="warn">
+              <strong>Could not determine what uses this topic.</strong> {error.message}
+            </Notice>
+          ) : (
+            <p className="muted" role="status">
+              Checking what uses this topic…
+            </p>
+          )}
+          {!purges && !isChecking && autoCreate !== false && <RecreationHint isCertain={!!autoCreate} />}
+        </>
       }
     />
   );

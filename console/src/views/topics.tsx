@@ -1,22 +1,30 @@
 import { useMemo, useState } from "react";
-import { api, url, useResource } from "../api";
+import { api, Resource, url, useResource } from "../api";
 import { DialogButton, FormDialog } from "../components/dialog";
-import { Checkbox, Input, Option, optionalNumber, parsePairs, Search, Select, TextArea } from "../components/form";
+import {
+  Checkbox,
+  Input,
+  newName,
+  Option,
+  optionalNumber,
+  parsePairs,
+  Search,
+  Select,
+  TextArea,
+} from "../components/form";
 import { Icon } from "../components/icon";
-import { Badge, Card, Empty, Loaded, Page } from "../components/page";
+import { Card, Empty, Loaded, Page, Unread } from "../components/page";
 import { Column, Table } from "../components/table";
-import { bytes, count, includes, plural, UNKNOWN } from "../format";
+import { bytes, includes, plural, UNKNOWN } from "../format";
 import { href, Link, navigate, useParam } from "../router";
 import { areComplete, Lags, TopicLag, unreadOf } from "./groups";
 import { atLeast } from "./lag";
+import { rankOf, TopicCounts, TopicState, useTopicStates } from "./topic_state";
 
-export interface TopicSummary {
-  name: string;
+export interface TopicSummary extends TopicCounts {
   internal: boolean;
   partitions: number;
   replicas: number;
-  under_replicated: number;
-  offline: number;
 }
 
 export interface TopicSize {
@@ -27,12 +35,6 @@ export interface TopicSize {
   remote_bytes: number | null;
 }
 
-export function TopicState({ topic }: { topic: TopicSummary }) {
-  if (topic.offline) return <Badge tone="bad">{count(topic.offline)} offline</Badge>;
-  if (topic.under_replicated) return <Badge tone="warn">{count(topic.under_replicated)} under-replicated</Badge>;
-  return <Badge tone="good">in sync</Badge>;
-}
-
 export const partitionOptions = (topic: TopicSummary, none: string): Option[] => [
   ["", none],
   ...Array.from({ length: topic.partitions }, (_, i) => String(i)),
@@ -41,8 +43,7 @@ export const partitionOptions = (topic: TopicSummary, none: string): Option[] =>
 const isHidden = (topic: TopicSummary) => topic.internal || topic.name.startsWith("_");
 
 /** How many groups read each topic, and the highest of their lags. Some groups may be left out. */
-function useConsumerColumns(isWanted: boolean): Column<TopicSummary>[] {
-  const { data, error } = useResource<Lags>(isWanted ? "/api/group-lags" : null, 10_000);
+function useConsumerColumns({ data, error }: Resource<Lags>): Column<TopicSummary>[] {
   const known = error ? undefined : data;
   const lags = useMemo(() => {
     const byTopic = new Map<string, TopicLag[]>();
@@ -83,11 +84,13 @@ function useConsumerColumns(isWanted: boolean): Column<TopicSummary>[] {
 
 export function Topics() {
   const topics = useResource<TopicSummary[]>("/api/topics", 5000);
+  const states = useTopicStates();
   // Sizes cost more than names, so they follow the list.
   const measured = useResource<TopicSize[]>(topics.data ? "/api/topic-sizes" : null, 10_000);
   const sizeList = measured.error ? undefined : measured.data;
   const sizes = useMemo(() => new Map(sizeList?.map((size) => [size.name, size])), [sizeList]);
-  const consumerColumns = useConsumerColumns(!!topics.data);
+  const lags = useResource<Lags>(topics.data ? "/api/group-lags" : null, 10_000);
+  const consumerColumns = useConsumerColumns(lags);
   const [search, setSearch] = useParam("q");
   const [internal, setInternal] = useParam("internal");
   const rows = topics.data?.filter((topic) => (internal || !isHidden(topic)) && includes(topic.name, search)) ?? [];
@@ -106,6 +109,12 @@ export function Topics() {
         </DialogButton>
       }
     >
+      {!topics.error && (
+        <>
+          <Unread what="The sizes" resource={{ ...measured, data: undefined }} />
+          <Unread what="The lag" resource={{ ...lags, data: undefined }} />
+        </>
+      )}
       <Loaded resource={topics}>
         {() => (
           <Card>
@@ -143,8 +152,8 @@ export function Topics() {
                 },
                 {
                   title: "State",
-                  value: (topic) => -(topic.offline * 1e6 + topic.under_replicated),
-                  cell: (topic) => <TopicState topic={topic} />,
+                  value: (topic) => rankOf(topic, states),
+                  cell: (topic) => <TopicState topic={topic} states={states} />,
                 },
                 { title: "Partitions", kind: "number", value: (topic) => topic.partitions },
                 { title: "Replicas", kind: "number", value: (topic) => topic.replicas },
@@ -174,6 +183,21 @@ async function waitUntilKnown(name: string) {
   }
 }
 
+/** Throws if a key is given twice, since one of its values would be dropped. */
+function settingsOf(fields: [label: string, key: string, value: string][], others: string): Record<string, string> {
+  const settings = new Map(fields.filter(([, , value]) => value).map(([, key, value]) => [key, value]));
+  for (const [key, value] of parsePairs(others)) {
+    if (settings.has(key) && settings.get(key) !== value) {
+      const label = fields.find((field) => field[1] === key && field[2])?.[0];
+      throw new Error(
+        `${key} is set ${label ? `both by ${label} and` : "twice"} under Other settings. Remove one of them.`,
+      );
+    }
+    settings.set(key, value);
+  }
+  return Object.fromEntries(settings);
+}
+
 function Create({ onClose }: { onClose: () => void }) {
   const [name, setName] = useState("");
   const [partitions, setPartitions] = useState("");
@@ -182,16 +206,22 @@ function Create({ onClose }: { onClose: () => void }) {
   const [retention, setRetention] = useState("");
   const [more, setMore] = useState("");
   const create = async () => {
-    const chosen = Object.entries({ "cleanup.policy": policy, "retention.ms": retention }).filter(([, value]) => value);
-    const config = Object.fromEntries([...chosen, ...parsePairs(more)]);
+    const topic = newName(name, "topic name");
+    const config = settingsOf(
+      [
+        ["Cleanup policy", "cleanup.policy", policy],
+        ["Retention", "retention.ms", retention],
+      ],
+      more,
+    );
     await api("POST", "/api/topics", {
-      name: name.trim(),
+      name: topic,
       partitions: optionalNumber(partitions),
       replicas: optionalNumber(replicas),
       config,
     });
-    await waitUntilKnown(name.trim());
-    navigate(href`/topics/${name.trim()}`);
+    await waitUntilKnown(topic);
+    navigate(href`/topics/${topic}`);
   };
   return (
     <FormDialog title="Create topic" action="Create" done="Topic created" onSubmit={create} onClose={onClose}>

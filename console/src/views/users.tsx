@@ -7,6 +7,7 @@ import { Card, Empty, Loaded, Notice, Page } from "../components/page";
 import { Table } from "../components/table";
 import { includes } from "../format";
 import { Link, useParam } from "../router";
+import { exactName, newUserName, withoutType } from "./principals";
 
 interface Credential {
   name: string;
@@ -24,7 +25,7 @@ export function Users() {
       subtitle="SCRAM credentials that the cluster stores. Users of PLAIN, OAuth, Kerberos and certificates are managed elsewhere."
       actions={
         users.data && (
-          <DialogButton className="primary" dialog={(close) => <SetPassword others={all} onClose={close} />}>
+          <DialogButton className="primary" dialog={(close) => <SetPassword all={all} onClose={close} />}>
             <Icon name="plus" /> Add user
           </DialogButton>
         )
@@ -47,7 +48,7 @@ export function Users() {
                   value: (user) => user.name,
                   cell: ({ name }) => (
                     <Link to={url`/acls?q=User:${name}`} title="Show the ACLs">
-                      {name}
+                      {exactName(name)}
                     </Link>
                   ),
                 },
@@ -60,11 +61,14 @@ export function Users() {
                     <>
                       <DialogButton
                         className="quiet"
-                        dialog={(close) => <SetPassword user={user} others={[]} onClose={close} />}
+                        dialog={(close) => <SetPassword user={user} all={all} onClose={close} />}
                       >
                         Change password
                       </DialogButton>
-                      <DialogButton className="quiet" dialog={(close) => <Delete user={user} onClose={close} />}>
+                      <DialogButton
+                        className="quiet"
+                        dialog={(close) => <Delete user={user} all={all} onClose={close} />}
+                      >
                         Delete
                       </DialogButton>
                     </>
@@ -79,7 +83,11 @@ export function Users() {
   );
 }
 
-function Delete({ user, onClose }: { user: Credential; onClose: () => void }) {
+const mechanismsOf = (all: Credential[], name: string) =>
+  all.filter((other) => other.name === name).map((other) => other.mechanism);
+
+function Delete({ user, all, onClose }: { user: Credential; all: Credential[]; onClose: () => void }) {
+  const others = mechanismsOf(all, user.name).filter((mechanism) => mechanism !== user.mechanism);
   return (
     <Confirm
       title="Delete this credential?"
@@ -87,30 +95,36 @@ function Delete({ user, onClose }: { user: Credential; onClose: () => void }) {
       done="Credential deleted"
       onSubmit={() => api("DELETE", "/api/users", { name: user.name, mechanism: user.mechanism })}
       onClose={onClose}
+      details={others.length > 0 && <Notice tone="warn">The user can still log in with {others.join(" and ")}.</Notice>}
     >
-      <b>{user.name}</b> can no longer log in with {user.mechanism}. Such connections and sessions end within a minute.
-      The user's ACLs stay.
+      <b>{exactName(user.name)}</b> can no longer log in with {user.mechanism}. Such connections and sessions end within
+      a minute. The user's ACLs stay.
     </Confirm>
   );
 }
 
-function SetPassword({ user, others, onClose }: { user?: Credential; others: Credential[]; onClose: () => void }) {
-  const [name, setName] = useState(user?.name ?? "");
-  const [mechanism, setMechanism] = useState(user?.mechanism ?? "SCRAM-SHA-512");
+function SetPassword({ user, all, onClose }: { user?: Credential; all: Credential[]; onClose: () => void }) {
+  const [typed, setTyped] = useState("");
+  const [mechanism, setMechanism] = useState("SCRAM-SHA-512");
   const [password, setPassword] = useState("");
-  const exists = others.some((other) => other.name === name && other.mechanism === mechanism);
+  const present = mechanismsOf(all, user?.name ?? withoutType(typed));
+  const exists = !user && present.includes(mechanism);
+  const save = () =>
+    user
+      ? api("PUT", "/api/users", { name: user.name, password })
+      : api("PUT", `/api/users?if_new=${!present.length}`, { name: newUserName(typed), mechanism, password });
   return (
     <FormDialog
-      title={user ? `Change the password of ${name}` : "Add user"}
+      title={user ? `Change the password of ${exactName(user.name)}` : "Add user"}
       action="Save"
       done="Password saved"
       disabled={exists}
-      onSubmit={() => api("PUT", "/api/users", { name, mechanism, password })}
+      onSubmit={save}
       onClose={onClose}
     >
       {!user && (
         <div className="row">
-          <Input label="Name" value={name} onChange={setName} required />
+          <Input label="Name" value={typed} onChange={setTyped} required />
           <Select
             label="Mechanism"
             value={mechanism}
@@ -125,9 +139,14 @@ function SetPassword({ user, others, onClose }: { user?: Credential; others: Cre
         autoComplete="new-password"
         value={password}
         onChange={setPassword}
+        hint={user && `For ${present.join(" and ")}.`}
         required
       />
-      {exists && <Notice tone="warn">This user exists already.</Notice>}
+      {!user && present.length > 0 && (
+        <Notice tone="warn">
+          This user exists already.{!exists && ` The password also replaces the one for ${present.join(" and ")}.`}
+        </Notice>
+      )}
     </FormDialog>
   );
 }

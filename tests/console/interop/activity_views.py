@@ -7,11 +7,11 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
+from tests.console.servers import Platform
 from tests.harness.connect.connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
 from tests.harness.servers import free_port
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, txn_client
 from tests.harness.wire.kafka_wire import Connection, record_batch

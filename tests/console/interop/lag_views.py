@@ -34,7 +34,8 @@ class LagViews(BrowserTest):
         self.expect_figure("Total lag", f"{2 * stuck:,}")
         self.expect_figure("Oldest unread", re.compile(r"^3(\.0\d)? h$"))
         self.sees("no commit in packages-avro-2, packages-json-2")
-        self.sees("The chart leaves out 2 partitions without a commit")
+        members = self.main.locator(".card", has=self.page.get_by_role("heading", name="Members")).locator("tbody tr")
+        expect(members.filter(has_text=STUCK).locator("td[data-title='Lag']")).to_have_text(f"{2 * stuck:,}")
         for topic, hours in (JSON_TOPIC, 3), (AVRO_TOPIC, 2):
             expect(self.row("no commit").filter(has_text=topic).locator("td")).to_have_text(
                 [topic, str(STUCK_PARTITION), STUCK, "no commit", f"{stuck:,}", re.compile(rf"^{hours}(\.0\d)? h$"), f"{stuck:,}"])

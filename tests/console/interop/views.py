@@ -11,9 +11,8 @@ from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
 from tests.console.interop.shop import Shop
-from tests.harness.clusters import Cluster
+from tests.console.servers import Platform, new_cluster
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client
 
@@ -176,6 +175,7 @@ class Views(BrowserTest):
         self.shot("reset")
         self.assertEqual(self.console.get("/api/group?id=reporting").json()["offsets"][0]["committed"], 3)
         self.submit("Reset 1 partition")
+        self.click("Dismiss")
         expect(self.rows.first.get_by_title("Show the next records")).to_have_text("0")
 
     def test_the_balance_page_shows_a_plan_and_refuses_an_impossible_drain(self):
@@ -289,7 +289,7 @@ class Balancing(BrowserTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cluster = cls.enterClassContext(Cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), BINARY, None, {1: "highwater", 2: "highwater"}))
+        cluster = cls.enterClassContext(new_cluster(cls.enterClassContext(tempfile.TemporaryDirectory()), BINARY, (1, 2)))
         cluster.create_topic("uneven", [[1, 2]] * 4)  # only leaders move, so the plan does not depend on free disk space
         cls.console = cls.enterClassContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap)).start("console")
         until(PATIENCE, "two brokers", lambda: [each["state"] for each in cls.console.get("/api/health").json()["brokers"]] == ["up", "up"])
