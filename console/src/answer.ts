@@ -1,6 +1,6 @@
 // Like useResource, for APIs that take a read-only request as a PUT or POST.
 import { useCallback, useEffect, useState } from "react";
-import { api, ApiError, asError, Resource } from "./api";
+import { api, ApiError, asError, reportingDelay, Resource, useWatched } from "./api";
 
 /** The last data stays while the request changes, and after an error. `body` is JSON text. */
 export function useAnswer<T>(method: string, path: string, body: string, refreshMs = 0): Resource<T> {
@@ -11,7 +11,8 @@ export function useAnswer<T>(method: string, path: string, body: string, refresh
     const abort = new AbortController();
     let timer = 0;
     const refresh = () => (document.hidden ? (timer = setTimeout(refresh, 500)) : reload());
-    void api<T>(method, path, JSON.parse(body), abort)
+    const reportDelay = (error: ApiError) => abort.signal.aborted || setState((last) => ({ ...last, error }));
+    void reportingDelay(api<T>(method, path, JSON.parse(body), abort), reportDelay)
       .then(
         (data) => ({ data, error: undefined }),
         (caught) => ({ error: asError(caught) }),
@@ -28,5 +29,5 @@ export function useAnswer<T>(method: string, path: string, body: string, refresh
       removeEventListener("reload", reload);
     };
   }, [method, path, body, refreshMs, version, reload]);
-  return { ...state, reload };
+  return useWatched({ ...state, reload });
 }

@@ -1,5 +1,5 @@
 // Calls to the console's API, and to the other services through it.
-import { createContext, useCallback, useContext, useEffect, useState } from "react";
+import { createContext, useCallback, useContext, useEffect, useLayoutEffect, useState, useSyncExternalStore } from "react";
 import { inCluster } from "./cluster";
 
 export type Service = "registry" | "connect" | "sql";
@@ -113,6 +113,41 @@ export interface Resource<T> {
   reload: () => void;
 }
 
+const OVERDUE_MS = 10_000;
+
+/** Calls `report` if the request takes so long that what the page shows cannot be trusted. The request goes on. */
+export function reportingDelay<T>(request: Promise<T>, report: (error: ApiError) => void): Promise<T> {
+  const error = new ApiError(`There has been no response for ${OVERDUE_MS / 1000} seconds.`, 504);
+  const timer = setTimeout(() => report(error), OVERDUE_MS);
+  return request.finally(() => clearTimeout(timer));
+}
+
+let staleResources = 0;
+
+function countStale(change: number) {
+  staleResources += change;
+  dispatchEvent(new Event("stale"));
+}
+
+function onStale(listener: () => void) {
+  addEventListener("stale", listener);
+  return () => removeEventListener("stale", listener);
+}
+
+/** Whether the page shows any data that could not be refreshed. */
+export const useIsStale = () => useSyncExternalStore(onStale, () => staleResources > 0);
+
+/** Returns the resource, and counts it for useIsStale. */
+export function useWatched<T>(resource: Resource<T>): Resource<T> {
+  const isStale = resource.data !== undefined && resource.error !== undefined;
+  useLayoutEffect(() => {
+    if (!isStale) return;
+    countStale(1);
+    return () => countStale(-1);
+  }, [isStale]);
+  return resource;
+}
+
 const withoutQuery = (path: string | null) => path?.split("?")[0];
 
 /**
@@ -129,17 +164,22 @@ export function useResource<T>(path: string | null, refreshMs = 0, { keep = fals
     const abort = new AbortController();
     let timer = 0;
     let previousMs = 0;
+    const fail = (error: ApiError) => {
+      const isPassing = error.status === 0 || error.status >= 500;
+      if (!abort.signal.aborted)
+        setState((last) => ({ path, error, data: isPassing && last.path === path ? last.data : undefined }));
+    };
     const load = async () => {
       const start = performance.now();
       try {
-        const text = await (await send("GET", path, undefined, abort)).text();
+        const text = await reportingDelay(
+          send("GET", path, undefined, abort).then((response) => response.text()),
+          fail,
+        );
         const data = (asText ? text : parseOrKeep(text)) as T;
         if (!abort.signal.aborted) setState({ path, data });
       } catch (caught) {
-        const error = asError(caught);
-        const isPassing = error.status === 0 || error.status >= 502;
-        if (!abort.signal.aborted)
-          setState((last) => ({ path, error, data: isPassing && last.path === path ? last.data : undefined }));
+        fail(asError(caught));
       }
       const elapsedMs = performance.now() - start;
       // A single slow response may mean that a broker has just failed, so the next one must not be late.
@@ -160,7 +200,7 @@ export function useResource<T>(path: string | null, refreshMs = 0, { keep = fals
   }, [path, refreshMs, asText, version, reload]);
 
   const isCurrent = state.path === path || (keep && withoutQuery(state.path) === withoutQuery(path));
-  return isCurrent ? { data: state.data, error: state.error, reload } : { reload };
+  return useWatched(isCurrent ? { data: state.data, error: state.error, reload } : { reload });
 }
 
 export function useDebounced<T>(value: T, delayMs = 250): T {

@@ -4,6 +4,7 @@ import { Session, SessionContext, useResource } from "./api";
 import { ClusterChoice } from "./components/clusters";
 import { Toasts } from "./components/dialog";
 import { Icon, Logo } from "./components/icon";
+import { KeptWarnings } from "./components/outcome";
 import { Badge, Empty, Loaded, Page } from "./components/page";
 import { Palette } from "./components/palette";
 import { Link, match, usePath } from "./router";
@@ -99,6 +100,7 @@ function Shell({ session, onLogout }: { session: Session; onLogout: () => void }
         </footer>
       </aside>
       <main tabIndex={-1}>
+        <KeptWarnings />
         <Boundary key={path.split("/").slice(0, 3).join("/")}>
           {route ? (
             <route.view params={match(route.path, path)!} />

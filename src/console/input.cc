@@ -41,6 +41,15 @@ std::string Input::text(const Json& object, std::string_view key) {
   return value;
 }
 
+std::string Input::new_name(const Json& object, std::string_view key) {
+  std::string name = text(object, key);
+  if (name.starts_with(' ') || name.ends_with(' '))
+    reject(fmt::format("\"{}\" must not start or end with a space.", key));
+  if (std::ranges::any_of(name, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; }))
+    reject(fmt::format("\"{}\" must not have a control character.", key));
+  return name;
+}
+
 std::optional<std::string> Input::optional_text(const Json& object, std::string_view key) {
   return as_text(object[key], key);
 }

@@ -32,6 +32,8 @@ class Input {
   const Json& body();
 
   std::string text(const Json& object, std::string_view key);
+  // For a name that is about to be stored. With a blank around it or a control character, it would match nobody.
+  std::string new_name(const Json& object, std::string_view key);
   std::optional<std::string> optional_text(const Json& object, std::string_view key);
   std::optional<std::string> optional_text(const Json::Member& member) { return as_text(member.value, member.key); }
   std::int64_t integer(const Json& object, std::string_view key, Range range = {});

@@ -1,7 +1,8 @@
 import { ReactNode, useState } from "react";
-import { asError, reloadAll, useSession } from "../api";
+import { reloadAll, useSession } from "../api";
 import { Modal, toast } from "./dialog";
-import { Notice } from "./page";
+import { useOnce } from "./once";
+import { Failure, showWarnings, warningsOf } from "./outcome";
 
 /** A button for a change that needs no confirmation. A failure opens a dialog. A read-only console has none. */
 export function ActionButton(props: {
@@ -10,28 +11,26 @@ export function ActionButton(props: {
   done: string;
   children: ReactNode;
 }) {
-  const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
-  if (useSession().read_only) return null;
-  const run = async () => {
-    if (isBusy) return;
-    setBusy(true);
-    await props.run().then(
-      () => toast(props.done),
-      (caught) => setError(asError(caught).message),
-    );
-    setBusy(false);
+  const [error, setError] = useState<unknown>();
+  const [run, isBusy] = useOnce(async () => {
+    try {
+      showWarnings(warningsOf(await props.run()));
+      toast(props.done);
+    } catch (caught) {
+      setError(caught);
+    }
     reloadAll();
-  };
+  });
+  if (useSession().read_only) return null;
   return (
     <>
       <button className={props.className} aria-busy={isBusy} onClick={run}>
         {props.children}
       </button>
-      {error && (
-        <Modal title="The request failed" onClose={() => setError("")}>
+      {error !== undefined && (
+        <Modal title="The request failed" onClose={() => setError(undefined)}>
           <div className="body">
-            <Notice>{error}</Notice>
+            <Failure error={error} />
           </div>
         </Modal>
       )}

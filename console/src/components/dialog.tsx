@@ -1,9 +1,10 @@
 // Modal dialogs, confirmations and toasts.
 import { FormEvent, ReactNode, useEffect, useId, useLayoutEffect, useRef, useState } from "react";
-import { asError, reloadAll, useSession } from "../api";
+import { reloadAll, useSession } from "../api";
 import { Input } from "./form";
 import { Icon } from "./icon";
-import { Notice } from "./page";
+import { isRepeatedGesture, useOnce } from "./once";
+import { Failure, showWarnings, warningsOf } from "./outcome";
 
 interface ModalProps {
   title: string;
@@ -33,7 +34,7 @@ export function Modal({ title, onClose, kind, children }: ModalProps) {
       className={kind}
       aria-labelledby={id}
       onClose={onClose}
-      onMouseDown={(event) => closesOutside && event.target === ref.current && onClose()}
+      onMouseDown={(event) => closesOutside && event.target === ref.current && event.detail < 2 && onClose()}
     >
       <div>
         <header>
@@ -76,31 +77,36 @@ export function FormDialog({
   wide,
   children,
 }: FormDialogProps) {
-  const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
-  const submit = async (event: FormEvent) => {
-    event.preventDefault();
-    if (isBusy) return;
-    setBusy(true);
-    setError("");
+  const body = useRef<HTMLDivElement>(null);
+  const [error, setError] = useState<unknown>();
+  const [start, isBusy] = useOnce(async () => {
+    setError(undefined);
     try {
-      if ((await onSubmit()) === KEEP_OPEN) return;
+      const result = await onSubmit();
+      // The next step acts on what this one shows, so no Enter that is already on its way may start it.
+      if (result === KEEP_OPEN) return body.current?.focus({ preventScroll: true });
+      showWarnings(warningsOf(result));
       if (done) toast(done);
       onClose();
-      reloadAll();
     } catch (caught) {
-      setError(asError(caught).message);
-    } finally {
-      setBusy(false);
+      setError(caught);
     }
+    // A change that failed may have happened in part.
+    reloadAll();
+  });
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    void start();
   };
   return (
     <Modal title={title} onClose={onClose} kind={wide ? "wide" : undefined}>
       <form onSubmit={submit}>
-        <div className="body">{children}</div>
-        {error && <Notice>{error}</Notice>}
+        <div className="body" ref={body} tabIndex={-1}>
+          {children}
+        </div>
+        {error !== undefined && <Failure error={error} />}
         <footer>
-          <button type="button" className="cancel" onClick={onClose}>
+          <button type="button" className="cancel" onClick={() => isRepeatedGesture() || onClose()}>
             Cancel
           </button>
           <button className={danger ? "danger" : "primary"} disabled={disabled} aria-busy={isBusy}>
@@ -141,7 +147,7 @@ export function DialogButton(props: {
   if (useSession().read_only && !props.reads) return null;
   return (
     <>
-      <button className={props.className} onClick={() => setOpen(true)}>
+      <button className={props.className} onClick={() => isRepeatedGesture() || setOpen(true)}>
         {props.children}
       </button>
       {isOpen && props.dialog(() => setOpen(false))}

@@ -125,4 +125,18 @@ export function parsePairs(text: string): [string, string][] {
     });
 }
 
+/** The name that a user meant by this text. Throws if it could only be a mistake. `what` is such as "user name". */
+export function newName(text: string, what: string): string {
+  const name = text.trim();
+  if (!name) throw new Error(`The ${what} is missing.`);
+  // Joiners are a part of some scripts and of emoji.
+  const invisible = /(?![\u200c\u200d])[\p{Cc}\p{Cf}]/u.exec(name)?.[0].codePointAt(0);
+  if (invisible !== undefined) {
+    const code = invisible.toString(16).toUpperCase().padStart(4, "0");
+    throw new Error(`The ${what} has the invisible character U+${code}. Type it instead of pasting it.`);
+  }
+  if (name === "." || name === "..") throw new Error(`The ${what} cannot be "${name}", which no URL can hold.`);
+  return name;
+}
+
 export const optionalNumber = (text: string) => (text === "" ? null : Number(text));

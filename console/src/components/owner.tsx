@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { api } from "../api";
 import { DialogButton, FormDialog } from "./dialog";
-import { Input, Select } from "./form";
+import { Input, newName, Select } from "./form";
 import { Badge } from "./page";
 
 export const ownerName = (principal: string) => principal.replace(/^User:/, "").replace(/^Group:/, "group ");
@@ -33,7 +33,7 @@ function HandOver({ path, kind, onClose }: { path: string; kind: string; onClose
       title={`Hand this ${kind} over`}
       action={owner || isGroup ? "Hand over" : "Take over"}
       done="Owner changed"
-      onSubmit={() => api("PUT", path, owner ? { owner } : {})}
+      onSubmit={() => api("PUT", path, owner ? { owner: newName(owner, "owner") } : {})}
       onClose={onClose}
     >
       <p>The {kind} continues from its current position. Its new owner needs the rights to create it.</p>

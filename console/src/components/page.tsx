@@ -1,6 +1,6 @@
 // The parts of a page: header, cards, tabs, figures, and the states of loading, empty and failed.
 import { ReactNode, useEffect } from "react";
-import { Resource, useSession } from "../api";
+import { ApiError, Resource, useIsStale, useSession } from "../api";
 import { CLUSTER_NAME } from "../cluster";
 import { Link, usePath } from "../router";
 import { Icon, IconName } from "./icon";
@@ -89,7 +89,32 @@ export function Writable({ children }: { children: ReactNode }) {
 export type Tone = "good" | "warn" | "bad" | "info" | "plain";
 
 export function Badge({ tone = "plain", children }: { tone?: Tone; children: ReactNode }) {
+  if (useIsStale() && tone === "good")
+    return (
+      <span className="badge plain" title="This may be out of date.">
+        {children}
+      </span>
+    );
   return <span className={`badge ${tone}`}>{children}</span>;
+}
+
+/** The badge of a state that could not be found out. */
+export function Unknown({ what, error }: { what?: string; error?: ApiError }) {
+  return (
+    <span className="badge plain unknown" title={error?.message}>
+      {what ? `${what} unknown` : "Unknown"}
+    </span>
+  );
+}
+
+/** Says why a resource that is not drawn through Loaded is missing or old. `what` starts a sentence. */
+export function Unread({ what, resource: { data, error } }: { what: string; resource: Resource<unknown> }) {
+  if (!error) return null;
+  return (
+    <Notice tone="warn">
+      {what} {data === undefined ? "could not be read" : "may be out of date"}. {error.message}
+    </Notice>
+  );
 }
 
 export function Notice({ tone = "bad", children }: { tone?: Tone; children: ReactNode }) {
@@ -138,7 +163,7 @@ export function Loaded<T>({ resource, children }: { resource: Resource<T>; child
     );
   if (!error) return <div className="loading" role="status" aria-label="Loading" />;
   return (
-    <Card>
+    <section className="card unknown">
       <Empty
         title={FAILURES[error.status] ?? "This could not be loaded"}
         icon={error.status === 403 ? "lock" : "alert"}
@@ -150,6 +175,6 @@ export function Loaded<T>({ resource, children }: { resource: Resource<T>; child
           </button>
         )}
       </Empty>
-    </Card>
+    </section>
   );
 }

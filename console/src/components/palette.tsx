@@ -5,16 +5,17 @@ import { includes } from "../format";
 import { href, navigate } from "../router";
 import { groupPath } from "../views/groups";
 import { Modal } from "./dialog";
+import { Unread } from "./page";
 
 export function Palette({ views, onClose }: { views: { name: string; to: string }[]; onClose: () => void }) {
-  const topics = useResource<{ name: string }[]>("/api/topics").data ?? [];
-  const groups = useResource<{ id: string; type: string }[]>("/api/groups").data ?? [];
+  const topics = useResource<{ name: string }[]>("/api/topics");
+  const groups = useResource<{ id: string; type: string }[]>("/api/groups");
   const [search, setSearch] = useState("");
   const [selected, setSelected] = useState(0);
   const found = [
     ...views.map(({ name, to }) => ({ name, kind: "View", to: () => to })),
-    ...topics.map(({ name }) => ({ name, kind: "Topic", to: () => href`/topics/${name}` })),
-    ...groups.map((group) => ({ name: group.id, kind: "Group", to: () => groupPath(group) })),
+    ...(topics.data ?? []).map(({ name }) => ({ name, kind: "Topic", to: () => href`/topics/${name}` })),
+    ...(groups.data ?? []).map((group) => ({ name: group.id, kind: "Group", to: () => groupPath(group) })),
   ]
     .filter((entry) => includes(entry.name, search))
     .sort((a, b) => Number(b.name === search) - Number(a.name === search))
@@ -60,8 +61,10 @@ export function Palette({ views, onClose }: { views: { name: string; to: string 
             <small>{entry.kind}</small>
           </li>
         ))}
-        {!found.length && <li className="muted">No match</li>}
+        {!found.length && topics.data && groups.data && <li className="muted">No match</li>}
       </ul>
+      <Unread what="The topics" resource={topics} />
+      <Unread what="The groups" resource={groups} />
     </Modal>
   );
 }

@@ -4,6 +4,7 @@ import { CLUSTER_NAME, currentPath } from "../cluster";
 import { ClusterChoice } from "../components/clusters";
 import { Input } from "../components/form";
 import { Logo } from "../components/icon";
+import { useOnce } from "../components/once";
 import { Loaded, Notice } from "../components/page";
 
 interface Methods {
@@ -44,16 +45,17 @@ function LoginForm({ methods, onDone }: { methods: Methods; onDone: () => void }
   const [usesToken, setUsesToken] = useState(!methods.passwords);
   const [failure] = useState(() => new URLSearchParams(location.search).get("login_error"));
   const [error, setError] = useState(providerErrors.get(failure ?? "") ?? "");
-  const [isBusy, setBusy] = useState(false);
   useEffect(() => {
     if (failure) history.replaceState(null, "", location.pathname);
   }, [failure]);
+  const [logIn, isBusy] = useOnce(() =>
+    api("POST", "/api/login", usesToken ? { token: secret.trim() } : { user, password: secret }).then(onDone, (caught) =>
+      setError(describe(asError(caught))),
+    ),
+  );
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    setBusy(true);
-    api("POST", "/api/login", usesToken ? { token: secret.trim() } : { user, password: secret })
-      .then(onDone, (caught) => setError(describe(asError(caught))))
-      .finally(() => setBusy(false));
+    void logIn();
   };
   const goToProvider = () => {
     const page = currentPath() + location.search;
