@@ -37,8 +37,8 @@ highwater_module(client/library
   DEPS client/admin client/balance client/cluster client/consumer client/health client/producer client/share common/auth/providers
     common/io common/io/linux common/machines/sasl common/protocol/api common/protocol/messages)
 highwater_module(client/rights COLD NO_EXCEPTIONS DEPS client/admin common/machines/access common/machines/metadata common/protocol/api)
-highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/lag client/library client/producer client/rights
-  common/protocol/api)
+highwater_module(client/internal DEPS client/admin client/cluster client/consumer client/health client/lag client/library client/producer
+  client/rights common/protocol/api)
 
 highwater_shared_library(client library/exports.map)
 target_link_libraries(highwater_client PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,client_library>)

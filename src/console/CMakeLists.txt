@@ -15,9 +15,9 @@ highwater_module(console/records
   DEPS common/foundation/crypto common/foundation/json serde/avro serde/json_schema serde/plain serde/protobuf serde/registry sql/expression
     sql/functions sql/syntax sql/types toolkit/records)
 highwater_module(console ADMIN
-  DEPS toolkit/activity toolkit/queries toolkit/records toolkit/service_client toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/http
+  DEPS toolkit/activity toolkit/queries toolkit/records toolkit/service_client toolkit/usage toolkit/usage/admin client/internal common/auth/client common/foundation/crypto common/foundation/json common/foundation/wire common/http
     common/http/client common/http/server common/io/linux common/machines/sasl common/protocol/api connect/api console/oidc console/records serde/registry service/host sql/syntax
   GENERATED ${console_assets}
-  COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader traffic.*)
+  COLD_FILES browse group_lags history import_route lag_history produce query_relay record_.* topic_reader topic_rules traffic.*)
 
 highwater_subcommand(service console console)

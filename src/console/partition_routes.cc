@@ -9,6 +9,7 @@
 #include "client/internal/console.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/api.h"
+#include "console/health_routes.h"
 
 namespace highwater::console {
 namespace {
@@ -72,10 +73,25 @@ Json map_rows(const kafka::AdminBody& body, const MapRows& rows) {
   return list;
 }
 
-// Sorts the worst first: no leader, then the fewest replicas in sync. Within each rank, the users' topics lead.
-std::tuple<std::size_t, bool, const admin::Partition&> soundness(const MapRow& row) {
-  return {row.second->leader == no_node ? 0 : 1 + row.second->isr.size(), api::holds_platform_state(row.first.topic),
-          row.first};
+// The partitions that the health check finds a problem with, and whether each is offline.
+using Troubled = std::map<admin::Partition, bool>;
+
+Outcome<Troubled> troubled_partitions(const Call& call) {
+  HW_ASSIGN(const auto health, check_cluster(call));
+  Troubled troubled;
+  for (const auto& problem : health.problems)
+    for (const admin::Partition& partition : problem.partitions)
+      troubled[partition] |= problem.code == "offline_partitions";
+  return troubled;
+}
+
+// The worst first: offline, then the fewest replicas in sync. Within each rank, the users' topics lead.
+void keep_troubled(const Troubled& troubled, MapRows& rows) {
+  std::erase_if(rows, [&](const MapRow& row) { return !troubled.contains(row.first); });
+  std::ranges::sort(rows, {}, [&](const MapRow& row) -> std::tuple<std::size_t, bool, const admin::Partition&> {
+    return {troubled.at(row.first) ? 0 : 1 + row.second->isr.size(), api::holds_platform_state(row.first.topic),
+            row.first};
+  });
 }
 
 Reply get_partition_map(Call& call) {
@@ -86,6 +102,7 @@ Reply get_partition_map(Call& call) {
   const bool only_problems = call.request.query_flag("problems");
   const bool with_internal = call.request.query_flag("internal") || only_problems || !only.empty();
   if (call.input.failed()) return call.input.error();
+  HW_ASSIGN(const Troubled troubled, only_problems ? troubled_partitions(call) : Troubled());
   const kafka::Admin connection = call.admin();
   const kafka::AdminBody& body = kafka::AdminBody::of(connection);
   const auto names = only.empty() ? std::nullopt : std::optional(admin::TopicNames{only});
@@ -98,12 +115,10 @@ Reply get_partition_map(Call& call) {
   for (const auto& [name, topic] : metadata->topics) {
     const bool is_internal = name.starts_with('_') || api::holds_platform_state(name);
     if ((is_internal && !with_internal) || !http::to_lower(name).contains(search)) continue;
-    for (const auto& partition : topic->partitions) {
-      if (only_problems && partition.leader != no_node && partition.isr.size() == partition.replicas.size()) continue;
+    for (const auto& partition : topic->partitions)
       rows.emplace_back(admin::Partition{name, partition.index}, &partition);
-    }
   }
-  if (only_problems) std::ranges::sort(rows, {}, soundness);
+  if (only_problems) keep_troubled(troubled, rows);
   const std::int64_t total = std::ssize(rows);
   const MapRows page(rows.begin() + std::min(first, total), rows.begin() + std::min(first + limit, total));
   return Json::object(

@@ -84,7 +84,7 @@ Result<http::ClientRequest, http::Response> Upstream::upstream_request(const Cal
         400, "The path must start with the API prefix, and must not contain '#', ';' or the segments '.' and '..'.");
   http::ClientRequest outgoing{
       .method = request.method, .url = without_confirmation(request.target.substr(path_.size())), .body = request.body};
-  for (const char* header : {"Accept", "Content-Type"})
+  for (const char* header : {"Accept", "Content-Type", "Highwater-Accept-Notices"})
     if (const auto value = request.header(header)) outgoing.headers.push_back({header, std::string(*value)});
   if (!caller.authorization.empty()) outgoing.headers.push_back({"Authorization", caller.authorization});
   return outgoing;
@@ -151,7 +151,14 @@ std::vector<services::ConnectWorker> Upstream::unfiltered_installations(const Ca
 }
 
 std::vector<services::ConnectWorker> Upstream::installations(const Caller& caller) const {
-  std::vector<services::ConnectWorker> all = unfiltered_installations(caller);
+  return with_secrets_hidden(unfiltered_installations(caller));
+}
+
+std::vector<services::ConnectWorker> Upstream::instances(const Caller& caller) const {
+  return with_secrets_hidden(workers(caller));
+}
+
+std::vector<services::ConnectWorker> Upstream::with_secrets_hidden(std::vector<services::ConnectWorker> all) const {
   if (!passwords_) return all;
   for (services::ConnectWorker& worker : all)
     worker.send = [this, unfiltered = worker](http::ClientRequest request) {
@@ -245,6 +252,19 @@ void Upstream::forward(Sessions& sessions, const Upstream& connect, http::Exchan
   if (name_ == "sql" && path_segments(request->url) == std::vector<std::string>{"ksql"})
     return exchange.respond(as_data(run_statements(*caller, connect, std::move(*request))));
   stream(*caller, std::move(*request), has_logged_out, exchange);
+}
+
+usage::Services services_of(const std::vector<Upstream>& upstreams, const Caller& caller,
+                            Upstream::Addresses addresses) {
+  usage::Services services;
+  for (const Upstream& upstream : upstreams) {
+    using enum usage::Service;
+    const usage::Service service = upstream.name() == "connect" ? connect : upstream.name() == "sql" ? sql : registry;
+    services.settings[service] = upstream.url_key();
+    for (const auto& [url, send] : (upstream.*addresses)(caller))
+      services.addresses.push_back({.service = service, .send = send, .url = url});
+  }
+  return services;
 }
 
 }  // namespace highwater::console

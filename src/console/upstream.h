@@ -11,6 +11,7 @@
 #include "console/login_check.h"
 #include "console/secret_filter.h"
 #include "console/sessions.h"
+#include "toolkit/usage/survey.h"
 
 namespace highwater::console {
 
@@ -29,6 +30,9 @@ class Upstream {
   // For the console's own requests in the caller's name: one for each Connect cluster, or else one that tries all URLs.
   // Their responses have no secrets in errors. `caller` outlives them. Blocks.
   std::vector<services::ConnectWorker> installations(const Caller& caller) const;
+  // The same, but one for each URL.
+  std::vector<services::ConnectWorker> instances(const Caller& caller) const;
+  using Addresses = decltype(&Upstream::installations);
   // For requests in the caller's name that do not go through this class. Blocks.
   Result<void, http::Response> require_own_rights(const Caller& caller) const;
 
@@ -36,6 +40,7 @@ class Upstream {
   services::ConnectWorker sender_to(const Caller& caller, const std::vector<std::string>& urls) const;
   std::vector<services::ConnectWorker> workers(const Caller& caller) const;
   std::vector<services::ConnectWorker> unfiltered_installations(const Caller& caller) const;
+  std::vector<services::ConnectWorker> with_secrets_hidden(std::vector<services::ConnectWorker> all) const;
   Result<http::Response, http::Response> call_connect(const Caller& caller, http::ClientRequest request) const;
   http::Response run_statements(const Caller& caller, const Upstream& connect, http::ClientRequest request) const;
   void stream(const Caller& caller, http::ClientRequest request, const std::function<bool()>& has_logged_out,
@@ -61,6 +66,10 @@ class Upstream {
   std::unique_ptr<ConnectProxy> connect_;
   std::unique_ptr<PluginPasswords> passwords_;
 };
+
+// For a survey in the caller's name. `caller` outlives the result.
+usage::Services services_of(const std::vector<Upstream>& upstreams, const Caller& caller,
+                            Upstream::Addresses addresses = &Upstream::installations);
 
 // The URLs of a setting, without a trailing slash.
 std::vector<std::string> read_urls(services::Settings& settings, const std::string& key);

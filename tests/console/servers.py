@@ -5,7 +5,7 @@ import unittest
 
 from tests.harness import services
 from tests.harness.apache.apache_connect import ApacheWorker
-from tests.harness.clusters import Cluster
+from tests.harness.clusters import CONTROLLER, Cluster
 from tests.harness.servers import Apache, apache_jars
 
 KIND = os.environ.get("HIGHWATER_CONSOLE_SERVERS", "highwater")
@@ -24,7 +24,8 @@ def apache(folder):
 
 def new_cluster(folder, binary, numbers, settings=None, **options):
     """Not started yet. The arguments are those of Cluster."""
-    return Cluster(folder, binary, apache(folder), dict.fromkeys(numbers, KIND), settings, **options)
+    kinds = dict.fromkeys(numbers if "roles" in options else (CONTROLLER, *numbers), KIND)
+    return Cluster(folder, binary, apache(folder), kinds, settings, **options)
 
 
 class Platform(services.Platform):

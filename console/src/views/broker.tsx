@@ -1,10 +1,10 @@
 import { url, useResource } from "../api";
 import { Config } from "../components/config";
-import { Badge, Card, Loaded, Page } from "../components/page";
+import { Badge, Card, Loaded, Page, Unknown } from "../components/page";
 import { Table } from "../components/table";
 import { bytes } from "../format";
 import { Params } from "../router";
-import { BrokerState, Health } from "./overview";
+import { BrokerState, Health } from "./health";
 
 interface Directory {
   path: string;
@@ -16,13 +16,14 @@ interface Directory {
 }
 
 export function Broker({ params: { id } }: { params: Params }) {
-  const broker = useResource<Health>("/api/health", 5000).data?.brokers.find((one) => String(one.id) === id);
+  const health = useResource<Health>("/api/health", 5000);
+  const broker = health.data?.brokers.find((one) => String(one.id) === id);
   const directories = useResource<Directory[]>(url`/api/brokers/${id}/directories`, 10_000);
   return (
     <Page
       title={`Broker ${id}`}
       parent={["Overview", "/"]}
-      badge={broker && <BrokerState broker={broker} />}
+      badge={health.error ? <Unknown error={health.error} /> : broker && <BrokerState broker={broker} />}
       subtitle={broker?.host && `${broker.host}:${broker.port}${broker.rack ? ` in rack ${broker.rack}` : ""}`}
     >
       <Loaded resource={directories}>

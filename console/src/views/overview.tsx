@@ -1,43 +1,12 @@
 // Cluster health, traffic charts and brokers.
-import { Fragment } from "react";
-import { useResource } from "../api";
+import { useResource, useSession } from "../api";
 import { TimeChart } from "../components/chart";
 import { RangeTitle } from "../components/history";
-import { Badge, Card, Loaded, Meter, Notice, Page, Stats } from "../components/page";
+import { Card, Loaded, Meter, Notice, Page, Stats, Unknown, Unread } from "../components/page";
 import { Table } from "../components/table";
 import { bytes, compact, count, duration, UNKNOWN } from "../format";
 import { href, Link, useParam } from "../router";
-import { ServiceProblem, useServiceProblems } from "./service_problems";
-
-export interface BrokerHealth {
-  id: number;
-  host: string;
-  port: number;
-  rack: string | null;
-  state: "up" | "down" | "unreachable";
-  leaders: number;
-  replicas: number;
-  disk_used_percent: number | null;
-}
-
-interface Finding {
-  code: string;
-  summary: string;
-  count: number;
-  examples: string[];
-  remedy: string | null;
-}
-
-export interface Health {
-  status: "healthy" | "degraded" | "critical";
-  cluster_id: string;
-  controller: number | null;
-  topics: number;
-  partitions: number;
-  brokers: BrokerHealth[];
-  problems: (Finding & { severity: string; causes: Finding[] })[];
-  skipped: string[];
-}
+import { BrokerHealth, BrokerState, Findings, Health, HealthBadge, ProblemNotice } from "./health";
 
 type Figure = "records_in" | "bytes_in" | "bytes_out" | "produce_ms" | "lag";
 interface Traffic {
@@ -46,83 +15,42 @@ interface Traffic {
   points: ({ time: number } & Partial<Record<Figure, number | null>>)[];
 }
 
-const EXAMPLES = 4;
-const STATUS_TONES = { healthy: "good", degraded: "warn", critical: "bad" } as const;
-
-export const BrokerState = ({ broker }: { broker: BrokerHealth }) => (
-  <Badge tone={broker.state === "up" ? "good" : "bad"}>{broker.state}</Badge>
-);
-
-function examples(problem: Finding): string {
-  // A bare id would read as a count.
-  const noun = problem.code.startsWith("controllers") ? "controller" : "broker";
-  const shown = problem.examples.slice(0, EXAMPLES).map((name) => (/^\d+$/.test(name) ? `${noun} ${name}` : name));
-  const more = problem.count - shown.length;
-  return shown.length ? `: ${shown.join(", ")}${more > 0 ? ` and ${count(more)} more` : ""}.` : ".";
-}
-
-function ServiceNotice({ problem: { summary, subjects, advice } }: { problem: ServiceProblem }) {
-  return (
-    <Notice tone="warn">
-      <strong>{summary}</strong>
-      {subjects.slice(0, EXAMPLES).map(([name, to], i) => (
-        <Fragment key={name}>
-          {i ? ", " : ": "}
-          <Link to={to}>{name}</Link>
-        </Fragment>
-      ))}
-      {subjects.length > EXAMPLES && ` and ${count(subjects.length - EXAMPLES)} more`}
-      {subjects.length > 0 && "."}
-      {advice && <div>{advice}</div>}
-    </Notice>
-  );
-}
-
 export function Overview() {
-  const resource = useResource<Health>("/api/health", 3000);
-  const { data, error } = resource;
-  const serviceProblems = [
-    ...useServiceProblems("registry"),
-    ...useServiceProblems("connect"),
-    ...useServiceProblems("sql"),
-  ];
-  const status = data?.status === "healthy" && serviceProblems.length ? "degraded" : data?.status;
+  const cluster = useResource<Health>("/api/health", 3000);
+  const hasServices = Object.values(useSession().services).some(Boolean);
+  const services = useResource<Findings>(hasServices ? "/api/service-health" : null, 15_000);
+  const all = <Key extends "problems" | "notes" | "skipped">(key: Key) =>
+    [cluster.data, services.data].flatMap((found): Findings[Key][number][] => found?.[key] ?? []);
   return (
     <Page
       title="Overview"
-      badge={status && (error ? <Badge>unknown</Badge> : <Badge tone={STATUS_TONES[status]}>{status}</Badge>)}
+      badge={<HealthBadge checks={hasServices ? [cluster, services] : [cluster]} />}
       subtitle={
-        data && (
+        cluster.data && (
           <>
-            Cluster <code>{data.cluster_id}</code>
+            Cluster <code>{cluster.data.cluster_id}</code>
           </>
         )
       }
     >
-      <Loaded resource={resource}>
+      <Loaded resource={cluster}>
         {(health) => (
           <>
-            {health.problems.map((problem) => (
-              <Notice key={problem.code} tone={problem.severity === "critical" ? "bad" : "warn"}>
-                <strong>{problem.summary}</strong>
-                {examples(problem)}{" "}
-                {/partitions|under_/.test(problem.code) && <Link to="/partitions?problems=true">Show on the map</Link>}
-                {problem.remedy && <div>{problem.remedy}</div>}
-                {problem.causes.map((cause) => (
-                  <div key={cause.code}>
-                    {cause.summary}
-                    {examples(cause)} {cause.remedy}
-                  </div>
+            {all("problems").map((problem, i) => (
+              <ProblemNotice key={i} problem={problem} linksToMap />
+            ))}
+            <Unread what="The health of the services" resource={services} />
+            {all("notes").length > 0 && (
+              <Notice tone="plain">
+                {all("notes").map((note, i) => (
+                  <div key={i}>{note}</div>
                 ))}
               </Notice>
-            ))}
-            {serviceProblems.map((problem) => (
-              <ServiceNotice key={problem.summary} problem={problem} />
-            ))}
+            )}
             <Summary health={health} />
             <Charts />
             <Brokers brokers={health.brokers} />
-            {health.skipped.length > 0 && <p className="muted">Not checked: {health.skipped.join(", ")}.</p>}
+            {all("skipped").length > 0 && <p className="muted">Not checked: {all("skipped").join(", ")}.</p>}
           </>
         )}
       </Loaded>
@@ -131,7 +59,8 @@ export function Overview() {
 }
 
 function Summary({ health }: { health: Health }) {
-  const quorum = useResource<{ leader: number; voters: unknown[] }>("/api/quorum", 10_000).data;
+  const quorum = useResource<{ leader: number; voters: unknown[] }>("/api/quorum", 10_000);
+  const voters = quorum.error ? undefined : quorum.data?.voters.length;
   const affected = (...codes: string[]) =>
     count(health.problems.reduce((sum, problem) => sum + (codes.includes(problem.code) ? problem.count : 0), 0));
   return (
@@ -147,7 +76,8 @@ function Summary({ health }: { health: Health }) {
           "Active controller",
           <>
             {health.controller === null ? UNKNOWN : `Node ${health.controller}`}{" "}
-            {quorum && quorum.voters.length > 1 && <small>{quorum.voters.length} voters</small>}
+            {voters !== undefined && voters > 1 && <small>{voters} voters</small>}
+            {quorum.error && health.controller !== null && <Unknown what="Voters" error={quorum.error} />}
           </>,
         ],
         ["Topics", count(health.topics)],
@@ -162,7 +92,7 @@ function Summary({ health }: { health: Health }) {
 function Charts() {
   const [minutes] = useParam("minutes", "5");
   const { data, error } = useResource<Traffic>("/api/traffic", 3000);
-  if (!data) return error ? <Notice tone="plain">{error.message}</Notice> : null;
+  if (!data) return error ? <Notice tone={error.status === 403 ? "plain" : "warn"}>{error.message}</Notice> : null;
   const to = data.points[data.points.length - 1]?.time ?? Date.now();
   // A console that has just started fills the width with what it has.
   const from = Math.max(to - (Number(minutes) || 5) * 60_000, Math.min(data.points[0]?.time ?? to, to - 30_000));

@@ -11,18 +11,15 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/topic_use.h"
-#include "cli/status/work_problems.h"
 #include "client/admin/diagnostics.h"
 #include "client/health/health.h"
-#include "common/foundation/base/memory_gauge.h"
 #include "common/foundation/base/utf8.h"
-#include "common/foundation/base/whole_number.h"
-#include "common/http/url.h"
 #include "toolkit/activity/findings.h"
 #include "toolkit/command/remedy.h"
 #include "toolkit/command/target.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/usage/cluster_survey.h"
+#include "toolkit/usage/service_health.h"
 
 namespace highwater::tools {
 namespace {
@@ -135,82 +132,14 @@ void print_health(const health::Health& cluster, const Arguments& arguments) {
         fmt::format("\nNot checked (not authorized, not supported or no response): {}.\n", fmt::join(skipped, ", ")));
 }
 
-// Only the worker that runs a mirror knows its stopped partitions, so the map does not have them.
-std::optional<usage::Trouble> ask_mirror(const usage::Services& services, const std::string& name) {
-  for (const usage::ServiceAddress& address : services.addresses) {
-    if (address.service != usage::Service::connect) continue;
-    const auto response =
-        address.send({.url = "/connectors/" + http::escape(name) + "/report", .timeout = Duration::from_seconds(5)});
-    if (!response || !response->ok()) continue;
-    auto trouble = usage::parse_trouble(highwater::Json::parse(response->body).value_or(highwater::Json())["problem"]);
-    services.name_cluster(address, trouble);
-    return trouble;
-  }
-  return std::nullopt;
-}
-
-// A service sends the header only while its memory is short.
-void check_service_memory(const std::string& url, const http::Response& readiness, health::Health& cluster,
-                          std::vector<std::string>& notes) {
-  const auto percent = whole_number<int>(readiness.header("Highwater-Memory-Percent").value_or(""));
-  if (!percent) return;
-  std::string summary =
-      printable(fmt::format("The service at {} is short of memory ({} % of its limit)", url, *percent));
-  constexpr const char* remedy = "From 80 %, it refuses new state. Delete what is unused, or raise its memory limit";
-  if (*percent < MemoryGauge(100).threshold(MemoryPressure::refuse_new))
-    return notes.push_back(fmt::format("{}. {}.", summary, remedy));
-  cluster.problems.push_back(
-      {.code = "service_memory_short", .summary = std::move(summary), .count = 1, .remedy = remedy});
-  if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
-}
-
-// The survey reports other services that are down.
-std::optional<std::string> ask_readiness(const usage::ServiceAddress& address, health::Health& cluster,
-                                         std::vector<std::string>& notes) {
-  if (!address.is_configured) return std::nullopt;
-  const auto response = address.send({.url = "/readyz", .timeout = Duration::from_seconds(2)});
-  if (response) check_service_memory(address.url, *response, cluster, notes);
-  if (response ? response->status != 503 : address.service != usage::Service::registry) return std::nullopt;
-  const std::string cause = response ? response->body.substr(0, std::min<std::size_t>(response->body.find('\n'), 1000))
-                                     : response.error().text;
-  return printable("The service at " + address.url + " is not ready: " + cause);
-}
-
 // Returns notes.
-std::vector<std::string> check_work(Session& session, usage::Services services, health::Health& cluster) {
-  const std::vector<usage::ServiceAddress> all = services.addresses;
-  std::erase_if(services.addresses,
-                [](const usage::ServiceAddress& address) { return address.service == usage::Service::registry; });
+std::vector<std::string> check_work(Session& session, const usage::Services& services, health::Health& cluster) {
   usage::ClusterEvidence evidence{.id = cluster.cluster_id};
   // A broker that hangs must not delay the report about it.
   const auto is_up = [](const auto& entry) { return entry.second.state == "up"; };
   if (cluster.status != health::Status::critical && std::ranges::all_of(cluster.brokers, is_up))
     evidence = session.call("listGroups", usage::ask_for_services(session.admin())).value_or(evidence);
-  const usage::UseMap map = usage::survey(std::move(evidence), services);
-  std::vector<usage::Dependent> dependents = map.dependents();
-  for (usage::Dependent& work : dependents) {
-    if (work.kind != usage::Kind::mirror || work.state != "running") continue;
-    if (work.trouble && work.trouble->condition == "failed") continue;
-    if (auto stopped = ask_mirror(services, work.name)) work.trouble = std::move(stopped);
-  }
-  std::vector<std::string> notes = add_work_problems(dependents, map.gaps(), cluster);
-  const bool has_failed_survey = std::ranges::any_of(map.gaps(), &usage::Gap::is_failure);
-  for (const usage::ServiceAddress& address : all) {
-    if (has_failed_survey && address.service != usage::Service::registry) continue;
-    auto text = ask_readiness(address, cluster, notes);
-    if (!text) continue;
-    // A worker is also not ready during a rebalance, which passes. A denial does not.
-    if (!text->contains("_AUTHORIZATION_FAILED")) {
-      notes.push_back(std::move(*text));
-      continue;
-    }
-    cluster.problems.push_back({.code = "service_denied",
-                                .summary = std::move(*text),
-                                .count = 1,
-                                .remedy = "Add an ACL that grants this permission to the service's user"});
-    if (cluster.status == health::Status::healthy) cluster.status = health::Status::degraded;
-  }
-  return notes;
+  return usage::check_services(std::move(evidence), services, cluster);
 }
 
 // Only advice, since anyone who reaches a listener can send such a request.

@@ -28,6 +28,9 @@ bool is_behind(const admin::QuorumDescription& quorum, const admin::QuorumReplic
 // What delays or stops applications although every partition works.
 void check_applications(const Observation& seen, Health& health);
 void check_settings(const Observation& seen, Health& health);
+void note_fencings(const Observation& seen, Health& health);
+// After the brokers have been checked.
+void note_uneven_leaders(const Observation& seen, Health& health);
 // Depth::production only.
 void check_survival(const Observation& seen, Health& health);
 void check_hosts(const Observation& seen, Health& health);

@@ -45,7 +45,24 @@ TEST_CASE("the fencings that several brokers have seen are one note for each bro
   REQUIRE(notes.size() == 3);
   CHECK(notes[0] == "Broker 2 was fenced once in the last hour without a clean stop, 10 min ago.");
   CHECK(notes[1] == "Broker 3 was fenced 5 times in the last hour without a clean stop, most recently 12 s ago.");
-  CHECK(notes[2].contains("highwater leader-election -b X "));
+  CHECK(notes[2].starts_with("A broker is fenced when"));
+}
+
+TEST_CASE("uneven leaders are a note with the command, if an election would help") {
+  Observation seen = production_cluster();
+  admin::PartitionDescription& partition = seen.topics["t"]->partitions.front();
+  partition.leader = 2;
+  CHECK(codes_of(seen) == "healthy");
+  CHECK(evaluate(seen).notes.at(0) ==
+        "The leaders are uneven: other brokers lead 1 of the 1 partitions that prefer broker 1. To elect the preferred "
+        "leaders now, run: highwater leader-election -b X --election-type preferred --all-topic-partitions");
+  SUBCASE("the preferred leader is out of sync") { partition.isr = {2, 3}; }
+  SUBCASE("it is down") { seen.directories.erase(1); }
+  SUBCASE("it leads nine in ten of its partitions") {
+    for (std::int32_t index = 1; index < 10; ++index)
+      seen.topics["t"]->partitions.push_back({.index = index, .leader = 1, .replicas = {1, 2, 3}, .isr = {1, 2, 3}});
+  }
+  CHECK(evaluate(seen).notes.empty());
 }
 
 TEST_CASE("survival counts the voters and replicas that are in sync") {

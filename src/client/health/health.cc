@@ -124,12 +124,16 @@ class PartitionCheck {
  private:
   using Finding = std::pair<Cause, NodeId>;
 
+  // Several replicas may report the same partition.
+  Problem& report_partition(const Rule& rule) {
+    if (!reported_.insert(rule.code).second) return *std::ranges::find(health_.problems, rule.code, &Problem::code);
+    Problem& problem = report(health_, rule, name_.text());
+    problem.partitions.push_back(name_);
+    return problem;
+  }
+
   void report_cause(const Rule& rule, const Finding& finding) {
-    // Several replicas may report the same partition.
-    const bool is_first = reported_.insert(rule.code).second;
-    Problem& problem = is_first ? report(health_, rule, name_.text())
-                                : *std::ranges::find(health_.problems, rule.code, &Problem::code);
-    problem.causes[finding.first].push_back({name_, finding.second});
+    report_partition(rule).causes[finding.first].push_back({name_, finding.second});
   }
 
   // Names each broker that is waited for: the eligible ones, or else all that are down.
@@ -146,8 +150,8 @@ class PartitionCheck {
     const bool has_alternative = std::ranges::any_of(partition_.replicas, [this](NodeId node) {
       return !has(partition_.offline, node) && !states_.why_offline({name_, node});
     });
-    auto& affected = report(health_, offline_partitions, name_.text())
-                         .causes[has_alternative ? Cause::broker_awaited : Cause::broker_down];
+    auto& affected =
+        report_partition(offline_partitions).causes[has_alternative ? Cause::broker_awaited : Cause::broker_down];
     for (const NodeId node : awaited)
       if (states_.why_offline({name_, node}) == Cause::broker_down) affected.push_back({name_, node});
   }
@@ -184,7 +188,7 @@ class PartitionCheck {
                           explain_absent(partition_.replicas).value_or(Finding{Cause::replica_behind, no_node}));
     const auto adding = seen_.adding.find(name_);
     if (partition_.isr.size() + (adding != seen_.adding.end() ? adding->second : 0) < partition_.replicas.size())
-      report(health_, under_replicated, name_.text());
+      report_partition(under_replicated);
   }
 
   std::optional<Cause> check_leader() {
@@ -228,7 +232,8 @@ class PartitionCheck {
       if (cause && node == partition_.leader) {
         report_cause(unreadable_partitions, {*cause, node});
       } else if (cause || (node != partition_.leader && states_.why_offline(replica) == Cause::suspect_log)) {
-        report(health_, replicas_damaged, fmt::format("{} on broker {}", name_.text(), node));
+        Problem& problem = report(health_, replicas_damaged, fmt::format("{} on broker {}", name_.text(), node));
+        if (reported_.insert(replicas_damaged.code).second) problem.partitions.push_back(name_);
       }
     }
   }
@@ -329,29 +334,6 @@ void check_broker(const Observation& seen, BrokerHealth& broker, Health& health)
     for (const admin::DescribedDirectory& directory : *directories)
       check_directory(directory, *directories, broker, health);
   }
-}
-
-// Each broker reports what it has seen since its own start.
-void note_fencings(const Observation& seen, Health& health) {
-  std::map<NodeId, admin::Fencings> merged;
-  for (const auto& [reporter, facts] : seen.facts)
-    for (const auto& [broker, reported] : facts.fencings) {
-      admin::Fencings& all = merged.try_emplace(broker, reported).first->second;
-      all = {std::max(all.count, reported.count), std::min(all.last_age_ms, reported.last_age_ms)};
-    }
-  if (merged.empty()) return;
-  for (const auto& [broker, all] : merged) {
-    const std::int64_t seconds = all.last_age_ms / 1000;
-    health.notes.push_back(fmt::format("Broker {} was fenced {} in the last hour without a clean stop, {}{} {} ago.",
-                                       broker, all.count == 1 ? "once" : fmt::format("{} times", all.count),
-                                       all.count == 1 ? "" : "most recently ", seconds < 120 ? seconds : seconds / 60,
-                                       seconds < 120 ? "s" : "min"));
-  }
-  health.notes.push_back(fmt::format(
-      "A broker is fenced when it crashes, pauses or cannot reach the controller. Read its log from that time, and "
-      "check its host's memory, CPU limit and network. To make it the leader of its preferred partitions again now, "
-      "run: highwater leader-election {} --election-type preferred --all-topic-partitions",
-      seen.options.connection));
 }
 
 void check_stores(const admin::Results<NodeId, std::vector<std::string>>& refused, std::string_view role,
@@ -556,6 +538,7 @@ Health evaluate(const Observation& seen) {
   correct_causes(seen, health);
   check_split(seen, health);
   note_fencings(seen, health);
+  note_uneven_leaders(seen, health);
   check_stores(seen.refused_stores, "broker", health);
   for (const std::string& topic : seen.restoring) report(health, restore_unfinished, topic);
   if (seen.are_restores_unknown) report(health, state_unknown, "settings of the topics");

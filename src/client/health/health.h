@@ -32,6 +32,8 @@ struct Problem {
   std::string remedy;                                      // empty if each cause has its own
   std::map<Cause, std::vector<AffectedPartition>> causes;  // every partition that cannot be written or read
   std::vector<std::string> commands = {};                  // that carry out the remedy, quoted for a shell
+  std::vector<admin::Partition> partitions = {};           // all, if it is a problem of partitions
+  std::string work = {};                                   // the connector, mirror or query, if it is about one
 };
 
 // "advice", "degraded" or "critical".
@@ -67,7 +69,7 @@ struct Health {
   std::set<std::string> skipped;                      // checks that the caller may not run, or that the cluster lacks
   std::vector<Problem> advice;                        // does not affect the status
   std::optional<Production> production;
-  std::vector<std::string> notes;  // about the recent past; they affect no exit status
+  std::vector<std::string> notes;  // what is worth knowing, but no problem; they affect no exit status
 };
 
 // Fails only if no broker returns the metadata. Waits at most `timeout` for each response, and asks brokers

@@ -1,6 +1,7 @@
 """The console with users from Debian's slapd: a changed password, and the work of a user who has left."""
 
 from tests.console.interop.browser import BrowserTest, expect
+from tests.console.servers import highwater_only
 from tests.harness.connect.connect_api import create
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok
@@ -8,6 +9,7 @@ from tests.harness.security.ldap_platform import Company, directory_entries
 from tests.harness.waiting import PATIENCE, until
 
 
+@highwater_only("its brokers have no LDAP login")
 class LdapViews(BrowserTest):
     @classmethod
     def setUpClass(cls):
@@ -60,7 +62,7 @@ class LdapViews(BrowserTest):
         for verb, path in (("connect", "/connectors?orphaned=true"), ("sql-server", "/highwater/owners?orphaned=true")):
             until(PATIENCE, "the departure", lambda verb=verb, path=path: ok(self.services[verb].get(path)))
         self.page.goto("/")
-        for words in ("degraded", "Connectors and mirrors that are held", "SQL queries that are held", "highwater connector hand-over a.sink"):
+        for words in ("degraded", "Connector a.sink is held", "Query CSAS_A_COPY", "highwater connector hand-over a.sink"):
             self.sees(words)
         self.shot("overview-held")
         for name, path in (("connectors", "/connectors"), ("queries", "/sql/queries")):

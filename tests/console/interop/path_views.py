@@ -8,10 +8,10 @@ import socketserver
 import threading
 
 from tests.console.interop.browser import BrowserTest, expect
+from tests.console.servers import Platform
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, register
 from tests.harness.security.openid_provider import OpenIdProvider
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 
 

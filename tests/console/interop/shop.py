@@ -9,9 +9,8 @@ import tempfile
 import threading
 import time
 
-from tests.harness.clusters import Cluster
+from tests.console.servers import IS_APACHE, Platform, new_cluster
 from tests.harness.servers import free_port
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 
 TOPICS = {"orders": 6, "payments": 3, "inventory": 3, "shipments": 2, "page-views": 4}
@@ -30,7 +29,7 @@ class Shop(contextlib.ExitStack):
 
     def start(self):
         settings = {"default.replication.factor": "3", "offsets.topic.num.partitions": "3", "group.initial.rebalance.delay.ms": "0"}
-        self.cluster = Cluster(self.enter_context(tempfile.TemporaryDirectory()), self.binary, None, dict.fromkeys((1, 2, 3), "highwater"), settings)
+        self.cluster = new_cluster(self.enter_context(tempfile.TemporaryDirectory()), self.binary, (1, 2, 3), settings)
         urls = [f"http://127.0.0.1:{free_port()}" for _ in range(3)]
         for node, url, rack in zip(self.cluster.brokers(), urls, "abc", strict=True):
             node.add_settings({"broker.rack": f"zone-{rack}", "highwater.http.listeners": url})
@@ -38,8 +37,8 @@ class Shop(contextlib.ExitStack):
         self.bootstrap = ",".join(node.bootstrap for node in self.cluster.brokers())
         self.platform = self.enter_context(Platform(self.binary, bootstrap=self.bootstrap))
         self.registry = self.platform.start("registry")
-        self.console = self.platform.start("console", {"highwater.console.metrics.urls": ",".join(urls), "schema.registry.url": self.registry.url,
-                                                       "highwater.console.metrics.interval.ms": 2000})
+        metrics = {"highwater.console.metrics.urls": None if IS_APACHE else ",".join(urls), "highwater.console.metrics.interval.ms": 2000}
+        self.console = self.platform.start("console", metrics | {"schema.registry.url": self.registry.url})
         for name, partitions in TOPICS.items():
             self.create(name, partitions)
         self.kcat("-G", "billing", "-q", "-X", "auto.offset.reset=earliest", "-X", "client.id=billing-1", "orders", "payments")

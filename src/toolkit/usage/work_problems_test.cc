@@ -1,16 +1,16 @@
-#include "cli/status/work_problems.h"
+#include "toolkit/usage/work_problems.h"
 
 #include <doctest/doctest.h>
 
-namespace highwater::tools {
+namespace highwater::usage {
 namespace {
 
 namespace health = client::health;
 
-std::vector<usage::Dependent> connectors_that_are(const char* condition, int count) {
-  std::vector<usage::Dependent> all;
+std::vector<Dependent> connectors_that_are(const char* condition, int count) {
+  std::vector<Dependent> all;
   for (int index = 0; index < count; ++index)
-    all.push_back({.name = "c" + std::to_string(index), .trouble = usage::Trouble{condition, "a\nb", "Restart it"}});
+    all.push_back({.name = "c" + std::to_string(index), .trouble = Trouble{condition, "a\nb", "Restart it"}});
   return all;
 }
 
@@ -23,6 +23,7 @@ TEST_CASE("failed work degrades a cluster, and a long list is cut short") {
   CHECK(cluster.problems[0].summary.starts_with("connector c0 has failed: a"));
   CHECK_FALSE(cluster.problems[0].summary.contains('\n'));
   CHECK(cluster.problems[0].remedy == "Restart it");
+  CHECK(cluster.problems[0].work == "c0");
   CHECK(cluster.problems.back().count == 15);
 }
 
@@ -30,15 +31,15 @@ TEST_CASE("retrying work, gaps and a service without a URL are notes") {
   health::Health cluster;
   CHECK(add_work_problems(connectors_that_are("incomplete", 1), {}, cluster).at(0).ends_with("Restart it"));
   CHECK(add_work_problems(connectors_that_are("retrying", 1), {}, cluster).size() == 1);
-  CHECK(add_work_problems({}, usage::UseMap({.cluster = {.topics = {"connect-configs"}}}).gaps(), cluster).size() == 1);
+  CHECK(add_work_problems({}, UseMap({.cluster = {.topics = {"connect-configs"}}}).gaps(), cluster).size() == 1);
   CHECK(cluster.status == health::Status::healthy);
   CHECK(cluster.skipped.contains("connect"));
 }
 
 TEST_CASE("unchecked owners are notes and a skipped check, and a long list does not hide a service") {
-  const usage::Trouble warning{"unchecked", "No ACL", "Hand it over"};
-  std::vector<usage::Dependent> all(12, {.name = "c", .warning = warning});
-  all.push_back({.kind = usage::Kind::service, .name = "SQL", .warning = warning});
+  const Trouble warning{"unchecked", "No ACL", "Hand it over"};
+  std::vector<Dependent> all(12, {.name = "c", .warning = warning});
+  all.push_back({.kind = Kind::service, .name = "SQL", .warning = warning});
   health::Health cluster;
   const std::vector<std::string> notes = add_work_problems(all, {}, cluster);
   REQUIRE(notes.size() == 12);
@@ -52,4 +53,4 @@ TEST_CASE("unchecked owners are notes and a skipped check, and a long list does 
 }
 
 }  // namespace
-}  // namespace highwater::tools
+}  // namespace highwater::usage
