@@ -13,7 +13,7 @@ highwater_module(toolkit/formats NO_EXCEPTIONS
   GENERATED ${SCHEMA_SHAPE_SOURCES})
 highwater_module(toolkit/decoders PARSER DEPS common/foundation/json serde/plain serde/protobuf)
 highwater_module(toolkit/records PARSER
-  DEPS common/foundation/crypto common/foundation/json common/protocol/api serde/avro serde/plain serde/registry toolkit/decoders toolkit/formats
+  DEPS common/foundation/crypto common/foundation/json common/protocol/api serde/avro serde/plain serde/protobuf serde/registry toolkit/decoders toolkit/formats
     toolkit/framework)
 highwater_module(toolkit/queries COLD NO_EXCEPTIONS DEPS toolkit/framework client/admin common/foundation/regex LIBRARIES PkgConfig::RE2)
 highwater_module(toolkit/service_client ADMIN
@@ -27,4 +27,4 @@ highwater_module(toolkit/usage/admin ADMIN DEPS toolkit/usage client/internal)
 highwater_module(toolkit/command NO_EXCEPTIONS
   DEPS client/health common/foundation/json common/io toolkit/framework toolkit/queries ADMIN_FILES remedy target)
 highwater_module(toolkit/comparison ADMIN NO_EXCEPTIONS DEPS common/protocol/records toolkit/command toolkit/framework)
-highwater_module(toolkit/activity ADMIN DEPS client/admin client/lag common/foundation/json common/protocol/activity common/protocol/api)
+highwater_module(toolkit/activity ADMIN DEPS client/admin client/health client/lag common/foundation/json common/protocol/activity common/protocol/api)

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <span>
+#include <utility>
 
 #include "cli/commands/blocked_readers.h"
 #include "cli/commands/cli.h"
@@ -30,11 +32,11 @@ constexpr std::array one_rules = {group_id_rule, server_rule, config_rule, outpu
 constexpr std::array group_delete_rules = {group_id_rule, no_question_rule, server_rule, config_rule, output_rule};
 constexpr std::array subcommands = {
     CommandRule{"list",
-                "List all groups.\n"
+                "List all groups, with the number of records that each has not read.\n"
                 "highwater group list",
                 list_rules},
     CommandRule{"show",
-                "Show each partition's offset, lag, consumer, and the age of its oldest unread record.\n"
+                "Show the lag of each partition and of each member, in records and in time.\n"
                 "highwater group show readers",
                 one_rules},
     CommandRule{"describe",
@@ -53,13 +55,49 @@ constexpr std::array subcommands = {
 constexpr ProgramRule program_rule{
     "highwater group", "Lists, shows, resets and deletes consumer, share and streams groups.", {}, subcommands};
 
+Json unread_cell(const lag::Total& total) {
+  if (total.is_complete) return total.unread;
+  return total.unread > 0 ? fmt::format(">={}", total.unread) : "?";
+}
+
+// In the order of the groups. Names the first whose offsets cannot be read.
+std::vector<lag::Total> read_totals(Session& session, const std::vector<ListedGroup>& groups) {
+  constexpr std::size_t groups_per_reading = 500;
+  admin::Client client = session.admin();
+  client.options.call_timeout = std::min(client.options.call_timeout, Duration::from_seconds(5));
+  const lag::LagOptions options{.depth = lag::LagOptions::Depth::counts, .leader_retries = 1};
+  std::vector<lag::Total> totals;
+  bool has_failed = false;
+  while (totals.size() < groups.size()) {
+    const auto part =
+        std::span(groups).subspan(totals.size(), std::min(groups.size() - totals.size(), groups_per_reading));
+    const auto lags = session.wait(lag::read_lags(client, {part.begin(), part.end()}, options));
+    for (const ListedGroup& group : part) {
+      const admin::Result<lag::GroupLag>& found = lags.at(group.id);
+      totals.push_back(found ? lag::total_of(*found) : lag::Total{.is_complete = false});
+      if (found || std::exchange(has_failed, true)) continue;
+      complain("The lag of group '{}' is unknown: {}\n", shown(group.id),
+               shown(session.refusal(found.error(), "listConsumerGroupOffsets").text));
+    }
+  }
+  return totals;
+}
+
 Outcome<void> list(const Target& target) {
-  const auto groups = list_groups(*target.session, {});
-  if (!groups) return std::unexpected(groups.error());
+  HW_ASSIGN(const std::vector<ListedGroup> groups, list_groups(*target.session, {}));
+  const std::vector<lag::Total> totals = read_totals(*target.session, groups);
   std::vector<Json> rows;
-  for (const ListedGroup& group : *groups)
-    rows.push_back(
-        Json{{"group", group.id}, {"state", group.state}, {"type", group.type}, {"protocol", group.protocol}});
+  for (const ListedGroup& group : groups) {
+    const lag::Total& total = totals[rows.size()];
+    Json row{{"group", group.id}, {"state", group.state}, {"type", group.type}, {"protocol", group.protocol}};
+    if (target.output == Output::json) {
+      row["lag"] = {{"unread", total.unread}, {"complete", total.is_complete}};
+    } else {
+      if (group.protocol.empty()) row["protocol"] = nullptr;  // or the lag would seem to be in that column
+      row["unread"] = unread_cell(total);
+    }
+    rows.push_back(std::move(row));
+  }
   if (rows.empty() && target.output == Output::table)
     write_out(is_secured(*target.session) ? "There are no groups that you may describe.\n"
                                           : "There are no groups yet: highwater consume TOPIC --group NAME\n");
@@ -118,6 +156,20 @@ Json age_cell(const lag::PartitionLag& partition) {
   return partition.unread == 0 ? Json() : Json("?");
 }
 
+std::string member_table(const lag::GroupLag& group) {
+  std::vector<Json> rows;
+  for (const auto& [member, partitions, total] : lag::totals_by_member(group)) {
+    Json age = total.has_all_ages ? Json() : Json("?");
+    if (total.oldest) age = (total.has_all_ages ? "" : ">=") + lag::age_text(total.age_ms);
+    rows.push_back({{"member", member.name},
+                    {"host", member.host},
+                    {"partitions", partitions.size()},
+                    {"unread", unread_cell(total)},
+                    {"age", age}});
+  }
+  return rows_text(rows, Output::table);
+}
+
 // Empty if the group has read everything.
 std::string total_text(const lag::Total& total) {
   if (total.is_complete && total.unread == 0) return {};
@@ -158,18 +210,21 @@ Outcome<void> show(const Target& target, const ListedGroup& listed) {
     if (partition.end) partitions.insert(name);
     Json& row = rows.emplace_back(partition_row(name, partition, group.kind));
     if (is_table) row.update({{"unread", json_or_null(partition.unread)}, {"age", age_cell(partition)}});
+    if (group.kind != lag::GroupKind::share)
+      row["member"] = partition.owners.empty() ? Json() : Json(partition.owners.back().name);
   }
   if (is_table) {
-    say("{}, {} member{}{}\n", group.state, group.members, group.members == 1 ? "" : "s",
+    say("{}, {} member{}{}\n", group.state, group.members.size(), group.members.size() == 1 ? "" : "s",
         total_text(lag::total_of(group)));
     if (!dead_letters.topic.empty()) say("Dead-letter topic: {}\n", shown(dead_letters.topic));
     write_out(rows_text(rows, target.output));
+    if (group.members.size() > 1 && !rows.empty()) write_out('\n' + member_table(group));
     for (const std::string& note : lag::notes(group)) complain("{}\n", note);
     warn_of_open_transactions(session, partitions);
     return {};
   }
   Json json{{"group", listed.id},  {"state", group.state},
-            {"type", listed.type}, {"members", group.members},
+            {"type", listed.type}, {"members", group.members.size()},
             {"partitions", rows},  {"lag", Json::parse(lag::to_json(group).dump(), nullptr, false)}};
   if (!dead_letters.topic.empty()) json["dead_letter_topic"] = dead_letters.topic;
   add_open_transactions(session, partitions, json);

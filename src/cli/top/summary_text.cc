@@ -34,6 +34,9 @@ std::string text_cell(const Summary& value) {
   return fmt::format("{}...", first_characters(text, cell_characters_max - 3));
 }
 
+// The end of a member's name is what tells it from the others.
+std::string member_cell(const Summary& name) { return name.text().empty() ? "-" : printable(name.text()); }
+
 std::string client_cell(const Summary& row) {
   return row["client_id"].is_null() ? "(others)" : text_cell(row["client_id"]);
 }
@@ -84,7 +87,7 @@ SummaryRow lagging_group_row(const Summary& group) {
           {"unread", bound("complete") + lag["unread"].text()},
           {"age", age ? bound("ages_complete") + client::lag::age_text(*age) : "?"},
           {"oldest_in", age ? text_cell(oldest["topic"]) + "-" + text_cell(oldest["partition"]) : "-"},
-          {"client", text_cell(oldest["clients"].at(0))}};
+          {"member", member_cell(oldest["members"].at(0))}};
 }
 
 SummaryRow slow_row(const Summary& slow) {

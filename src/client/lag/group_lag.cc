@@ -1,23 +1,13 @@
 #include "client/lag/group_lag.h"
 
 #include <algorithm>
+#include <string_view>
 
 namespace highwater::client::lag {
 namespace {
 
 // A peer's offsets may be anything.
 std::int64_t saturating_sum(std::int64_t a, std::int64_t b) { return std::min(a, INT64_MAX - b) + b; }
-
-Basis basis_of(const PartitionLag& partition, GroupKind kind) {
-  if (!partition.end) return Basis::unavailable;
-  if (!partition.offset) {
-    if (!partition.start) return Basis::unavailable;
-    return kind == GroupKind::subscribed || *partition.start >= *partition.end ? Basis::no_commit : Basis::unused;
-  }
-  if (*partition.offset > *partition.end) return Basis::beyond_end;
-  if (!partition.lag) return Basis::unavailable;
-  return *partition.offset < partition.start.value_or(0) ? Basis::deleted : Basis::committed;
-}
 
 class Sum {
  public:
@@ -49,31 +39,36 @@ class Sum {
   bool lacks_a_lag_ = false;
 };
 
+// A member id of the classic protocol begins with the client id.
+std::string with_unique_part(const Owner& member) {
+  constexpr std::size_t unique_characters = 8;
+  const std::string prefix = member.name.empty() ? "" : member.name + '-';
+  std::string_view rest = member.member_id;
+  if (rest.starts_with(member.name + '-')) rest.remove_prefix(member.name.size() + 1);
+  return prefix + std::string(rest.substr(0, unique_characters));
+}
+
+void rename_ambiguous(std::vector<Owner>& members, std::string (*longer_name)(const Owner&)) {
+  std::map<std::string, std::size_t> uses;
+  for (const Owner& member : members) ++uses[member.name];
+  for (Owner& member : members)
+    if (member.name.empty() || uses.at(member.name) > 1) member.name = longer_name(member);
+}
+
 }  // namespace
 
+void name_members(std::vector<Owner>& members) {
+  for (Owner& member : members) member.name = member.instance_id.value_or(member.client_id);
+  rename_ambiguous(members, with_unique_part);
+  rename_ambiguous(members, [](const Owner& member) { return member.member_id; });
+}
+
 void count_unread(PartitionLag& partition, GroupKind kind) {
-  partition.lag = partition.share_lag;
-  if (kind != GroupKind::share && partition.offset && partition.end) partition.lag = *partition.end - *partition.offset;
-  partition.basis = basis_of(partition, kind);
-  const std::int64_t in_log = std::max<Offset>(partition.end.value_or(0) - partition.start.value_or(0), 0);
-  switch (partition.basis) {
-    case Basis::committed:
-      partition.unread = partition.lag;
-      break;
-    case Basis::no_commit:
-      partition.unread = in_log;
-      break;
-    case Basis::deleted:
-      partition.unread = std::min(partition.lag.value_or(0), in_log);
-      break;
-    case Basis::beyond_end:
-      partition.unread = 0;
-      break;
-    case Basis::unused:
-    case Basis::unavailable:
-      partition.unread.reset();
-      break;
-  }
+  const auto [basis, lag, unread] =
+      api::unread::count({partition.offset, partition.start, partition.end, partition.share_lag}, kind);
+  partition.basis = basis;
+  partition.lag = lag;
+  partition.unread = unread;
 }
 
 Total total_of(const GroupLag& group) {
@@ -87,6 +82,20 @@ std::map<std::string, Total> totals_by_topic(const GroupLag& group) {
   for (const auto& [name, partition] : group.partitions) sums[name.topic].add(name, partition);
   std::map<std::string, Total> totals;
   for (const auto& [topic, sum] : sums) totals[topic] = sum.result(group);
+  return totals;
+}
+
+std::vector<MemberLag> totals_by_member(const GroupLag& group) {
+  std::map<std::string_view, std::vector<Partition>> assignments;
+  for (const auto& [name, partition] : group.partitions)
+    for (const Owner& owner : partition.owners) assignments[owner.member_id].push_back(name);
+  std::vector<MemberLag> totals;
+  for (const Owner& member : group.members) {
+    const std::vector<Partition>& assignment = assignments[member.member_id];
+    Sum sum;
+    for (const Partition& name : assignment) sum.add(name, group.partitions.at(name));
+    totals.push_back({member, assignment, sum.result(group)});
+  }
   return totals;
 }
 

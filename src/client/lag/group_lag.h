@@ -1,7 +1,6 @@
 // How far a group is behind (docs/tools/lag.md). Pure; read_lag.h collects the facts.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -9,27 +8,13 @@
 #include <vector>
 
 #include "client/admin/client.h"
+#include "common/protocol/api/unread.h"
 
 namespace highwater::client::lag {
 
 using admin::Partition;
-
-enum class GroupKind : std::uint8_t {
-  subscribed,     // the group assigns every partition of its topics: classic, consumer and streams groups
-  self_assigned,  // it only stores offsets, and its consumers choose their partitions
-  share,
-};
-
-// From where a partition's unread records are counted.
-enum class Basis : std::uint8_t {
-  committed,
-  no_commit,   // from the start of the log
-  deleted,     // from the start of the log, which has passed the offset
-  beyond_end,  // the offset is beyond the end of the log: nothing is unread
-  // These have no count:
-  unused,       // a self-assigned or share group has no offset here, and may never read what the log holds
-  unavailable,  // the log's offsets, or a share partition's lag, are unknown
-};
+using api::unread::Basis;
+using api::unread::GroupKind;
 
 // Of the oldest unread record.
 struct Age {
@@ -51,7 +36,13 @@ struct Owner {
   std::string member_id;
   std::string client_id;
   std::string host;
+  std::optional<std::string> instance_id = {};
+  std::string name = {};  // from name_members()
 };
+
+// Gives each member a short name that no other has: its instance id or client id. Members that share that also get the
+// start of their member id's unique part, which their own logs have.
+void name_members(std::vector<Owner>& members);
 
 struct PartitionLag {
   // From the coordinator.
@@ -84,7 +75,7 @@ void count_unread(PartitionLag& partition, GroupKind kind);
 struct GroupLag {
   GroupKind kind = GroupKind::subscribed;
   std::string state;
-  std::size_t members = 0;
+  std::vector<Owner> members;  // sorted by name
   // In both cases the assignment is unknown, so topics in which the group has no offset are missing.
   std::optional<admin::Error> members_error;
   bool is_rebalancing = false;
@@ -104,6 +95,15 @@ struct Total {
 
 Total total_of(const GroupLag& group);
 std::map<std::string, Total> totals_by_topic(const GroupLag& group);
+
+struct MemberLag {
+  Owner member;
+  std::vector<Partition> partitions;
+  Total total;
+};
+
+// In the order of `members`. Those of a share group share partitions, so their totals overlap.
+std::vector<MemberLag> totals_by_member(const GroupLag& group);
 
 struct ResetScope {
   admin::Partitions covered;

@@ -107,6 +107,31 @@ TEST_CASE("a reset covers the partitions without a commit, or names them") {
   CHECK(scope_of_reset(group, Reset::to_position).left_out == std::vector<Partition>{{"t", 1}, {"t", 2}});
 }
 
+TEST_CASE("each member gets the shortest name that no other has") {
+  std::vector<Owner> members{{"app-3f2a9c1e-77aa", "app"}, {"Zm9vYmFyYmF6", "app"},
+                             {"audit-1234", "audit"},      {"pod-0-5678", "app", "", "pod-0"},
+                             {"-0123456789", ""},          {"samesame-1", "twin"},
+                             {"samesame-2", "twin"}};
+  name_members(members);
+  std::string names;
+  for (const Owner& member : members) names += member.name + ' ';
+  CHECK(names == "app-3f2a9c1e app-Zm9vYmFy audit pod-0 01234567 samesame-1 samesame-2 ");
+}
+
+TEST_CASE("a member's lag is the sum of its partitions") {
+  GroupLag group = group_of({aged(in_log(4, 0, 10), Age::State::known, 5), in_log(10, 0, 10),
+                             aged(in_log({}, 0, 3), Age::State::known, 70), in_log(0, 0, 99)});
+  group.members = {{.member_id = "late"}, {.member_id = "current"}, {.member_id = "idle"}};
+  for (const std::int32_t index : {0, 1, 2}) group.partitions.at({"t", index}).owners = {group.members[index % 2]};
+  const std::vector<MemberLag> members = totals_by_member(group);
+  REQUIRE(members.size() == 3);
+  CHECK(members[0].partitions == std::vector<Partition>{{"t", 0}, {"t", 2}});
+  CHECK(members[0].total.unread == 9);
+  CHECK(members[0].total.oldest == Partition{"t", 2});
+  CHECK(members[1].total.unread == 0);
+  CHECK(members[2].partitions.empty());
+}
+
 TEST_CASE("an age is one word") {
   CHECK(age_text(999) == "0s");
   CHECK(age_text(725'000) == "12m05s");

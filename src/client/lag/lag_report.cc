@@ -86,8 +86,11 @@ void add_sentences(const GroupLag& group, std::optional<Sentence> (*sentence_of)
 }
 
 Json partition_json(const Partition& name, const PartitionLag& partition) {
-  Json clients = Json::array();
-  for (const Owner& owner : partition.owners) clients.push(owner.client_id);
+  Json clients = Json::array(), members = Json::array();
+  for (const Owner& owner : partition.owners) {
+    clients.push(owner.client_id);
+    members.push(owner.name);
+  }
   return Json::object({{"topic", name.topic},
                        {"partition", name.index},
                        {"offset", number_or_null(partition.offset)},
@@ -97,7 +100,30 @@ Json partition_json(const Partition& name, const PartitionLag& partition) {
                        {"basis", basis_names.at(std::to_underlying(partition.basis))},
                        {"age_ms", number_or_null(partition.age.known_ms())},
                        {"age_state", age_names.at(std::to_underlying(partition.age.state))},
-                       {"clients", clients}});
+                       {"clients", clients},
+                       {"members", members}});
+}
+
+Json with_total(Json json, const Total& total, const GroupLag& group) {
+  json.add("unread", total.unread);
+  json.add("complete", total.is_complete);
+  json.add("oldest", total.oldest ? partition_json(*total.oldest, group.partitions.at(*total.oldest)) : Json());
+  json.add("ages_complete", total.has_all_ages);
+  return json;
+}
+
+Json member_json(const MemberLag& lag, const GroupLag& group) {
+  Json partitions = Json::array();
+  for (const Partition& name : lag.partitions)
+    partitions.push(Json::object({{"topic", name.topic}, {"partition", name.index}}));
+  const Owner& member = lag.member;
+  return with_total(Json::object({{"name", member.name},
+                                  {"member_id", member.member_id},
+                                  {"instance_id", member.instance_id ? Json(*member.instance_id) : Json()},
+                                  {"client_id", member.client_id},
+                                  {"host", member.host},
+                                  {"partitions", partitions}}),
+                    lag.total, group);
 }
 
 }  // namespace
@@ -133,15 +159,7 @@ std::vector<std::string> notes(const GroupLag& group) {
   return texts;
 }
 
-Json total_json(const GroupLag& group) {
-  const Total total = total_of(group);
-  Json oldest;
-  if (total.oldest) oldest = partition_json(*total.oldest, group.partitions.at(*total.oldest));
-  return Json::object({{"unread", total.unread},
-                       {"complete", total.is_complete},
-                       {"oldest", oldest},
-                       {"ages_complete", total.has_all_ages}});
-}
+Json total_json(const GroupLag& group) { return with_total(Json::object(), total_of(group), group); }
 
 Json to_json(const GroupLag& group) {
   Json json = total_json(group);
@@ -149,6 +167,8 @@ Json to_json(const GroupLag& group) {
   for (const std::string& text : notes(group)) texts.push(text);
   Json& partitions = json.add("partitions", Json::array());
   for (const auto& [name, partition] : group.partitions) partitions.push(partition_json(name, partition));
+  Json& members = json.add("members", Json::array());
+  for (const MemberLag& member : totals_by_member(group)) members.push(member_json(member, group));
   return json;
 }
 

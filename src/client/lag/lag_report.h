@@ -20,7 +20,7 @@ std::vector<std::string> omissions(const GroupLag& group);
 // Those, and what else a reader must know to interpret the counts and ages.
 std::vector<std::string> notes(const GroupLag& group);
 
-// The totals alone, and with `notes` and `partitions`.
+// The totals alone, and with `notes`, `partitions` and `members`.
 Json total_json(const GroupLag& group);
 Json to_json(const GroupLag& group);
 

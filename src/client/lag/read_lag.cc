@@ -40,10 +40,16 @@ bool take_description(const auto& described, const auto& partitions_of, GroupLag
     return false;
   }
   lag.state = described->state;
-  lag.members = described->members.size();
-  for (const auto& member : described->members)
-    for (const Partition& partition : partitions_of(member))
-      lag.partitions[partition].owners.push_back({member.id, member.client_id, member.host});
+  lag.members.clear();
+  for (const auto& member : described->members) {
+    lag.members.push_back({member.id, member.client_id, member.host});
+    if constexpr (requires { member.instance_id; }) lag.members.back().instance_id = member.instance_id;
+  }
+  name_members(lag.members);
+  for (std::size_t i = 0; i < lag.members.size(); ++i)
+    for (const Partition& partition : partitions_of(described->members[i]))
+      lag.partitions[partition].owners.push_back(lag.members[i]);
+  std::ranges::sort(lag.members, {}, &Owner::name);
   return true;
 }
 
@@ -199,7 +205,7 @@ std::vector<AgeQuery> age_queries(std::vector<Reading>& readings) {
   for (Reading& reading : readings)
     for (auto& [name, partition] : reading.lag.partitions)
       if (const std::int64_t unread = partition.unread.value_or(0); unread > 0)
-        ranked.emplace(std::tuple(reading.lag.members == 0, partition.basis == Basis::committed, -unread),
+        ranked.emplace(std::tuple(reading.lag.members.empty(), partition.basis == Basis::committed, -unread),
                        AgeQuery{name, partition.first_unread(), partition.end.value_or(0), &partition.age});
   std::vector<AgeQuery> queries;
   queries.reserve(ranked.size());

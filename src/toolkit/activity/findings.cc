@@ -133,6 +133,8 @@ void find_denials(const ClientEntry& entry, Findings& findings) {
     if (count < denials_min) continue;
     const std::string text = fmt::format("{} got {} {} times.", client_text(key), code_name, count);
     if (code_name == "SASL_AUTHENTICATION_FAILED" || code_name == "UNSUPPORTED_SASL_MECHANISM") {
+      // A service tries a user's password with one mechanism after the other.
+      if (key.client_id == api::rights_client_id) continue;
       findings.push_back(
           {"failed logins", text, "Check its credentials and mechanism. The broker's log has the reason."});
     } else if (code_name.ends_with("_AUTHORIZATION_FAILED") && !code_name.starts_with("CLUSTER") &&

@@ -16,6 +16,7 @@
 #include "client/lag/read_lag.h"
 #include "common/protocol/api/service_clients.h"
 #include "toolkit/activity/findings.h"
+#include "toolkit/activity/slow_members.h"
 
 namespace highwater::activity {
 namespace {
@@ -96,10 +97,11 @@ Json slow_summary(const SlowRequest& slow) {
   return json;
 }
 
-Json report_summary(const Report& report, const PartitionCounts& counts) {
+Json report_summary(const Report& report, const PartitionCounts& counts, const GroupLags& groups) {
   Json findings = Json::array(), clients = Json::array(), partitions = Json::array(), slow = Json::array();
-  for (const Finding& finding : find_outliers(report, counts))
-    findings.push(Json::object({{"kind", finding.kind}, {"text", finding.text}, {"remedy", finding.remedy}}));
+  for (const std::vector<Finding>& found : {find_outliers(report, counts), find_slow_members(report, groups)})
+    for (const Finding& finding : found)
+      findings.push(Json::object({{"kind", finding.kind}, {"text", finding.text}, {"remedy", finding.remedy}}));
   for (const auto& [key, client] : report.clients)
     if (!client.is_node) clients.push(client_summary(key, client, report.window));
   for (const auto& [key, traffic] : report.partitions)
@@ -154,6 +156,7 @@ io::Task<void> add_unannounced_leaves(admin::Client connection, Report& report) 
 struct LaggingGroups {
   Json list = Json::array();
   std::string note = "The lag of groups is left out: a broker did not report it in time.";
+  GroupLags lags = {};  // also of the groups that have read everything
 };
 
 // Groups with members come first, because an abandoned group lags for ever. Then those with the oldest unread record.
@@ -167,11 +170,11 @@ io::Task<LaggingGroups> find_lagging_groups(admin::Client client) {
   const lag::LagOptions options{.ages = age_budget};
   const auto groups = co_await lag::read_lags(client, *listed, options);
   std::multimap<std::tuple<bool, std::int64_t, std::int64_t>, Json, std::greater<>> ranked;
-  std::size_t covered = 0;
+  LaggingGroups found{.note = ""};
   for (const admin::ListedGroup& entry : *listed) {
     const admin::Result<lag::GroupLag>& group = groups.at(entry.id);
     if (!group) continue;
-    ++covered;
+    found.lags[entry.id] = *group;
     const lag::Total total = lag::total_of(*group);
     if (total.is_complete && !total.oldest && total.has_all_ages) continue;  // nothing is unread, or only markers
     Json topics = Json::array();
@@ -183,9 +186,9 @@ io::Task<LaggingGroups> find_lagging_groups(admin::Client client) {
                                  {"topics", topics},
                                  {"lag", lag::total_json(*group)}}));
   }
-  LaggingGroups found{.note = ""};
   for (auto& [rank, row] : ranked) found.list.push(std::move(row));
-  if (covered < count) found.note = fmt::format("The lag of {} of {} groups is left out.", count - covered, count);
+  if (const std::size_t missing = count - found.lags.size(); missing > 0)
+    found.note = fmt::format("The lag of {} of {} groups is left out.", missing, count);
   co_return found;
 }
 
@@ -222,7 +225,7 @@ io::Task<admin::Result<Json>> ask_summary(admin::Client client, Duration window)
   co_await calls.wait(lag_time_max);
   if (!lagging.note.empty()) notes.push(lagging.note);
   const PartitionCounts counts = co_await count_partitions(client, *activity);
-  Json summary = report_summary(activity->total, counts);
+  Json summary = report_summary(activity->total, counts, lagging.lags);
   summary.add("groups", std::move(lagging.list));
   summary.add("cluster_id", cluster->id);
   summary.add("brokers", std::move(brokers));

@@ -4,6 +4,7 @@ import json
 import signal
 import subprocess
 import tempfile
+import time
 import unittest
 from contextlib import closing
 
@@ -128,6 +129,43 @@ class Troubles(unittest.TestCase):
         # Like one whose session expires, a member that another client removes announces nothing.
         operator = self.enterContext(closing(group_client.Speaker(port, "operator")))
         self.assert_named("leaving member", "'crashing'", plant=lambda: visit("crashing", operator))
+
+    def test_a_slow_member_among_three_with_the_same_client_id(self):
+        self.cluster.create_topic("orders", ASSIGNMENT * 2)
+        coordinator = self.connect("setup")
+        until(PATIENCE, "a coordinator", lambda: coordinator.call(10, 0, group_client.string("shipping")).take("h") == 0)
+        port = self.cluster.nodes[placements_of(self.cluster, "__consumer_offsets")[0].leader].port
+        members = [group_client.ClassicMember(port, "shipping", "framework-1.0", ["orders"]) for _ in range(3)]
+        group_client.gather(members, [{"orders": [index, index + 3]} for index in range(3)])
+        for partition in range(6):
+            connection, batch = self.connect("shop", ASSIGNMENT[partition % 3][0]), record_batch(self.entries[:50], int(time.time() * 1000) - 60_000)
+            until(PATIENCE, "the write", lambda connection=connection, partition=partition, batch=batch: connection.produce_batch("orders", partition, batch)[0] == 0)
+
+        def commit(*offsets):
+            for index, (member, offset) in enumerate(zip(members, offsets, strict=True)):
+                group_client.commit(member.speaker, "shipping", {"orders": {index: offset, index + 3: offset}}, member=member.member, epoch=member.generation)
+
+        def group(*words):
+            return subprocess.run([BINARY, "group", *words, *self.server], capture_output=True, text=True, timeout=PATIENCE, check=True).stdout
+
+        for member in members:
+            self.addCleanup(member.speaker.close)
+        for offset in range(10):
+            commit(offset, offset, offset)
+        self.assertNotIn("slow member", [each["kind"] for each in self.report()["findings"]])
+        names = [member.member[:len("framework-1.0-") + 8] for member in members]
+        self.assert_named("slow member", f"'{names[1]}'", "'shipping'", "80 records behind in orders-1, orders-4", plant=lambda: commit(50, 10, 50))
+        self.assertRegex(self.run_top().stdout, rf"\nshipping +Stable +80 +1m\d+s +orders-[14] +{names[1]}\n")
+
+        shown = json.loads(group("show", "shipping", "--json"))
+        self.assertEqual([row["member"] for row in shown["partitions"]], names * 2)
+        self.assertEqual({each["member_id"]: (each["name"], each["unread"]) for each in shown["lag"]["members"]},
+                         {member.member: (name, unread) for member, name, unread in zip(members, names, (0, 80, 0), strict=True)})
+        table = group("show", "shipping")
+        self.assertRegex(table, rf"\norders +4 +10 +50 +40 .* {names[1]}\n")
+        self.assertRegex(table, rf"\n{names[1]} +/127.0.0.1 +2 +80 +1m\d+s\n")
+        self.assertRegex(group(), r"\nshipping +Stable +Classic +consumer +80\n")
+        self.assertEqual([each["lag"] for each in json.loads(group("list", "--json")) if each["group"] == "shipping"], [{"unread": 80, "complete": True}])
 
     def test_a_group_that_is_too_large_for_its_record(self) -> None:
         coordinator = self.connect("setup")

@@ -71,8 +71,8 @@ class PackageIndex(LagTest):
         table = self.run_tool("group", "show", GROUP)
         lines = table.stdout.splitlines()
         self.assertRegex(lines[0], rf"^Stable, 2 members \({2 * stuck} unread, the oldest 3h0\dm old in packages-json-2\)$")
-        self.assertEqual(lines[1].split(), ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "UNREAD", "AGE"])
-        self.assertRegex(lines[-1], rf"^packages-json +2 +- +{stuck} +- +{STUCK} +\S+ +{stuck} +3h0\dm$")
+        self.assertEqual(lines[1].split(), ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST", "UNREAD", "AGE", "MEMBER"])
+        self.assertRegex(lines[7], rf"^packages-json +2 +- +{stuck} +- +{STUCK} +\S+ +{stuck} +3h0\dm +{STUCK}$")
         self.assertIn("no commit in packages-avro-2, packages-json-2", table.stderr)
         self.assertRegex(self.run_tool("top", "--once").stdout, rf"\n{GROUP} +Stable +{2 * stuck} +3h0\dm +packages-json-2 +{STUCK}\n")
 
