@@ -36,8 +36,8 @@ constexpr std::array grow_rules = {
         "--throttle", "", Takes::long_integer, Need::none,
         "Replication throttle per broker, in bytes per second on top of the rate of new writes (default: 52428800)."}};
 constexpr ProgramRule grow_program{"highwater grow",
-                                   "Expands a single-node cluster after two more nodes have joined it, by adding "
-                                   "controller voters and partition replicas.\n"
+                                   "Adds controller voters and partition replicas until any one node may fail. Run it "
+                                   "after the first start of a cluster, or after nodes have joined a single one.\n"
                                    "highwater grow -b kafka1:9092 --execute",
                                    grow_rules,
                                    {}};

@@ -168,7 +168,7 @@ struct StorageArguments {
 void add_storage(CLI::App& app, StorageArguments& arguments, Verb& verb) {
   CLI::App* storage = app.add_subcommand("storage", "Format and inspect log directories, like kafka-storage");
   storage->require_subcommand(1);
-  arguments.format.bad_configuration = ExitStatus::error;
+  arguments.format.is_kafka_storage = true;
   add_format_arguments(*storage, arguments.format)->callback([&] {
     verb = [&arguments] { return format_or_complain(arguments.format); };
   });
@@ -331,6 +331,11 @@ int run(std::vector<std::string> arguments) {
   add_dev(app, dev, verb);
   add_server(app, server, verb);
   CLI::App* format_verb = add_format_arguments(app, format);
+  format_verb
+      ->add_flag(
+          "--new-cluster", format.new_cluster,
+          "Format any node of a new cluster; the lowest address in controller.quorum.bootstrap.servers votes first")
+      ->excludes("--standalone", "--no-initial-controllers", "--initial-controllers");
   format_verb->add_flag("--random-uuid", uuid_asked, "Print a new cluster ID and exit");
   format_verb->callback([&] { verb = [&] { return uuid_asked ? print_random_uuid() : format_or_complain(format); }; });
   add_storage(app, storage, verb);

@@ -1,6 +1,7 @@
 #include "broker/node/format/format_verb.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/random.h>
 
 #include <algorithm>
@@ -18,8 +19,10 @@
 #include "broker/node/format/voter_arguments.h"
 #include "common/foundation/base/check.h"
 #include "common/foundation/base/print.h"
+#include "common/foundation/base/text.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/uuid.h"
+#include "common/io/address_text.h"
 #include "common/io/linux/linux_reactor.h"
 #include "common/machines/configs/values.h"
 
@@ -70,10 +73,52 @@ Result<void> check_voters(const FormatArguments& arguments, const configs::Broke
   if (arguments.standalone && !settings.is_controller) return failure("You can only use --standalone on a controller.");
   if (!arguments.no_initial_controllers && settings.is_controller && !static_voters && !arguments.standalone &&
       arguments.initial_controllers.empty())
-    return failure(
+    return failure(fmt::format(
         "Because controller.quorum.voters is not set on this controller, you must specify one of the following: "
-        "--standalone, --initial-controllers, or --no-initial-controllers.");
+        "{}--standalone, --initial-controllers, or --no-initial-controllers.",
+        arguments.is_kafka_storage ? "" : "--new-cluster, "));
   return {};
+}
+
+// For --new-cluster: the listed controller with the lowest address votes first, so that the nodes agree on it even if
+// their lists are in different orders. A controller that cannot find itself there cannot know whether it is that one.
+Result<FormatArguments> with_role_in_new_cluster(FormatArguments arguments, const configs::BrokerSettings& settings) {
+  const configs::Endpoint* const own = controller_endpoint(settings);
+  if (!arguments.new_cluster || !settings.is_controller || !settings.quorum.voters.empty() || own == nullptr)
+    return arguments;
+  std::set<std::pair<std::string, std::uint16_t>> listed;
+  for (const configs::QuorumVoter& each : settings.quorum.bootstrap_servers)
+    listed.emplace(lower_case(each.host), each.port);
+  const std::string host = own->host.empty() ? "localhost" : lower_case(own->host);
+  const auto place = listed.find({host, own->port});
+  if (place == listed.end())
+    return failure(
+        fmt::format("--new-cluster needs this controller's address in controller.quorum.bootstrap.servers, which lacks "
+                    "{}. Correct that list, or the controller's entry in advertised.listeners.",
+                    printable(io::address_text({host, own->port}))));
+  arguments.standalone = place == listed.begin();
+  arguments.no_initial_controllers = !arguments.standalone;
+  return arguments;
+}
+
+std::vector<std::string> unformatted_directories(const engine::FormatOptions& options) {
+  std::vector<std::string> directories = options.directories;
+  std::error_code ignored;  // formatting reports it
+  std::erase_if(directories,
+                [&](const std::string& path) { return std::filesystem::exists(path + "/meta.properties", ignored); });
+  return directories;
+}
+
+// What a successful format of these options does.
+std::string outcome_line(const engine::FormatOptions& options, const configs::BrokerSettings& settings) {
+  const std::vector<std::string> fresh = unformatted_directories(options);
+  if (fresh.empty()) return "All of the log directories are already formatted.";
+  std::string_view role;
+  if (std::ranges::count(fresh, options.metadata_directory) > 0 && options.dynamic_quorum && settings.is_controller &&
+      options.initial_voters.empty())
+    role = options.standalone_voter ? ", as the first voter" : ", which does not vote until it is added to the quorum";
+  return printable(fmt::format("Formatted {} for node {} of cluster {}{}.", fmt::join(fresh, ", "), options.node_id,
+                               options.cluster_id, role));
 }
 
 io::Task<void> format(io::Reactor& reactor, engine::FormatOptions options,
@@ -234,23 +279,27 @@ Result<void> join_if_cluster_runs(io::LinuxReactor& reactor, const configs::Brok
 
 ExitStatus run_format(const FormatArguments& arguments) {
   const auto loaded = load_config({{}, arguments.config, {}});
-  if (!loaded) return refuse(arguments.bad_configuration, loaded.error().text);
+  if (!loaded)
+    return refuse(arguments.is_kafka_storage ? ExitStatus::error : ExitStatus::bad_configuration, loaded.error().text);
   for (const std::string& sentence : loaded->reading) print_to(stderr, "{}\n", sentence);
   const configs::BrokerSettings& settings = loaded->settings;
-  auto options = format_options(arguments, settings);
+  const auto completed = with_role_in_new_cluster(arguments, settings);
+  if (!completed) return refuse(ExitStatus::error, completed.error().text);
+  auto options = format_options(*completed, settings);
   if (!options) return refuse(ExitStatus::error, options.error().text);
 
   auto reactor = io::make_linux_reactor({});
   if (!reactor) return refuse(ExitStatus::error, reactor.error().text);
   if (const auto checked = join_if_cluster_runs(**reactor, settings, *options); !checked)
     return refuse(ExitStatus::error, checked.error().text);
+  const std::vector<std::string> own_lines = {outcome_line(*options, settings)};
   std::optional<Result<std::vector<std::string>>> outcome;
   io::TaskGroup tasks((*reactor)->ready());
   tasks.spawn(format(**reactor, std::move(*options), outcome));
   (*reactor)->run_until([&outcome] { return outcome.has_value(); }, verb_time_max);
   if (!outcome) return refuse(ExitStatus::error, "formatting timed out after ten minutes");
   if (!*outcome) return refuse(ExitStatus::error, outcome->error().text);
-  for (const std::string& line : **outcome) print_to(stdout, "{}\n", line);
+  for (const std::string& line : arguments.is_kafka_storage ? **outcome : own_lines) print_to(stdout, "{}\n", line);
   return ExitStatus::clean;
 }
 

@@ -1,4 +1,5 @@
-// `highwater format` and the verbs of kafka-storage that look at directories: same words, same exit statuses.
+// `highwater format` and the verbs of kafka-storage that look at directories: the latter have Apache's words and exit
+// statuses.
 #pragma once
 
 #include <string>
@@ -23,9 +24,10 @@ struct FormatArguments {
   std::vector<std::string> credentials;  // --add-scram
   bool standalone = false;
   bool no_initial_controllers = false;
+  bool new_cluster = false;
   bool ignore_formatted = false;
-  // kafka-storage answers 1 to a bad configuration, our own verb 78.
-  ExitStatus bad_configuration = ExitStatus::bad_configuration;
+  // It prints Apache's lines instead of one, and exits with 1 instead of 78 for a bad configuration.
+  bool is_kafka_storage = false;
 };
 
 ExitStatus run_format(const FormatArguments& arguments);

@@ -49,6 +49,22 @@ class Format(NodeTest):
             self.assertEqual(self.formatted(config(), *arguments), bootstrap_line(FEATURES, 33) +
                              f"Formatting {kind} {self.data} with metadata.version 4.4-IV2.\n")
 
+    def test_each_node_of_a_new_cluster_finds_its_role_in_any_order_of_the_list(self):
+        low, high, unlisted = (f"127.0.0.1:{port}" for port in sorted(free_port() for _ in range(3)))
+
+        def format_node(number, address, *arguments):
+            self.data = os.path.join(self.folder, f"data{number}")
+            config = self.config(node_id=number, listeners=f"PLAINTEXT://127.0.0.1:0,CONTROLLER://{address}", controller_quorum_bootstrap_servers=f"{high},{low}")
+            return run("format", "-t", CLUSTER, "-c", config, "--new-cluster", *arguments)
+
+        for number, address, role in (1, high, "which does not vote until it is added to the quorum"), (2, low, "as the first voter"):
+            self.assertEqual(format_node(number, address).stdout, f"Formatted {self.data} for node {number} of cluster {CLUSTER}, {role}.\n")
+            self.assertEqual(any(name.startswith("__cluster_metadata") for name in self.tree()), address == low)
+        self.assertEqual(format_node(2, low, "--ignore-formatted").stdout, "All of the log directories are already formatted.\n")
+        self.refused(format_node(3, unlisted), 1, "controller.quorum.bootstrap.servers", unlisted)
+        self.refused(format_node(3, low, "--standalone"), 1, "--new-cluster")
+        self.assertEqual(self.tree(), {})
+
     def test_an_old_release_has_few_features(self):
         self.assertEqual(self.formatted(self.static(), "-r", "3.3-IV3"), bootstrap_line([("metadata.version", 7)], 7) +
                          f"Formatting metadata directory {self.data} with metadata.version 3.3-IV3.\n")
