@@ -15,14 +15,21 @@ note_listeners() {
     > "$service_listeners"
 }
 
-# connect KEY SCHEME_PATTERN: opens descriptor 3 to the first such listener. Returns 1 if there is none.
-connect() {
-  local host pattern="$2://([^,]*):([0-9]+)"
+# find_listener KEY SCHEME_PATTERN: sets $host and $port to those of the first such listener. Returns 1 if there is none.
+find_listener() {
+  local pattern="$2://([^,]*):([0-9]+)"
   [[ ${setting[$1]:-} =~ $pattern ]] || return 1
-  host=${BASH_REMATCH[1]}
-  host=${host//[][]/}
-  case $host in '' | 0.0.0.0 | ::) host=localhost ;; esac
-  exec 3<> "/dev/tcp/$host/${BASH_REMATCH[2]}" || exit 1
+  host=${BASH_REMATCH[1]} port=${BASH_REMATCH[2]}
+  case $host in '' | 0.0.0.0 | '[::]' | ::) host=localhost ;; esac
+}
+
+connect() { exec 3<> "/dev/tcp/${host//[][]/}/$port" || exit 1; }
+
+# A listener that requires a client certificate ends the connection, which shows only that the server runs.
+is_ready_over_tls() {
+  local status=0
+  curl -fsk --http1.1 --noproxy '*' --max-time 4 -o /dev/null "https://$host:$port/readyz" || status=$?
+  [[ $status == @(0|35|52|55|56) ]]
 }
 
 # Sets $commands to the command lines of the container's other processes, one per line. An init process repeats its first command.
@@ -71,7 +78,7 @@ check_without_configuration() {
 }
 
 check_health() {
-  local key=highwater.http.listeners overridden=''
+  local key=highwater.http.listeners overridden='' host port
   config_path server
   if [ -e "$service_listeners" ]; then config=$service_listeners key=listeners; fi
   [ -e "$config" ] || check_without_configuration
@@ -79,10 +86,13 @@ check_health() {
   put_file "$config"
   [ -z "$overridden" ] || setting[listeners]=$overridden
   [[ ${setting[$key]:-} != http*:0 ]] || exit 0 # the system chose the port
-  if connect $key http; then
+  if find_listener $key http; then
+    connect
     printf 'GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' >&3
     [[ $(head -n 1 <&3) == *' 200 '* ]]
+  elif [ $key = listeners ] && find_listener $key https; then
+    is_ready_over_tls
   else
-    connect listeners ''
+    find_listener listeners '' && connect
   fi
 }

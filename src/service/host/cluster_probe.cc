@@ -1,11 +1,15 @@
 #include "service/host/cluster_probe.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "client/internal/admin.h"
 #include "client/internal/loop.h"
 #include "client/internal/settings.h"
 #include "common/foundation/base/try.h"
+#include "common/io/address_text.h"
+#include "common/io/staggered_attempts.h"
 #include "common/protocol/api/principal_text.h"
 #include "common/protocol/messages/create_delegation_token_request.h"
 #include "common/protocol/messages/create_delegation_token_response.h"
@@ -87,6 +91,24 @@ io::Task<client::ClientResult<void>> reach(admin::Client client) {
 io::Task<void> reach_and_tell(admin::Client client, std::promise<client::ClientResult<void>> promise) {
   auto result = co_await reach(client);
   promise.set_value(std::move(result));
+}
+
+// The error is a sentence. One broker is enough, since a broker that has crashed is still listed for some seconds.
+io::Task<Result<void>> dial_a_broker(client::Cluster& cluster) {
+  const std::vector<std::pair<NodeId, io::Address>> brokers(cluster.brokers().begin(), cluster.brokers().end());
+  if (brokers.empty()) co_return failure("The cluster lists no live broker.");
+  for (const auto& [id, address] : brokers)
+    if (cluster.open_channel(id) != nullptr) co_return Result<void>();
+  using Dialled = client::ClientResult<std::shared_ptr<link::Channel>>;
+  io::StaggeredAttempts<Dialled> attempts{.count = brokers.size(), .delay = Duration::from_ms(250)};
+  attempts.start = [&](std::size_t index) { return cluster.channel(brokers[index].first); };
+  attempts.is_final = [](const Dialled& dialled) { return dialled.has_value(); };
+  const Dialled dialled = co_await io::run_staggered(cluster.reactor(), std::move(attempts));
+  if (dialled) co_return Result<void>();
+  co_return failure(
+      fmt::format("No broker can be reached at the address that it advertises, such as broker {} at {}. Check its "
+                  "advertised.listeners, and that bootstrap.servers names the right listener.",
+                  brokers[0].first, io::address_text(brokers[0].second)));
 }
 
 using Principal = std::optional<std::string>;
@@ -177,6 +199,8 @@ kafka::Result<void> ClusterProbe::ping() const {
   if (!reached) return std::unexpected(ping_error(reached.error()));
   return {};
 }
+
+Result<void> ClusterProbe::reach_a_broker() const { return loop_->wait(dial_a_broker(loop_->cluster())); }
 
 kafka::Error ClusterProbe::ping_error(const client::ClientError& error) {
   return kafka::failed(error, "Connecting to the cluster");

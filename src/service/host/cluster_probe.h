@@ -13,6 +13,7 @@
 #include <string>
 
 #include "client/internal/access.h"
+#include "common/foundation/base/result.h"
 
 namespace highwater::kafka {
 class Loop;
@@ -30,6 +31,9 @@ class ClusterProbe {
   ~ClusterProbe();
 
   kafka::Result<void> ping() const;
+  // After ping(), which any bootstrap server satisfies: whether a broker can be reached at the address that it
+  // advertises.
+  Result<void> reach_a_broker() const;
   // The same without waiting. Call it once. Destroying the probe cancels it.
   std::future<client::ClientResult<void>> start_ping();
   // What ping() returns for an error of start_ping().

@@ -196,6 +196,8 @@ class RunningService final : public ServiceHost, private Context {
     // A broker that hangs says nothing about the others, and the next call goes to one of them.
     if (!reached && reached.error().kind == kafka::Error::Kind::timed_out) reached = probe_->ping();
     if (!reached) return http::Response::text(503, reached.error().text + "\n");
+    if (const auto dialled = probe_->reach_a_broker(); !dialled)
+      return http::Response::text(503, dialled.error().text + "\n");
     const auto ready = service_->ready();
     return ready ? http::Response::text(200, "ok\n") : http::Response::text(503, ready.error().text + "\n");
   }

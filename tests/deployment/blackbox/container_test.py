@@ -8,7 +8,8 @@ from tests.harness.cases.node_case import NodeTest
 from tests.harness.monitoring import ENTRYPOINT, Scrape, container_environment, wait_ready
 from tests.harness.paths import BINARY
 from tests.harness.servers import Process, free_port
-from tests.harness.waiting import PATIENCE
+from tests.harness.services import Http
+from tests.harness.waiting import PATIENCE, until
 
 
 class ContainerTest(NodeTest):
@@ -49,6 +50,36 @@ class ContainerTest(NodeTest):
         self.assertEqual(self.dry_run("--health").returncode, 0)
         node.stop()
         self.assertEqual(self.dry_run("--health").returncode, 1)
+
+    def test_a_service_is_healthy_only_while_it_reaches_a_broker_at_its_advertised_address(self):
+        broker, nobody = free_port(), free_port()
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=rest -keyout - > rest.pem",
+                       shell=True, cwd=self.folder, capture_output=True, check=True)
+        config = self.config(listeners=f"PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:{broker},CONTROLLER://127.0.0.1:0",
+                             listener_security_protocol_map="PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT")
+        self.format(config)
+        services = {}
+        for scheme in "http", "https":
+            port, file = free_port(), Path(self.folder, f"{scheme}.properties")
+            file.write_text(f"bootstrap.servers=127.0.0.1:{broker}\nlisteners={scheme}://127.0.0.1:{port}\n"
+                            + (f"listeners.https.ssl.keystore.type=PEM\nlisteners.https.ssl.keystore.location={self.folder}/rest.pem\n" if scheme == "https" else ""))
+            self.begin("rest", str(file)).wait_for("is listening on")
+            services[file] = port
+
+        def statuses():
+            return [self.dry_run("rest", file).returncode or self.dry_run("--health").returncode for file in services]
+
+        def start_broker(advertised):
+            return self.server(config, "--override", f"advertised.listeners=PLAINTEXT://127.0.0.1:0,OUTSIDE://127.0.0.1:{advertised}")
+
+        self.assertEqual(statuses(), [1, 1])
+        node = start_broker(nobody)
+        plain = Http(f"http://127.0.0.1:{next(iter(services.values()))}")
+        until(PATIENCE, "the cause", lambda: f"broker 1 at 127.0.0.1:{nobody}" in plain.get("/readyz").text)
+        self.assertEqual(statuses(), [1, 1])
+        node.stop()
+        start_broker(broker)
+        until(PATIENCE, "healthy services", lambda: statuses() == [0, 0])
 
     def test_a_node_is_formatted_once_and_keeps_its_cluster(self):
         controller, http, cluster = free_port(), free_port(), "Y29udGFpbmVyLXRlc3QtMQ"
