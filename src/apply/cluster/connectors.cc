@@ -145,6 +145,11 @@ std::set<std::string> public_keys(const Service& connect, const Json& config) {
         group != "Other")
       keys.insert(definition["name"].text());
   }
+  // A key with a warning is not told from an unknown one above.
+  const std::string plugin = "/connector-plugins/" + http::escape(config["connector.class"].text());
+  const Json declared = connect.call("GET", plugin + "/config").value_or(Json());
+  for (const Json& definition : declared.items())
+    if (definition["type"].text() != "PASSWORD") keys.insert(definition["name"].text());
   return keys;
 }
 

@@ -337,6 +337,12 @@ class WorkerTest(unittest.TestCase):
             self.assertGreater(response.json()["error_count"], 0)
             self.assertNotIn("hunter", response.text)
 
+    def test_a_name_that_no_url_can_have_is_refused(self):
+        for name in ".", "..":
+            config = self.source | {"name": name}
+            self.assertIn("cannot be '.' or '..'", self.worker.post("/connectors", {"name": name, "config": config}).json()["message"])
+            self.assertEqual(self.worker.put("/connector-plugins/FileStreamSource/config/validate", config).json()["error_count"], 1)
+
     def test_a_colon_does_not_lead_a_provider_to_another_file(self):
         key = "/../../secrets/x:key"
         outside = write_properties(f"{self.files}/outside", {key.replace(":", "\\:"): "found"})

@@ -9,6 +9,7 @@ from tests.connect.support.mysql_capture import COPY, IS_MARIADB, CaptureTest, n
 from tests.harness.databases.mysql import MySql
 from tests.harness.databases.postgres import PASSWORD
 from tests.harness.paths import BINARY, DOCS
+from tests.harness.servers import free_port
 
 PAGE = (DOCS / "connect/connectors-mysql.md").read_text(encoding="utf-8")
 
@@ -85,6 +86,13 @@ class Capture(CaptureTest):
         self.stream("similar", "shop.similar,Sys.t")
         self.database.sql("INSERT INTO similar VALUES (2); INSERT INTO Sys.t VALUES (2)")
         self.assertEqual([self.records(topic, 1)[0][1]["op"] for topic in ("similar.shop.similar", "similar.Sys.t")], ["r", "r"])
+
+    def test_validation_names_the_setting_of_a_failed_login_or_a_missing_table(self):
+        config = self.database.source("named", "shop.absent")
+        self.assertIn("shop.absent", self.lab.warnings(config)["table.include.list"])
+        self.assertIn("database.password", self.lab.warnings(config | {"database.password": "mistyped"}))
+        self.assertIn("database.port may be wrong", self.lab.warnings(config | {"database.port": free_port()})["database.hostname"])
+        self.assertIn("write DATABASE.named", self.lab.errors(config | {"table.include.list": "named"})["table.include.list"])
 
     def test_the_query_of_a_snapshot_may_quote_its_table_and_gets_a_warning_if_it_has_none(self):
         self.database.sql("CREATE TABLE quoted (id int PRIMARY KEY); INSERT INTO quoted VALUES (1), (2)")

@@ -11,6 +11,7 @@ from tests.connect.support.postgres_capture import COPY, DEFAULT_MODE, EVENTS, C
 from tests.harness.connect.connect_api import JSON
 from tests.harness.databases.postgres import PASSWORD, Postgres
 from tests.harness.paths import BINARY
+from tests.harness.servers import free_port
 
 BEGIN, END = "__highwater.reread.begin", "__highwater.reread.end"
 NO_UNKNOWN = {"include.unknown.datatypes": "false"}
@@ -261,6 +262,17 @@ class Rereads(CaptureTest):
 
     def validation(self, name, config):
         return self.lab.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate", config | {"name": name}).text
+
+    def test_validation_names_the_setting_of_a_failed_login_or_a_missing_table(self):
+        self.database.run("CREATE TABLE named (id int PRIMARY KEY) PARTITION BY HASH (id)")
+        config = self.database.source("named", "public.named")
+        self.assertNotIn("table.include.list", self.lab.warnings(config))
+        for key, value in ("database.password", "mistyped"), ("database.user", "nobody"), ("database.dbname", "absent"):
+            self.assertIn(key, self.lab.warnings(config | {key: value}))
+        self.assertIn("database.port may be wrong", self.lab.warnings(config | {"database.port": free_port()})["database.hostname"])
+        self.assertRegex(self.lab.warnings(config | {"table.include.list": "public.named,public.nmaed"})["table.include.list"], ": public.nmaed$")
+        self.assertIn("write SCHEMA.named", self.lab.errors(config | {"table.include.list": "named"})["table.include.list"])
+        self.assertEqual(self.lab.worker.put("/connectors/named/config", config | {"table.include.list": "named"}).status, 400)
 
     def test_a_second_connector_on_one_slot_is_warned_and_refused(self):
         self.database.run("CREATE TABLE sharing (id int PRIMARY KEY)")

@@ -47,11 +47,19 @@ class Lab:
         while self.names:
             self.worker.delete(f"/connectors/{self.names.pop()}")
 
-    def errors(self, config):
-        """Of a validation, by key."""
+    def validated_keys(self, config):
         response = self.worker.put(f"/connector-plugins/{config['connector.class']}/config/validate",
                                    {key: str(value) for key, value in ({"name": "checked"} | config).items()})
-        return {entry["value"]["name"]: entry["value"]["errors"][0] for entry in response.json()["configs"] if entry["value"]["errors"]}
+        return response.json()["configs"]
+
+    def errors(self, config):
+        """Of a validation, by key."""
+        return {entry["value"]["name"]: entry["value"]["errors"][0] for entry in self.validated_keys(config) if entry["value"]["errors"]}
+
+    def warnings(self, config):
+        """Likewise."""
+        definitions = [entry["definition"] for entry in self.validated_keys(config)]
+        return {key["name"]: key["documentation"] for key in definitions if key["group"] == "Warnings"}
 
     def failure(self, name):
         tasks = self.worker.get(f"/connectors/{name}/status").json().get("tasks", [])

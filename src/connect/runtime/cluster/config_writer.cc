@@ -87,6 +87,7 @@ ApiResult<ConfigWriter::Approved> ConfigWriter::approve(Change change) {
           400, fmt::format("The value of {} has {} in place of a secret. Give the secret itself.", key, hidden_text));
   HW_ASSIGN(KeptKeys kept, keep_settings_of(before.get(), change));
   ConnectorConfig parsed = parse_connector_config(change.config, environment_.worker);
+  check_new_name(environment_, parsed);
   if (!parsed.errors.empty()) return invalid(parsed);
   if (before && change.mode == Mode::create) return api_error(409, "Connector " + change.name + " already exists");
   HW_TRY(check_limits(change, parsed));

@@ -60,6 +60,14 @@ std::string deletion_note(const TaskEnvironment& environment, const std::string&
   return deletion_note(config, others);
 }
 
+void check_new_name(const TaskEnvironment& environment, ConnectorConfig& parsed) {
+  const std::string& name = parsed.common.text("name");
+  if ((name == "." || name == "..") && !environment.configs.find(name))
+    parsed.errors.emplace("name",
+                          "Invalid value for configuration name: It cannot be '.' or '..', because clients "
+                          "remove those from a URL");
+}
+
 void check_server(const TaskEnvironment& environment, const Properties& given, ConnectorConfig& parsed) {
   if (!parsed.errors.empty() || parsed.type->check_server == nullptr) return;
   Config config = parsed.own;

@@ -127,6 +127,7 @@ Reply validate(Api& api, const Request& request) {
   if (parsed.type != find_connector_class(plugin))
     return api_error(400, fmt::format("Included connector type {} does not match request type {}",
                                       given.at("connector.class"), plugin));
+  check_new_name(api.environment(), parsed);
   check_server(api.environment(), given, parsed);
   describe_reported_keys(parsed);
   Json groups = Json::array();

@@ -171,8 +171,14 @@ TaskResult<> Connection::Session::log_in() {
                               (settings.counts_matched_rows ? CLIENT_FOUND_ROWS : 0);
   const Active active(*this);
   if (mysql_real_connect(handle, host.c_str(), settings.user.c_str(), settings.password.c_str(),
-                         settings.database.c_str(), settings.port, nullptr, flags) == nullptr)
-    return error();
+                         settings.database.c_str(), settings.port, nullptr, flags) == nullptr) {
+    TaskError failed = error().error();
+    // The library has only a general state for its own errors.
+    const bool is_unreachable =
+        last_code == CR_CONNECTION_ERROR || last_code == CR_CONN_HOST_ERROR || last_code == CR_UNKNOWN_HOST;
+    failed.sql_state = is_unreachable ? "08001" : last_state == "28000" ? last_state : "";
+    return std::unexpected(std::move(failed));
+  }
   is_logged_in_ = true;
   uses_tls = mysql_get_ssl_cipher(handle) != nullptr;
   if (settings.tls >= TlsMode::required && !uses_tls) return fatal("MySQL: the server does not support TLS");

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/foundation/base/try.h"
+#include "connect/connectors/capture/validation.h"
 #include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/quoting.h"
 #include "connect/connectors/mysql/client/tls_files.h"
@@ -138,18 +139,23 @@ std::optional<TableGap> find_hidden_table(mysql::Connection& connection, const s
 
 TaskResult<> check_server(Config& config, TaskContext& context) {
   Options options(config, "");
+  capture::require_qualified_tables(config, "DATABASE");
   const TaskResult<Findings> found = [&] -> TaskResult<Findings> {
     mysql::TlsFiles tls_files;
     HW_TRY(tls_files.load(config.values(), context, options.connection));
     HW_ASSIGN(mysql::Connection connection, open_database(options, context));
     HW_ASSIGN(const Server server, Server::read(connection));
+    HW_ASSIGN(std::vector<TableId> tables, list_tables(connection));
+    std::erase_if(tables, [&](const TableId& id) { return !options.captures(id); });
+    capture::warn_of_unmatched_tables(config, map_items(tables, &TableId::to_string));
     return find_obstacles(connection, server, config.list("table.include.list"), options, context);
   }();
   const Findings findings = found.value_or(Findings());
   if (!findings.refusal.empty() && !options.is_copy) config.reject("table.include.list", findings.refusal);
   options.report_obstacles(config, findings.obstacles, findings.risks);
-  if (!found) return std::unexpected(found.error());
-  return {};
+  if (found) return {};
+  capture::warn_of_failed_login(config, found.error());
+  return std::unexpected(found.error());
 }
 
 }  // namespace highwater::connect::mysql_source

@@ -31,6 +31,14 @@ bool is_refused_login(std::string_view message) {
       has);
 }
 
+// Foreign text: as above. Empty unless the login, the database's name or the address is at fault.
+std::string login_state(std::string_view message) {
+  for (const char* state : {"28P01", "28000", "3D000"})
+    if (message.contains(fmt::format(" {}:", state))) return state;
+  if (message.contains("no password supplied")) return "28P01";
+  return is_refused_login(message) || message.contains("FATAL:") ? "" : "08001";
+}
+
 }  // namespace
 
 std::string format_settings(Scope scope) {
@@ -118,7 +126,8 @@ TaskResult<> Connection::establish() {
       const std::string_view message = PQerrorMessage(native());
       // Foreign text: the verbose form ends with a place in the server's source code.
       const std::string text = "PostgreSQL: " + one_line(message.substr(0, message.find("\nLOCATION:")));
-      return is_refused_login(message) ? fatal(text) : retriable(text);
+      const auto kind = is_refused_login(message) ? TaskError::Kind::fatal : TaskError::Kind::retriable;
+      return std::unexpected(TaskError{.kind = kind, .text = text, .sql_state = login_state(message)});
     }
     HW_ASSIGN(const auto is_ready, wait_for(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, cancel_interval));
     if (is_ready) {

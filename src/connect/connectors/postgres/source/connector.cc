@@ -1,6 +1,7 @@
 // The keys of Debezium's PostgreSQL connector, from release 0.9 to 3.3.
 #include "connect/connectors/capture/former_defaults.h"
 #include "connect/connectors/capture/keys.h"
+#include "connect/connectors/capture/validation.h"
 #include "connect/connectors/postgres/source/obstacles.h"
 #include "connect/connectors/postgres/source/position.h"
 #include "connect/connectors/postgres/source/source.h"
@@ -148,6 +149,9 @@ TaskResult<> check_database(Config& config, TaskContext& context) {
   const postgres_source::Options options(config);
   postgres_source::Findings findings;
   TaskResult<> checked = postgres_source::find_obstacles(options, context, findings);
+  capture::require_qualified_tables(config, "SCHEMA");
+  if (findings.captured) capture::warn_of_unmatched_tables(config, *findings.captured);
+  if (!checked) capture::warn_of_failed_login(config, checked.error());
   if (!findings.slot_problem.empty()) config.warn("slot.name", "cannot be used yet: " + findings.slot_problem);
   if (!findings.refusal.empty() && !options.is_copy) config.reject("table.include.list", findings.refusal);
   if (findings.ignores_filter)

@@ -44,6 +44,18 @@ class Inspection {
     return {};
   }
 
+  // Unlike list_tables(), it has a partitioned table as well as its partitions, since a list may name either.
+  TaskResult<> find_captured_names() {
+    HW_ASSIGN(const auto rows, connection_.query("SELECT nspname, relname FROM pg_catalog.pg_class JOIN "
+                                                 "pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE relkind IN "
+                                                 "('r', 'p')"));
+    std::vector<std::string>& names = findings_.captured.emplace();
+    for (int row = 0; row < rows.size(); ++row)
+      if (options_.captures(rows.text(row, 0), rows.text(row, 1)))
+        names.push_back(rows.text(row, 0) + "." + rows.text(row, 1));
+    return {};
+  }
+
   TaskResult<> check_tables() {
     HW_ASSIGN(std::vector<CapturedTable> tables, list_tables(connection_, options_));
     HW_ASSIGN(auto access, postgres_catalog::read_access(connection_));
@@ -174,6 +186,7 @@ TaskResult<> find_obstacles(const Options& options, const TaskContext& context, 
   HW_TRY(choose_publication_mode(connection, chosen));
   Inspection inspection(connection, chosen, findings);
   if (options.streams()) HW_TRY(inspection.check_server(context));
+  HW_TRY(inspection.find_captured_names());
   return inspection.check_tables();
 }
 

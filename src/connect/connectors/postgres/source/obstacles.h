@@ -1,6 +1,7 @@
 // What in the server, the publication and the tables would keep consumers from a complete copy. It changes nothing.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ struct Findings {
   std::string refusal;             // in any mode: a table cannot be captured with its hidden columns
   std::string slot_problem;        // that a migration solves
   bool ignores_filter = false;     // the mode is `filtered`, but the existing publication has all tables
+  std::optional<std::vector<std::string>> captured;  // the full names of the tables that the lists admit
 };
 
 // After an error, `findings` has those that were found until then.
