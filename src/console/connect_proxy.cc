@@ -121,6 +121,9 @@ Outcome<ConnectRoute> ConnectProxy::route(const std::vector<ConnectWorker>& work
     return refuse(409, found.error().text + (is_ambiguous ? " Open the connector from the list of connectors." : ""));
   }
   if (*found == nullptr) return route_to(candidates->front()->workers);
+  if (request.method == "PUT" && (path == "/resume" || path == "/pause"))
+    if (const auto allowed = clusters.check_may_start(**found, connector); !allowed)
+      return refuse(409, allowed.error().text);
   if (request.method == "PUT" && path.ends_with("/validate")) return validate_on(**found, request);
   if (!reads || connector.empty() || path != "/status" || (*found)->statuses.at(connector).is_null())
     return route_to((*found)->workers);

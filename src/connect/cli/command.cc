@@ -421,23 +421,6 @@ Result<int> exit_status(const Result<void>& done) {
   return 0;
 }
 
-// Of the two connectors that a migration leaves, only one has valid offsets.
-Result<void> check_may_start(const Installation& site, const ConnectCluster& cluster, const std::string& name) {
-  if (!cluster.statuses.contains(name) || cluster.runs(name)) return {};
-  for (const ConnectCluster& each : site.clusters.all) {
-    const std::string phase = each.statuses.contains(name) ? each.statuses.at(name)["migration"].text() : "";
-    if (phase.empty() || phase == (&each == &cluster ? "moved" : "preparing")) continue;
-    if (phase != "moved")
-      return failure(fmt::format(
-          "The migration of {} is unfinished. Repeat `connector migrate` to finish it, or undo it with --back.", name));
-    return failure(
-        fmt::format("Connector {} has moved to cluster {}, and must not run twice. To return it with its "
-                    "offsets, use `connector migrate` with --back.",
-                    name, each.name));
-  }
-  return {};
-}
-
 Result<int> run_on_connector(const Arguments& arguments, const std::string& name) {
   const std::string_view command = arguments.command();
   if (name.empty()) return failure("The connector's name is empty.");
@@ -455,7 +438,7 @@ Result<int> run_on_connector(const Arguments& arguments, const std::string& name
         fmt::format("Connector {} may have moved to the worker that did not answer. If not, add --cluster {}.", name,
                     cluster->name));
   // Pausing a stopped connector starts its tasks too.
-  if (command == "resume" || command == "pause") HW_TRY(check_may_start(site, *cluster, name));
+  if (command == "resume" || command == "pause") HW_TRY(site.clusters.check_may_start(*cluster, name));
   if (command == "verify") return verify_connector(endpoint, arguments);
   if (command == "show" || command == "describe")
     return exit_status(show(endpoint, arguments, site.clusters.are_several() ? cluster->name : ""));

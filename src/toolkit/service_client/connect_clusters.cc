@@ -220,6 +220,22 @@ Result<const ConnectCluster*> ConnectClusters::place(const std::string& connecto
   return choose_by_plugins(candidates, config);
 }
 
+Result<void> ConnectClusters::check_may_start(const ConnectCluster& cluster, const std::string& name) const {
+  if (!cluster.statuses.contains(name) || cluster.runs(name)) return {};
+  for (const ConnectCluster& each : all) {
+    const std::string phase = each.statuses.contains(name) ? each.statuses.at(name)["migration"].text() : "";
+    if (phase.empty() || phase == (&each == &cluster ? "moved" : "preparing")) continue;
+    if (phase != "moved")
+      return failure(fmt::format(
+          "The migration of {} is unfinished. Repeat `connector migrate` to finish it, or undo it with --back.", name));
+    return failure(
+        fmt::format("Connector {} has moved to cluster {}, and must not run twice. To return it with its "
+                    "offsets, use `connector migrate` with --back.",
+                    name, each.name));
+  }
+  return {};
+}
+
 Result<Json> ConnectClusters::list_connectors(std::string_view query, std::string_view cluster) const {
   HW_ASSIGN(const auto chosen, named(cluster));
   std::map<std::string, std::vector<Json>> entries;

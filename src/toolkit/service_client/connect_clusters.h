@@ -68,6 +68,9 @@ struct ConnectClusters {
   Result<const ConnectCluster*> place(const std::string& connector, const Json& config,
                                       std::string_view cluster = {}) const;
 
+  // Before a resume or a pause. Of the two connectors that a migration leaves, only one has valid offsets.
+  Result<void> check_may_start(const ConnectCluster& cluster, const std::string& name) const;
+
   // The responses to GET /connectors with this query, as one. With several clusters, an expanded entry has "cluster",
   // and perhaps "namesakes" with the entries of other clusters.
   Result<Json> list_connectors(std::string_view query, std::string_view cluster = {}) const;

@@ -54,6 +54,17 @@ class ConnectClusters(InstallationTest):
         self.assertIn("Connectors may be missing", self.shell("highwater connector create c.json --replace"))
         self.assertCountEqual(one.get("/connectors").json(), "ac")
 
+    def test_the_console_does_not_start_what_a_migration_has_left(self):
+        old, new = self.worker("old"), self.worker("new")
+        create(old, "a", self.sink("orders"))
+        wait_for_states(old, "a", "RUNNING", "RUNNING")
+        moved = self.platform.command("connector", "migrate", "--from", old.url, "--url", new.url, "--execute")
+        self.assertEqual(moved.returncode, 0, moved)
+        console = self.platform.start("console", {"connect.url": f"{new.url},{old.url}"})
+        for verb in ("resume", "pause"):
+            self.assertIn("must not run twice", console.put(f"/api/proxy/connect/clusters/old/connectors/a/{verb}").text)
+        self.assertEqual(console.put("/api/proxy/connect/clusters/new/connectors/a/pause").status, 202)
+
     def test_a_worker_that_is_down_or_serves_another_kafka_cluster_is_passed_over(self):
         here, there = self.worker("one"), self.worker("one", self.enterContext(Platform(BINARY)))
         down = f"http://127.0.0.1:{free_port()}"
