@@ -167,6 +167,22 @@ std::string condition_text(const Session& session, std::span<const PersistentQue
   return text;
 }
 
+SqlResult<std::string> push_condition(Session& session, std::span<const SourcePtr> topics) {
+  session.state = session.backend.commands.state();
+  for (const SourcePtr& source : topics) {
+    const SourcePtr present = session.engine().catalog().find_source(source->name);
+    if (source->derived && (!present || present->topic != source->topic))
+      return invalid(fmt::format("The query has ended, because {} was dropped.", quote_identifier(source->name)));
+  }
+  return condition_text(session, {}, topics);
+}
+
+std::vector<SourcePtr> sources_of(const Plan& plan) {
+  std::vector<SourcePtr> sources;
+  for (const AliasedSource& read : plan.analysis.sources) sources.push_back(read.source);
+  return sources;
+}
+
 void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
                  std::span<const SourcePtr> topics) {
   const Upstream upstream = upstream_of(session, queries, topics);

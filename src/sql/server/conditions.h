@@ -13,6 +13,10 @@ namespace highwater::sql {
 // For an answer from these queries' state and these sources' topics. Sentences in ASCII, or nothing if all is well.
 std::string condition_text(const Session& session, std::span<const PersistentQuery* const> queries,
                            std::span<const SourcePtr> topics = {});
+// The same for a push query on these sources, at the server's latest state, to which it updates the session. Fails if
+// one that a query wrote was dropped, because no row can follow then.
+SqlResult<std::string> push_condition(Session& session, std::span<const SourcePtr> topics);
+std::vector<SourcePtr> sources_of(const Plan& plan);
 // Waits briefly for those of the same queries that are filling, unless another condition stops one.
 void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
                  std::span<const SourcePtr> topics = {});

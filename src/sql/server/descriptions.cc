@@ -57,10 +57,17 @@ Json describe_waits(const QueryStatus& status) {
 
 // What a reader of its result is told.
 Json condition_json(const Session& session, const PersistentQuery& query) {
+  if (!query.target && !query.id.empty()) return text_or_null(condition_text(session, {}, sources_of(*query.plan)));
   const auto running = session.engine().queries().find(query.id);
   if (running == session.engine().queries().end()) return {};
   const PersistentQuery* own = &running->second;
   return text_or_null(condition_text(session, {&own, 1}));
+}
+
+void add_replacement(const Session& session, const PersistentQuery& query, Json& json) {
+  const bool is_shown = query.is_being_replaced() && session.rights().to_describe(query.latest());
+  json.add("replacement", is_shown ? Json(query.latest().statement) : Json());
+  json.add("replacementProgress", is_shown ? Json(session.backend.replacements.progress(query.id)) : Json());
 }
 
 Json query_summary(const Session& session, const PersistentQuery& query, const QueryStatus& status) {
@@ -80,6 +87,7 @@ Json query_summary(const Session& session, const PersistentQuery& query, const Q
                             {"condition", condition_json(session, query)},
                             {"waits", describe_waits(status)}});
   add_counts(status, json);
+  add_replacement(session, query, json);
   return json;
 }
 
@@ -129,12 +137,6 @@ void add_health(const QueryStatus& status, Json& json) {
   Json& warnings = json.add("queryWarnings", Json::array());
   for (const auto& [time, text, host] : status.warnings)
     warnings.push(Json::object({{"timestamp", time}, {"message", text}, {"host", host}}));
-}
-
-void add_replacement(const Session& session, const PersistentQuery& query, Json& json) {
-  const bool is_shown = query.is_being_replaced() && session.rights().to_describe(query.latest());
-  json.add("replacement", is_shown ? Json(query.latest().statement) : Json());
-  json.add("replacementProgress", is_shown ? Json(session.backend.replacements.progress(query.id)) : Json());
 }
 
 SqlResult<Json> query_description(const Session& session, const PersistentQuery& query, const QueryStatus& status) {

@@ -239,14 +239,16 @@ class QueryRequest {
     const std::string_view prefix = open_->is_pull ? "PULL" : push_prefix(*plan, properties_);
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
-      std::vector<SourcePtr> topics;
-      for (const AliasedSource& read : plan->analysis.sources) topics.push_back(read.source);
+      const std::vector<SourcePtr> topics = sources_of(*plan);
       const http::Headers notice = notice_of({}, topics, plan->warnings());
       HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
       for (Column& column : columns) column.role = ColumnRole::value;
       http::Headers headers = key_column_header(*plan);
       headers.insert(headers.end(), notice.begin(), notice.end());
       HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, headers));
+      if (!open_->is_pull && (writer.takes_notices() || std::ranges::any_of(topics, &Source::derived)))
+        writer.follow(
+            {condition_, remarks_, [session = session_, topics]() mutable { return push_condition(session, topics); }});
       const ExecutionContext execution{registry, backend_.processing_log.for_query(open_->query.id)};
       return start_push_query(plan, sort_, std::move(reader),
                               {execution, backend_.settings, properties_, backend_.push_state, writer, open_->status,
@@ -289,9 +291,9 @@ class QueryRequest {
     if (open_->is_pull &&
         (format_.encoder || std::ranges::any_of(stores, is_view) || std::ranges::any_of(topics, &Source::is_view)))
       await_fills(session_, stores, topics);
-    std::string text = condition_text(session_, stores, topics);
-    has_condition_ = !text.empty();
-    const auto add = [&](std::string_view sentence) { text.append(text.empty() ? "" : " ") += sentence; };
+    condition_ = condition_text(session_, stores, topics);
+    remarks_.clear();
+    const auto add = [&](std::string_view sentence) { remarks_ = join_sentences(remarks_, sentence); };
     if (std::ranges::any_of(stores, forgets_windows))
       add("Windows older than their grace period have expired from this table. RETENTION in its WINDOW clause keeps "
           "them longer.");
@@ -300,7 +302,8 @@ class QueryRequest {
     std::ranges::for_each(warnings, add);
     if (!rounding.empty() && !format_.encoder) add(rounding);
     http::Headers headers;
-    if (!text.empty()) headers.push_back({"Highwater-Notice", text});
+    if (const std::string text = join_sentences(condition_, remarks_); !text.empty())
+      headers.push_back({"Highwater-Notice", text});
     if (!rounding.empty() && format_.encoder) headers.push_back({"Highwater-Remark", rounding});
     return headers;
   }
@@ -308,7 +311,7 @@ class QueryRequest {
   // A connector may have begun to replace a table while it was read.
   void add_late_notice(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
                        ResultWriter& writer) const {
-    if (is_forwarded() || has_condition_ || !backend_.captures.is_loaded()) return;
+    if (is_forwarded() || !condition_.empty() || !backend_.captures.is_loaded()) return;
     if (const std::string text = condition_text(session_, stores, topics); !text.empty()) writer.add_late_notice(text);
   }
 
@@ -449,7 +452,7 @@ class QueryRequest {
   std::optional<SortPlan> sort_;
   bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
   bool orders_joins_ = false;
-  bool has_condition_ = false;  // in the notice
+  std::string condition_, remarks_;  // the two parts of the notice
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };

@@ -22,6 +22,9 @@ using Items = ResultFormat::Items;
 constexpr std::string_view wrapped_type = "application/vnd.ksql.v1+json";
 constexpr std::string_view protobuf_type = "application/vnd.ksql.v1+protobuf";
 constexpr std::size_t flush_bytes = 64 << 10;
+constexpr kafka::Milliseconds answer_check_interval{1000};
+// A terminal prints each warning, and a count or a progress changes all the time.
+constexpr kafka::Milliseconds warning_repetition_interval{5000};
 
 Json plain_header(const std::string& id, const Columns& columns) {
   Json names = Json::array();
@@ -33,8 +36,8 @@ Json plain_header(const std::string& id, const Columns& columns) {
   return Json::object({{"queryId", id}, {"columnNames", names}, {"columnTypes", types}});
 }
 
-// Appends nothing unless the query has skipped records. ksqlDB's clients know no such item, so HTTP clients must ask.
-void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFormat& format) {
+// Empty unless the query has skipped records.
+std::string skip_notice_of(const OpenQuery& open) {
   const RecordErrors errors = open.status.record_errors().get();
   const streams::Drops drops = open.status.get().counts.drops;
   std::string text;
@@ -49,15 +52,15 @@ void append_skip_notice(std::string& out, const OpenQuery& open, const ResultFor
   add(drops.null_value, "record", " without a value");
   add(drops.late, "late record", "");
   add(drops.expired, "record", " for which the query's state had already expired");
-  if (text.empty()) return;
-  text += errors.last_text.empty() ? "." : ". The last error: " + errors.last_text;
-  if (format.encoder) return pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, text});
-  if (format.items == Items::wrapped && !format.is_array &&
-      open.exchange->request().header("Highwater-Accept-Notices") == "true")
-    out += Json::object({{"notice", text}}).dump() + '\n';
+  if (text.empty()) return text;
+  return text + (errors.last_text.empty() ? "." : ". The last error: " + errors.last_text);
 }
 
 }  // namespace
+
+std::string join_sentences(std::string_view first, std::string_view second) {
+  return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : " ", second);
+}
 
 std::optional<ResultFormat> ResultFormat::of(const http::Request& request) {
   const bool is_stream_path = request.path().contains("query-stream");
@@ -181,20 +184,71 @@ void ResultWriter::add_late_notice(const std::string& text) {
   headers_.push_back({"Highwater-Notice", text});
 }
 
+bool ResultWriter::takes_notices() const {
+  return format_.encoder || ((format_.items == Items::wrapped || format_.items == Items::plain) && !format_.is_array &&
+                             open_.exchange->request().header("Highwater-Accept-Notices") == "true");
+}
+
+void ResultWriter::follow(AnswerNotice notice) {
+  answer_ = std::move(notice);
+  next_check_ = io::deadline_after(answer_check_interval);
+  if (answer_->condition.empty()) return;
+  next_repetition_ = io::deadline_after(warning_repetition_interval);
+  // The header does not tell a condition from a remark.
+  if (!format_.encoder && takes_notices()) append_condition();
+}
+
+void ResultWriter::append_condition() {
+  const std::string& condition = answer_->condition;
+  if (!format_.encoder) {
+    const std::string text = join_sentences(condition, answer_->remarks);
+    buffer_ += Json::object({{"notice", text}, {"mayBeWrong", !condition.empty()}}).dump() + '\n';
+  } else if (condition.empty()) {
+    pg::append_report(buffer_, pg::Severity::notice,
+                      {pg::sqlstate::success, "The warning that the answer may be wrong no longer applies."});
+  } else {
+    pg::append_report(buffer_, pg::Severity::warning, {pg::sqlstate::warning, condition});
+  }
+}
+
+void ResultWriter::append_skip_notice() {
+  if (!takes_notices()) return;
+  std::string text = skip_notice_of(open_);
+  if (text == skip_notice_) return;
+  skip_notice_ = std::move(text);
+  if (format_.encoder) return pg::append_report(buffer_, pg::Severity::warning, {pg::sqlstate::warning, skip_notice_});
+  buffer_ += Json::object({{"notice", skip_notice_}}).dump() + '\n';
+}
+
+void ResultWriter::check_answer() {
+  next_check_ = io::deadline_after(answer_check_interval);
+  SqlResult<std::string> condition = answer_->read_condition();
+  if (!condition) error_ = condition.error();
+  if (!condition || !takes_notices()) return;
+  const std::size_t before = buffer_.size();
+  const bool may_repeat = io::has_passed(next_repetition_);
+  if (*condition != answer_->condition && (may_repeat || condition->empty() || answer_->condition.empty())) {
+    answer_->condition = std::move(*condition);
+    append_condition();
+  }
+  if (may_repeat || skip_notice_.empty()) append_skip_notice();
+  if (buffer_.size() > before) next_repetition_ = io::deadline_after(warning_repetition_interval);
+}
+
 bool ResultWriter::tick() {
+  if (answer_ && continues() && io::has_passed(next_check_)) check_answer();
   if (buffer_.empty() && io::has_passed(keep_alive_)) {
     if (format_.items == Items::internal) append_forwarded_row(buffer_, {});
-    if (is_streamed_ && is_wrapped()) {
-      append_skip_notice(buffer_, open_, format_);  // a client that disconnects never sees the end
-      buffer_ += '\n';
-    }
+    if (is_streamed_ && is_wrapped()) buffer_ += '\n';
   }
   const bool flushes = is_streamed_ || (format_.items == Items::internal && io::has_passed(keep_alive_));
   return (!flushes || buffer_.empty() || flush()) && continues() && !open_.exchange->is_closed();
 }
 
 kafka::Milliseconds ResultWriter::until_next_tick() const {
-  return is_wrapped() ? std::max(io::time_until(keep_alive_), kafka::Milliseconds(1)) : kafka::Task::until_woken;
+  kafka::Milliseconds delay = is_wrapped() ? io::time_until(keep_alive_) : kafka::Task::until_woken;
+  if (answer_) delay = std::min(delay, io::time_until(next_check_));
+  return std::max(delay, kafka::Milliseconds(1));
 }
 
 bool ResultWriter::flush() {
@@ -215,7 +269,7 @@ void ResultWriter::finish(const SqlResult<void>& result) {
   // Without a final message, the client could not tell a closed result from a complete one.
   if (!error_ && open_.is_closed && (!is_streamed_ || format_.encoder))
     error_ = invalid("The query was closed.").error();
-  append_skip_notice(buffer_, open_, format_);
+  append_skip_notice();
   if (format_.encoder) format_.encoder->end(buffer_, std::exchange(error_, std::nullopt));
   if (error_ && !has_begun_) return exchange.respond(statement_error(*error_, open_.query.statement));
   if (error_ && format_.items == Items::text) exchange.write(buffer_ + "Error: " + error_->message() + '\n');

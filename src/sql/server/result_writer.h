@@ -5,6 +5,7 @@
 #include <highwater/serde/codec.h>
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -48,6 +49,16 @@ struct ResultFormat {
   static std::optional<ResultFormat> of(const http::Request& request);
 };
 
+// What a push query's client has been told of its answer.
+struct AnswerNotice {
+  std::string condition;                                   // why it may be wrong at present
+  std::string remarks;                                     // these hold as long as the query runs
+  std::function<SqlResult<std::string>()> read_condition;  // an error ends the query
+};
+
+// Either may be empty.
+std::string join_sentences(std::string_view first, std::string_view second);
+
 class ResultWriter final : public RowSink {
  public:
   // Skips `offset` rows, and ends after `limit` more.
@@ -63,6 +74,11 @@ class ResultWriter final : public RowSink {
   void add_note(std::string_view line) { buffer_.append(line) += '\n'; }
   // After the rows. Over HTTP it is lost if the response has begun.
   void add_late_notice(const std::string& text);
+  // Whether the client can be told something between the rows. ksqlDB's clients know no such item, so one over HTTP
+  // must ask for it.
+  bool takes_notices() const;
+  // After start(). From then on, tick() tells such a client of each change.
+  void follow(AnswerNotice notice);
   bool tick() override;
   // Of a streamed result without rows.
   kafka::Milliseconds until_next_tick() const;
@@ -75,6 +91,9 @@ class ResultWriter final : public RowSink {
   SqlResult<std::string> open_protobuf();
   void append_columns(std::span<const Value> row);
   void append_row(const PushedRow& row);
+  void append_condition();
+  void append_skip_notice();
+  void check_answer();
   void begin_item();
   void end_item();
   bool flush();
@@ -89,6 +108,10 @@ class ResultWriter final : public RowSink {
   std::string buffer_;
   std::optional<Error> error_;
   Instant keep_alive_ = io::deadline_after(kafka::Milliseconds(1000));
+  std::optional<AnswerNotice> answer_;
+  std::string skip_notice_;  // the last that was sent
+  Instant next_check_;       // of `answer_`
+  Instant next_repetition_;  // of a warning whose figures have changed
   bool is_streamed_ = false;
   bool has_begun_ = false;
   bool needs_separator_ = false;

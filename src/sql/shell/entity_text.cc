@@ -130,6 +130,8 @@ std::string queries_text(const Json& list) {
     query.set("queryString", text);
   }
   for (const Json& query : list.items()) {
+    if (!query["replacement"].is_null())
+      notes += fmt::format("{} is being replaced. {}\n", plain(query["id"]), plain(query["replacementProgress"]));
     for (const Json& wait : query["waits"].items())
       notes += fmt::format("{}: {}\n", plain(query["id"]), wait_text(wait));
     for (const Json& held : query["held"].items())

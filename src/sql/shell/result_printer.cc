@@ -66,11 +66,29 @@ void ResultPrinter::add_item(const Json& item) {
   if (item.contains("header")) return add_header(item["header"]["schema"].text());
   if (item.contains("row")) return add_row(item["row"]);
   if (item.contains("finalMessage")) return;
+  if (item.contains("mayBeWrong")) return add_condition(item["notice"].text(), item["mayBeWrong"].as_bool() == true);
   if (item.contains("notice")) {
     skip_notice_ = item["notice"].text();
     return;
   }
   error_ = item.contains("errorMessage") ? item["errorMessage"]["message"].text() : "The server sent an unknown item.";
+}
+
+// At once, because a push query need not end.
+void ResultPrinter::add_condition(const std::string& text, bool may_be_wrong) {
+  flush();
+  erase_frame();
+  std::fflush(stdout);
+  notice_ = may_be_wrong ? "" : text;
+  fmt::print(stderr, "{}\n",
+             may_be_wrong ? "Warning: " + printable(text)
+                          : "Note: The warning that the answer may be wrong no longer applies.");
+}
+
+// Moves the cursor up and clears the rest of the screen.
+void ResultPrinter::erase_frame() {
+  if (!frame_.empty()) print_text(fmt::format("\r\x1b[{}A\x1b[J", std::ranges::count(frame_, '\n')));
+  frame_.clear();
 }
 
 void ResultPrinter::add_header(const std::string& schema) {
@@ -116,8 +134,7 @@ void ResultPrinter::flush() {
     if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0) size = {24, 80};
     std::string frame = live_->frame(size.ws_col, size.ws_row - 1U);
     if (frame != frame_) {
-      // Moves the cursor up and clears the rest of the screen.
-      if (!frame_.empty()) print_text(fmt::format("\r\x1b[{}A\x1b[J", std::ranges::count(frame_, '\n')));
+      erase_frame();
       print_text(frame_ = std::move(frame));
     }
   }

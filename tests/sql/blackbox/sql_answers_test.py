@@ -1,11 +1,18 @@
 """An answer is PostgreSQL's, or says why it may not be."""
 
+import functools
+import json
 import re
+import subprocess
+import threading
 import unittest
+from typing import Any
 
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.harness.paths import BINARY
 from tests.harness.services import Service
+from tests.harness.waiting import PATIENCE
 from tests.sql.support.converters import avro_converters
 from tests.sql.support.postgres_client import ZONES, Client
 from tests.sql.support.postgres_port import PostgresTest, Wire
@@ -58,6 +65,47 @@ class Conditions(AnswersTest):
         is_complete()
         self.replace_server()
         eventually("the first fill", is_complete)
+
+    def test_every_client_of_an_open_push_query_learns_of_a_pause_and_a_drop(self) -> None:
+        self.start()
+        query = self.create_views("followed")
+        self.await_answer("SELECT n FROM doubled", ["10"])
+        push = "SELECT n FROM doubled EMIT CHANGES;"
+        headers = {"Accept": "application/vnd.ksqlapi.delimited.v1", "Highwater-Accept-Notices": "true"}
+        asking = [self.enterContext(self.sql.open("POST", path, {"sql": push}, headers=headers)) for path in ("/query", "/query-stream")]
+        plain, plain_id = self.follow(push)
+        programs = [self.enterContext(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)) for command in (
+            ["psql", "-X", f"host=127.0.0.1 port={self.port} user=ann", "-c", push], [BINARY, "sql", "--url", self.sql.url, "-e", push])]
+        for program in programs:
+            self.addCleanup(program.kill)
+            watchdog = threading.Timer(PATIENCE, program.kill)
+            watchdog.start()
+            self.addCleanup(watchdog.cancel)
+        eventually("five queries", lambda: [it["queryType"] for it in self.ksql("SHOW QUERIES;")[0]["queries"]].count("PUSH") == 5)
+
+        def read_until(streams: list[Any], text: str) -> None:
+            for lines in streams:
+                eventually(text, functools.partial(lambda it: text in it.readline().decode(), lines))
+
+        errors = [program.stderr for program in programs]
+        self.ksql(f"PAUSE {query};")
+        read_until(asking + errors, f"The answer may be wrong. Query {query} is paused.")
+        self.assertIn("is paused", self.ksql(f"EXPLAIN {plain_id};")[0]["queryDescription"]["condition"])
+        self.ksql(f"RESUME {query};")
+        read_until(asking, '{"notice":"","mayBeWrong":false}')
+        read_until(errors, "no longer applies")
+        self.ksql("DROP MATERIALIZED VIEW doubled;")
+        read_until(asking + errors, "DOUBLED was dropped")
+        *rows, error = map(json.loads, plain.read().splitlines())
+        self.assertTrue(all(isinstance(row, list) for row in rows), rows)
+        self.assertIn("DOUBLED was dropped", error["message"])
+
+    def test_a_pending_replacement_is_listed(self) -> None:
+        self.start()
+        query = self.create_views("pending")
+        self.ksql(f"PAUSE {query}; CREATE OR REPLACE MATERIALIZED VIEW total WITH (kafka_topic='pending.total') AS SELECT SUM(2 * v) AS n FROM pending;")
+        self.assertIn("2 * v", self.ksql("DESCRIBE total;")[0]["sourceDescription"]["writeQueries"][0]["replacement"])
+        self.assertIn(f"{query} is being replaced.", self.shell(f"highwater sql --url {self.sql.url} -e 'SHOW QUERIES;'"))
 
     def test_readers_learn_that_a_view_is_paused_or_terminated(self) -> None:
         self.start()
