@@ -128,6 +128,10 @@ Result<MirrorView> Mirror::view() const {
   if (state == "PAUSED" && !has_ended(view.report)) view.state = "paused";
   if (const Json& problem = status["problem"]; problem["kind"].text() == "held")
     view.hold = problem["cause"].text() + " " + problem["remedy"].text();
+  if (state != "PAUSED") view.stall = view.report["cut_off"].text();
+  if (!view.stall.empty() && view.state == "mirroring") view.state = "cut_off";
+  if (view.stall.empty() && status["problem"]["kind"].text() == "stalled")
+    view.stall = status["problem"]["cause"].text();
   if (view.message.empty()) view.message = view.report["message"].text();
   if (view.report.is_null() && job["retrying"].as_bool() == true) view.message = job["last_error"].text();
   return view;

@@ -23,9 +23,10 @@ bool has_ended(const Json& reported);
 
 struct MirrorView {
   Json report;          // null unless the task runs
-  std::string state;    // the report's; otherwise failed, paused, stopped, starting, unassigned or unknown
+  std::string state;    // the report's; otherwise cut_off, failed, paused, stopped, starting, unassigned or unknown
   std::string message;  // why it has failed, or what it waits for
   std::string hold;     // why its owner keeps it from running, and what to do
+  std::string stall;    // why it makes no progress
 
   bool has_failed() const { return state == "failed"; }
 };

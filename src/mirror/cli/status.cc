@@ -40,6 +40,8 @@ Json problems_of(const MirrorView& view) {
         problems.push(partition_name(topic, partition) + ": " + partition["error"].text());
   }
   for (const std::string& line : inventory_lines(view.report, {mirroring::ItemState::conflict})) problems.push(line);
+  // The task also counts as stalled while it waits for the solution of one of those.
+  if (!view.stall.empty() && (problems.size() == 0 || view.state == "cut_off")) problems.push(view.stall);
   return problems;
 }
 
@@ -168,7 +170,8 @@ Result<int> list_mirrors(const Invocation& call) {
   for (const auto& [name, about] : connectors.members()) {
     if (!is_mirror(about["info"]["config"])) continue;
     const MirrorView view = Mirror(call.worker, name).view().value_or(MirrorView{{}, "unknown", ""});
-    rows.push(summary_of(name, view)).add("problems", problems_of(view).size());
+    rows.push(summary_of(name, view))
+        .add("problems", view.state == "unknown" ? Json() : Json(problems_of(view).size()));
   }
   if (services::wants_json(call.arguments)) {
     print_json(rows);

@@ -16,6 +16,8 @@ using mirror::Progress;
 using mirroring::ItemKind;
 
 constexpr std::array<std::string_view, 5> state_names{"waiting", "copying", "paused", "failed", "ended"};
+// Longer than the election of a new leader on the source.
+constexpr std::int64_t cut_off_ms = 20'000;
 
 Json number(std::optional<std::int64_t> value) { return value.value_or(-1) >= 0 ? Json(*value) : Json(); }
 
@@ -47,6 +49,25 @@ ItemKind summarized_kind(std::string_view member) {
   return mirroring::kind_named(member.substr(0, member.size() - 1)).value_or(ItemKind::topic);
 }
 
+// Empty unless the source is silent. The copier asks it for each partition's end every second.
+std::string cut_off_cause(const MirrorView& view, std::int64_t started_ms, std::int64_t now_ms) {
+  std::int64_t silent = 0, all = 0, since_ms = now_ms;
+  for (const auto& [name, topic] : view.topics) {
+    if (!topic.is_in_copier || (topic.state != "mirroring" && topic.state != "promoting")) continue;
+    for (const Progress& partition : topic.partitions) {
+      ++all;
+      if (partition.state == Progress::State::failed || partition.source_end_ms == 0 ||
+          now_ms - std::max(partition.source_end_ms, started_ms) < cut_off_ms)
+        continue;
+      ++silent;
+      since_ms = std::min(since_ms, partition.source_end_ms);
+    }
+  }
+  if (silent == 0) return "";
+  return fmt::format("The mirror is cut off: its source has not responded for {} s{}.", (now_ms - since_ms) / 1000,
+                     silent < all ? fmt::format(", for {} of {} partitions", silent, all) : "");
+}
+
 // In the form of a connector's status, whose task goes on with the rest. Null if nothing needs a person.
 Json problem_in(const std::string& mirror, const Json& report) {
   std::string cause;
@@ -58,15 +79,16 @@ Json problem_in(const std::string& mirror, const Json& report) {
       if (partition["state"].text() == "failed")
         cause =
             fmt::format("{}-{}: {}", topic["topic"].text(), partition["partition"].text(), partition["error"].text());
-  if (cause.empty() || is_final(report["state"].text())) return {};
-  return services::work_problem("failed", cause,
+  const std::string& cut_off = report["cut_off"].text();
+  if ((cause.empty() && cut_off.empty()) || is_final(report["state"].text())) return {};
+  return services::work_problem(cause.empty() ? "stalled" : "failed", cause.empty() ? cut_off : cause,
                                 "For details, run: highwater mirror status " + services::name_in_command(mirror));
 }
 
 }  // namespace
 
 Report::Report(std::string name, const Config& config, std::shared_ptr<mirror::CopierThread> copier)
-    : name_(std::move(name)), copier_(std::move(copier)) {
+    : name_(std::move(name)), started_ms_(io::read_wall().ms), copier_(std::move(copier)) {
   for (const auto& [key, value] : config.values()) secrets_.add_from(key, value);
 }
 
@@ -85,8 +107,10 @@ MirrorView Report::current(mirror::CopierTotals& totals) const {
     totals = copier.totals();
   });
   for (auto& [name, partitions] : copied)
-    if (const auto topic = view.topics.find(name); topic != view.topics.end())
+    if (const auto topic = view.topics.find(name); topic != view.topics.end()) {
       topic->second.partitions = std::move(partitions);
+      topic->second.is_in_copier = true;
+    }
   return view;
 }
 
@@ -190,6 +214,7 @@ Json Report::describe() const {
                             {"lag", is_known ? Json(lag.records) : Json()},
                             {"lag_ms", is_known && lag.unknown_ms == 0 ? Json(lag.ms) : Json()},
                             {"failed_partitions", lag.failed}});
+  json.add("cut_off", text(cut_off_cause(view, started_ms_, now_ms)));
   json.add("topics", std::move(topics));
   for (const auto& [member, error] : view.errors)
     json.add(member, error ? summarize(items_of(view.inventory, summarized_kind(member)), *error) : Json());

@@ -21,6 +21,7 @@ struct TopicView {
   std::string error;
   std::string source_id;
   std::vector<mirror::Progress> partitions;  // unless the copier has them
+  bool is_in_copier = false;
 };
 
 struct MirrorView {
@@ -54,6 +55,7 @@ class Report final : public TaskReport {
                           std::int64_t now_ms) const;
 
   std::string name_;
+  std::int64_t started_ms_;
   Secrets secrets_;
   std::shared_ptr<mirror::CopierThread> copier_;
   mutable std::mutex mutex_;

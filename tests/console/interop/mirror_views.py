@@ -7,6 +7,7 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
+from tests.console.servers import highwater_only
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.paths import BINARY
 from tests.harness.services import Platform
@@ -14,6 +15,7 @@ from tests.harness.services import Platform
 NAME = "<img src=x onerror=alert(1)>"
 
 
+@highwater_only("no mirrors that keep offsets")
 class MirrorViews(BrowserTest):
     @classmethod
     def setUpClass(cls) -> None:
@@ -55,7 +57,7 @@ class MirrorViews(BrowserTest):
         expect(self.main.get_by_role("alert")).to_contain_text("orders-0")
         self.shot("mirror-failed")
         self.follow("Overview")
-        self.follow(f"a part of mirror {NAME}")
+        self.follow(NAME)
         self.mirror("resume", NAME, "--accept-loss", "--yes")
         self.sees("Offsets 1 to 1 of orders-0")
         self.expect_figure("Lag in records", "0")

@@ -214,6 +214,21 @@ class Commands(MirrorTest):
         self.assertEqual(self.wait_for_status("overtaken", copied=7)["notes"], ["overtaken-0: " + loss[0]])
         self.assertEqual(self.findings("overtaken"), loss)
 
+    def test_a_mirror_whose_source_is_silent_is_cut_off(self) -> None:
+        self.start("silent")
+        self.source.broker.kill()
+        self.addCleanup(lambda: self.source.broker.process.poll() is None or self.source.start_broker())
+
+        def listed() -> Any:
+            time.sleep(0.5)
+            return next((row["state"], row["problems"]) for row in self.json_of("list") if row["name"] == "silent")
+
+        until(PATIENCE, "the cut", lambda: listed() == ("cut_off", 1))
+        self.assertRegex(self.mirror("status", "silent", status=1), r"cut off: its source has not responded for \d+ s\.")
+        self.assertEqual(self.worker.get(path_of("silent", "report")).json()["problem"]["kind"], "stalled")
+        self.source.start_broker()
+        until(PATIENCE, "the source", lambda: listed() == ("mirroring", 0))
+
     def test_failover_reports_the_known_tail_and_verify_all_of_it(self) -> None:
         self.start("site")
         self.mirror("pause", "site")

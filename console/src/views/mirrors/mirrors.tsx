@@ -1,13 +1,14 @@
 // The mirrors with their lag, and the partitions of one. `highwater mirror` changes them.
-import { useResource } from "../../api";
+import { Resource, useResource } from "../../api";
 import { Search } from "../../components/form";
-import { Badge, Card, Empty, Loaded, Notice, Page, Stats, Tone } from "../../components/page";
+import { Badge, Card, Empty, Loaded, Notice, Page, Stats, Tone, Unread } from "../../components/page";
 import { ownerName } from "../../components/owner";
 import { Obstacle } from "../../components/state";
 import { Table } from "../../components/table";
 import { count, duration, includes } from "../../format";
 import { href, Link, Params, useParam } from "../../router";
 import { connectorPath, Settings, Status } from "../connectors/connect";
+import { MissingClusters } from "../connectors/connectors";
 import {
   CONNECTORS,
   Connectors,
@@ -32,6 +33,8 @@ const TONES: Record<string, Tone> = {
   waiting: "warn",
   pending: "warn",
   unassigned: "warn",
+  stalled: "warn",
+  cut_off: "bad",
   needs_attention: "bad",
   conflict: "bad",
   failed: "bad",
@@ -42,9 +45,10 @@ function MirrorState({ state }: { state: string }) {
 }
 
 /** A report that cannot be refreshed would show an old lag as the present one. */
-function useReport(name: string): Report | undefined {
-  const { data, error } = useResource<Report>(reportPath(name), 2000);
-  return error ? undefined : data;
+function useReport(name: string): Resource<Report> {
+  const { data, error, reload } = useResource<Report>(reportPath(name), 2000);
+  // 404: the task does not run, which its state shows.
+  return error ? { error: error.status === 404 ? undefined : error, reload } : { data, reload };
 }
 
 const sourceOf = (config?: Settings) => config && `from ${config["source.cluster.bootstrap.servers"]}`;
@@ -53,6 +57,7 @@ export function Mirrors() {
   const connectors = useResource<Connectors>(CONNECTORS, 3000);
   return (
     <Page title="Mirrors">
+      <MissingClusters />
       <Loaded resource={connectors}>
         {(all) => {
           const mirrors = Object.values(all)
@@ -73,24 +78,27 @@ export function Mirrors() {
 }
 
 function Listed({ status }: { status: Status }) {
-  const report = useReport(status.name);
+  const reported = useReport(status.name);
   return (
     <>
       <h2 className="section-title mirror-name">
         <Link to={href`/mirrors/${status.name}`}>{status.name}</Link>
-        <MirrorState state={mirrorState(status, report)} />
+        <MirrorState state={mirrorState(status, reported.data)} />
       </h2>
-      <Summary status={status} report={report} />
+      <Summary status={status} reported={reported} />
     </>
   );
 }
 
-function Summary({ status, report }: { status: Status; report?: Report }) {
+function Summary({ status, reported }: { status: Status; reported: Resource<Report> }) {
+  const report = reported.data;
   const problems = problemsOf(status, report);
   const checked = report?.state === "checking" ? undefined : report;
   return (
     <>
+      <Unread what="The mirror's report" resource={reported} />
       <Obstacle problem={status.problem} />
+      {mirrorState(status, report) !== "paused" && report?.cut_off && <Notice>{report.cut_off}</Notice>}
       {problems.length > 0 && (
         <Notice>
           {problems.slice(0, PROBLEMS_SHOWN).map((problem) => (
@@ -116,7 +124,8 @@ function Summary({ status, report }: { status: Status; report?: Report }) {
 export function Mirror({ params: { name } }: { params: Params }) {
   const status = useResource<Status>(`${connectorPath(name)}/status`, 2000);
   const config = useResource<Settings>(`${connectorPath(name)}/config`).data;
-  const report = useReport(name);
+  const reported = useReport(name);
+  const report = reported.data;
   if (config && !isMirror(config))
     return (
       <Page title={name} parent={["Mirrors", "/mirrors"]}>
@@ -136,7 +145,7 @@ export function Mirror({ params: { name } }: { params: Params }) {
       <Loaded resource={status}>
         {(loaded) => (
           <>
-            <Summary status={loaded} report={report} />
+            <Summary status={loaded} reported={reported} />
             {report && <Partitions report={report} />}
             {report && <Notes report={report} />}
             {report?.inventory && <Inventory items={report.inventory} />}

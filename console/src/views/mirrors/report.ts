@@ -1,5 +1,5 @@
 // Mirrors that keep offsets are connectors whose task publishes a report. Null is unknown.
-import { api, ApiError, proxy } from "../../api";
+import { proxy } from "../../api";
 import { connectorPath, Entry, errorOf, overallState, Settings, Status } from "../connectors/connect";
 
 export interface Lag {
@@ -39,6 +39,7 @@ export interface Item {
 export interface Report extends Lag {
   state: string;
   message: string | null;
+  cut_off?: string | null; // since when the source is silent
   topics: TopicReport[];
   groups: Synced | null;
   connectors?: Synced | null;
@@ -63,7 +64,11 @@ export function mirrorState(status: Status, report?: Report): string {
   const state = overallState(status);
   if (state === "PAUSED" && report && hasEnded(report)) return report.state;
   if (state !== "FAILED" && problemsOf(status, report).length) return "needs_attention";
-  return state === "RUNNING" || state === "RETRYING" ? (report?.state ?? "unknown") : state.toLowerCase();
+  if (state !== "RUNNING" && state !== "RETRYING") return state.toLowerCase();
+  if (report?.state !== "mirroring") return report?.state ?? "unknown";
+  if (report.cut_off) return "cut_off";
+  if (status.problem?.kind === "stalled") return "stalled";
+  return report.lag === null || report.message ? "waiting" : "mirroring";
 }
 
 /** What needs a person. */
@@ -94,21 +99,4 @@ export function notesOf(report: Report): [subject: string, text: string][] {
   const kinds = { Groups: groups, Connectors: connectors, Schemas: schemas, ACLs: acls, Settings: settings };
   for (const [title, synced] of Object.entries(kinds)) if (synced?.error) notes.push([title, synced.error]);
   return notes;
-}
-
-/** The task of such a mirror is RUNNING, because it copies the other partitions. */
-export async function mirrorsWithProblems(connectors: Connectors): Promise<string[]> {
-  const names = Object.keys(connectors).filter((name) => isMirror(connectors[name].info?.config));
-  const reports = await Promise.all(
-    names.map((name) =>
-      api<Report>("GET", reportPath(name)).catch((error: ApiError) => {
-        if (error.status !== 404) throw error;
-        return undefined;
-      }),
-    ),
-  );
-  return names.filter((name, i) => {
-    const { status } = connectors[name];
-    return status && reports[i] && problemsOf(status, reports[i]).length;
-  });
 }
