@@ -8,10 +8,10 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
+from tests.console.servers import Platform, highwater_only
 from tests.harness.connect.connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 
 MARKUP = "<img src=x onerror=alert(1)> 100%#? 🌊"
@@ -70,6 +70,7 @@ class ConnectorViews(BrowserTest):
         self.submit("Delete connector", {"Type archive to confirm": "archive"})
         self.assertNotIn("archive", self.worker.get("/connectors").json())
 
+    @highwater_only("no HTTP sink")
     def test_a_password_is_hidden_and_kept_until_its_host_changes(self):
         config = {"connector.class": "HttpSink", "topics": "unwritten", "http.api.url": self.console.url, "auth.type": "BASIC",
                   "connection.user": "ann", "connection.password": "planted"}
@@ -110,6 +111,7 @@ class ConnectorViews(BrowserTest):
         self.sees("a line")
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    @highwater_only("no verification")
     def test_a_copy_is_verified_and_repaired(self):
         database = self.enterContext(Postgres())
         database.run(f"CREATE TABLE items (name text PRIMARY KEY, n int); INSERT INTO items VALUES ('{MARKUP}', 1), ('b', 2)")
@@ -129,13 +131,14 @@ class ConnectorViews(BrowserTest):
         expect(self.main.locator(".code")).to_contain_text(f"name={MARKUP}: differs in n")
         self.shot("connector-verification")
         self.click("Verify")
-        self.dialog.get_by_role("checkbox").check()
+        self.dialog.get_by_role("checkbox", name="Repair").check()
         self.submit("Verify and repair", {})
         expect(self.main.locator(".code").last).to_contain_text("(repaired)")
         expect(self.main.locator(".code").first).to_contain_text("send 1 row of public.items again")
         expect(self.rows.first).to_contain_text("Equal")
 
     @unittest.skipUnless(PROGRAMS, "needs Debian's postgresql")
+    @highwater_only("no PostgreSQL source")
     def test_the_gaps_of_a_source_are_listed_by_table(self):
         database = self.enterContext(Postgres())
         database.run("CREATE UNLOGGED TABLE cache AS SELECT 1 AS id")

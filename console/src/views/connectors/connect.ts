@@ -35,6 +35,8 @@ export interface Status {
   owner?: string; // only with login
   orphaned?: boolean; // the owner has left
   deletion_note?: string; // what would stay in the database
+  capture?: { mode: string; reason?: string };
+  kept_settings?: Settings; // defaults of the release that created it
   problem?: WorkProblem | null;
   connector: Job;
   tasks: (Job & { id: number })[];

@@ -5,7 +5,7 @@ import { Code } from "../../components/code";
 import { Confirm, DialogButton } from "../../components/dialog";
 import { Icon } from "../../components/icon";
 import { absence, HandOverButton, ownerName } from "../../components/owner";
-import { Card, Empty, Loaded, Page, Tabs } from "../../components/page";
+import { Card, Empty, Loaded, Notice, Page, Tabs, Unread } from "../../components/page";
 import { Obstacle, State } from "../../components/state";
 import { Table } from "../../components/table";
 import { plural, timestamp } from "../../format";
@@ -38,7 +38,6 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
   const status = useResource<Status>(`${connectorPath(name)}/status`, 2000);
   const config = useResource<Settings>(`${connectorPath(name)}/config`);
   const { data } = status;
-  const isReadOnly = useSession().read_only;
   const page = (path: string) => connectorPage(name, cluster, path);
   // The page stays with this connector, also if it stops and another cluster has one of its name.
   const found = data?.cluster;
@@ -65,6 +64,8 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
       actions={data && <Actions status={data} />}
     >
       <Obstacle problem={data?.problem} />
+      {(tab === "config" || tab === "verification") && <Unread what="The state" resource={status} />}
+      {tab !== "config" && data && <Unread what="The configuration" resource={config} />}
       <Tabs
         tabs={[
           ["Status", page("")],
@@ -77,17 +78,7 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
         ]}
       />
       {tab === "config" ? (
-        <Loaded resource={config}>
-          {(settings) =>
-            isMirror(settings) ? (
-              <MirrorSettings settings={settings} />
-            ) : isReadOnly ? (
-              <Code text={JSON.stringify(settings)} />
-            ) : (
-              <Editor key={JSON.stringify(settings)} name={name} initial={settings} />
-            )
-          }
-        </Loaded>
+        <Configuration key={connectorPath(name)} name={name} />
       ) : tab === "offsets" ? (
         <Loaded resource={status}>{(loaded) => <Offsets status={loaded} />}</Loaded>
       ) : tab === "verification" ? (
@@ -96,6 +87,25 @@ export function Connector({ params: { name, tab } }: { params: Params }) {
         <Loaded resource={status}>{(loaded) => <Tasks status={loaded} />}</Loaded>
       )}
     </Page>
+  );
+}
+
+/** It is read when its tab opens, and not refreshed, so that an edit has one starting point. */
+function Configuration({ name }: { name: string }) {
+  const config = useResource<Settings>(`${connectorPath(name)}/config`);
+  const isReadOnly = useSession().read_only;
+  return (
+    <Loaded resource={config}>
+      {(settings) =>
+        isMirror(settings) ? (
+          <MirrorSettings settings={settings} />
+        ) : isReadOnly ? (
+          <Code text={JSON.stringify(settings)} />
+        ) : (
+          <Editor name={name} initial={settings} />
+        )
+      }
+    </Loaded>
   );
 }
 
@@ -143,9 +153,11 @@ function Actions({ status }: { status: Status }) {
 
 function Tasks({ status }: { status: Status }) {
   const path = connectorPath(status.name);
-  const topics = useResource<Record<string, { topics: string[] }>>(`${path}/topics`, 5000).data?.[status.name]?.topics;
+  const used = useResource<Record<string, { topics: string[] }>>(`${path}/topics`, 5000);
+  const topics = used.data?.[status.name]?.topics;
   return (
     <>
+      <Remarks status={status} />
       <Card>
         <Table
           rows={status.tasks}
@@ -179,6 +191,8 @@ function Tasks({ status }: { status: Status }) {
         <Failure key={task.id} title={`Last error of task ${task.id}`} job={task} />
       ))}
       <Gaps tasks={status.tasks} />
+      {/* 403: the worker does not track topics. */}
+      {used.error?.status !== 403 && <Unread what="Its topics" resource={used} />}
       {!!topics?.length && (
         <Card title={status.type === "sink" ? "Topics read" : "Topics written"}>
           <Table
@@ -189,6 +203,30 @@ function Tasks({ status }: { status: Status }) {
             ]}
           />
         </Card>
+      )}
+    </>
+  );
+}
+
+/** What `highwater connector show` prints besides the tasks and gaps. */
+function Remarks({ status: { problem, capture, kept_settings } }: { status: Status }) {
+  const kept = Object.entries(kept_settings ?? {}).map(([key, value]) => `${key}=${value}`);
+  return (
+    <>
+      {problem?.kind === "incomplete" && (
+        <Notice tone="warn">
+          <strong>Incomplete:</strong> {problem.cause}
+          <div>{problem.remedy}</div>
+        </Notice>
+      )}
+      {problem?.kind === "failed" && <Notice tone="plain">{problem.remedy}</Notice>}
+      {capture?.reason && (
+        <Notice tone="plain">
+          Capture: {capture.mode}. {capture.reason}
+        </Notice>
+      )}
+      {kept.length > 0 && (
+        <Notice tone="plain">Former defaults, kept until you set other values: {kept.join(", ")}</Notice>
       )}
     </>
   );

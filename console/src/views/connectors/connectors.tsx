@@ -2,7 +2,7 @@ import { query, useResource, useSession } from "../../api";
 import { Search } from "../../components/form";
 import { Icon } from "../../components/icon";
 import { Owner } from "../../components/owner";
-import { Badge, Card, Empty, Loaded, Notice, Page, Writable } from "../../components/page";
+import { Badge, Card, Empty, Loaded, Notice, Page, Unread, Writable } from "../../components/page";
 import { State } from "../../components/state";
 import { Table } from "../../components/table";
 import { includes, plural, UNKNOWN } from "../../format";
@@ -43,11 +43,12 @@ export function Connectors() {
   );
 }
 
-function MissingClusters() {
-  const missing = useResource<Clusters>(CLUSTERS, 5000).data?.missing ?? [];
+export function MissingClusters() {
+  const clusters = useResource<Clusters>(CLUSTERS, 5000);
   return (
     <>
-      {missing.map(({ cause }) => (
+      <Unread what="The list of Connect clusters" resource={clusters} />
+      {clusters.data?.missing.map(({ cause }) => (
         <Notice key={cause} tone="warn">
           Connectors may be missing: {cause}
         </Notice>

@@ -1,17 +1,19 @@
 // A connector's configuration, as a form or as JSON. The worker validates it while the user types.
 import { FormEvent, useState } from "react";
 import { useAnswer } from "../../answer";
-import { api, asError, reloadAll, url, useDebounced, useResource } from "../../api";
+import { api, asError, reloadAll, useDebounced, useResource } from "../../api";
 import { toast } from "../../components/dialog";
-import { TextArea } from "../../components/form";
+import { newName, TextArea } from "../../components/form";
+import { useOnce } from "../../components/once";
+import { showWarnings, Warnings } from "../../components/outcome";
 import { Card, Loaded, Notice } from "../../components/page";
 import { plural } from "../../format";
 import { navigate, useParam } from "../../router";
+import { changesOf, conflictsOf, saveChanges, withChanges } from "./changes";
 import { CLUSTERS, Clusters, connect, connectorPage, connectorPath, Settings, shortName, Validation } from "./connect";
 import { Fields } from "./fields";
+import { validatePath, warningsIn } from "./validation";
 
-const validatePath = (settings: Settings) =>
-  connect(url`/connector-plugins/${settings["connector.class"]}/config/validate`);
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
@@ -34,11 +36,11 @@ function parseSettings(text: string): Settings {
 export function Editor({ name, initial }: { name?: string; initial: Settings }) {
   const [cluster, setCluster] = useParam("connect");
   const clusters = useResource<Clusters>(name === undefined ? CLUSTERS : null).data?.clusters ?? [];
+  const [stored, setStored] = useState(initial);
   const [settings, setSettings] = useState(initial);
   const [json, setJson] = useState<{ text: string; error?: string }>();
   const [hasSubmitted, setSubmitted] = useState(false);
   const [error, setError] = useState("");
-  const [isBusy, setBusy] = useState(false);
   const settled = useDebounced(settings, 400);
   const validation = useAnswer<Validation>("PUT", validatePath(settled), JSON.stringify(settled));
 
@@ -54,26 +56,48 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
       setJson({ text, error: asError(caught).message });
     }
   };
-  const save = async () => {
-    const { error_count } = await api<Validation>("PUT", validatePath(settings), settings);
-    if (error_count) {
-      validation.reload();
-      document.querySelector<HTMLElement>("main [aria-invalid=true]")?.focus();
-      throw new Error(`Correct ${plural(error_count, "setting")} first.`);
-    }
-    if (name === undefined) await api("POST", connect("/connectors"), { name: settings.name, config: settings });
-    else await api("PUT", `${connectorPath(name)}/config`, settings);
-    toast(name === undefined ? "Connector created" : "Configuration saved");
-    navigate(connectorPage(name ?? settings.name.trim(), cluster));
+  const check = async (config: Settings) => {
+    const result = await api<Validation>("PUT", validatePath(config), config);
+    if (!result.error_count) return result;
+    validation.reload();
+    document.querySelector<HTMLElement>("main [aria-invalid=true]")?.focus();
+    throw new Error(`Correct ${plural(result.error_count, "setting")} first.`);
+  };
+  const finish = (connector: string, done: string, result: Validation) => {
+    toast(done);
+    showWarnings(warningsIn(result));
+    navigate(connectorPage(connector, cluster));
     reloadAll();
   };
-  const submit = async (event: FormEvent) => {
-    event.preventDefault();
-    if (isBusy) return;
-    setBusy(true);
+  const create = async () => {
+    const config = settings.name ? { ...settings, name: newName(settings.name, "connector name") } : settings;
+    const result = await check(config);
+    await api("POST", connect("/connectors"), { name: config.name, config });
+    finish(config.name, "Connector created", result);
+  };
+  const update = async (connector: string) => {
+    const path = `${connectorPath(connector)}/config`;
+    const changes = changesOf(stored, settings);
+    const present = await api<Settings>("GET", path);
+    const merged = withChanges(present, changes);
+    const conflicts = conflictsOf(changes, changesOf(stored, present));
+    // The editor then shows what the next Save would store.
+    setStored(present);
+    setSettings(merged);
+    if (json) setJson({ text: JSON.stringify(merged, null, 2) });
+    if (conflicts.length) throw new Error(`${conflicts.join(" ")} Nothing was saved. To replace that, save again.`);
+    const result = await check(merged);
+    await saveChanges(path, changes, merged);
+    finish(connector, "Configuration saved", result);
+  };
+  const [save, isBusy] = useOnce(async () => {
     setSubmitted(true);
-    await save().catch((caught) => setError(asError(caught).message));
-    setBusy(false);
+    setError("");
+    await (name === undefined ? create() : update(name)).catch((caught) => setError(asError(caught).message));
+  });
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    void save();
   };
 
   const modes = (
@@ -90,6 +114,7 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
       </button>
     </div>
   );
+  const checked = json?.error ? undefined : validation.data;
   const problem = json?.error || error || validation.error?.message;
   return (
     <form className="connector-editor" onSubmit={submit}>
@@ -97,7 +122,8 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
         {json ? (
           <div className="body">
             <TextArea label="Configuration as JSON" rows={18} value={json.text} onChange={changeJson} />
-            {!json.error && validation.data && <Errors validation={validation.data} />}
+            {checked && <Errors validation={checked} />}
+            {checked && <Warnings warnings={warningsIn(checked)} />}
           </div>
         ) : (
           <Loaded resource={validation.data ? { ...validation, error: undefined } : validation}>
@@ -114,7 +140,9 @@ export function Editor({ name, initial }: { name?: string; initial: Settings }) 
         )}
         <footer>
           {problem && <Notice>{problem}</Notice>}
-          {!problem && validation.data?.warning && <Notice tone="warn">{validation.data.warning}</Notice>}
+          {!problem && !json && checked && (
+            <Warnings warnings={warningsIn(checked, ({ definition }) => definition.name === "connector.class")} />
+          )}
           {clusters.length > 1 && (
             <select aria-label="Connect cluster" value={cluster} onChange={(event) => setCluster(event.target.value)}>
               <option value="">

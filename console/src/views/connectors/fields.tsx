@@ -5,8 +5,10 @@ import { Checkbox, Search } from "../../components/form";
 import { Empty } from "../../components/page";
 import { includes } from "../../format";
 import { connect, Key, Plugin, Settings } from "./connect";
+import { warningOf } from "./validation";
 
-const USUAL_KEYS = ["tasks.max", "topics", "key.converter", "value.converter"];
+const USUAL_KEY =
+  /^(tasks\.max|topics|(key|value)\.converter|table\.include\.list|(database|connection)\.(port|user(name)?|password))$/;
 const PLUGIN_TYPES: [key: RegExp, type: string][] = [
   [/^(key|value)\.converter$/, "converter"],
   [/^header\.converter$/, "header_converter"],
@@ -16,7 +18,26 @@ const PLUGIN_TYPES: [key: RegExp, type: string][] = [
 
 const isSecret = ({ name, type }: Key["definition"]) =>
   type === "PASSWORD" || /password|secret|jaas|user\.info/.test(name);
-const groupOf = (key: Key) => key.definition.group || "Other";
+
+/** A warning takes the place of a key's group and help. A field must not move while the user types in it. */
+class Placement {
+  private readonly groups = new Map<string, string>();
+  private readonly helps = new Map<string, string>();
+
+  note(keys: Key[]) {
+    const plain = keys.filter((key) => !warningOf(key)).map((key) => key.definition);
+    for (const { name, documentation } of plain) this.helps.set(name, documentation);
+    for (const key of keys) {
+      const { name } = key.definition;
+      const isAlike = (other: Key["definition"]) => other.name.split(".")[0] === name.split(".")[0];
+      if (!this.groups.has(name))
+        this.groups.set(name, (warningOf(key) ? plain.find(isAlike) : key.definition)?.group || "Other");
+    }
+  }
+
+  groupOf = ({ definition }: Key) => this.groups.get(definition.name);
+  helpOf = ({ definition }: Key) => this.helps.get(definition.name) ?? "";
+}
 
 /** Adds the keys that are set but have no definition, such as client overrides. */
 function withUndefined(keys: Key[], names: string[]): Key[] {
@@ -48,12 +69,17 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
   const [search, setSearch] = useState("");
   const [showsAll, setShowsAll] = useState(false);
   const [touched, setTouched] = useState(() => new Set(Object.keys(settings)));
+  const [placement] = useState(() => new Placement());
   const errorsOf = ({ definition, value }: Key) =>
     value && (showsMissing || !isNew || touched.has(definition.name)) ? value.errors : [];
-  const isShown = ({ definition: { name, required }, value }: Key) => {
+  const isShown = (key: Key) => {
+    const {
+      definition: { name, required },
+      value,
+    } = key;
     if (search) return includes(name, search);
-    if (touched.has(name) || value?.errors.length) return true;
-    return value?.visible !== false && (showsAll || required || USUAL_KEYS.includes(name));
+    if (touched.has(name) || name in settings || value?.errors.length || warningOf(key)) return true;
+    return value?.visible !== false && (showsAll || required || USUAL_KEY.test(name));
   };
   const change = (name: string, value: string) => {
     const next = { ...settings, [name]: value };
@@ -61,7 +87,10 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
     setTouched(new Set(touched).add(name));
     onChange(next);
   };
-  const shown = withUndefined(keys, [...touched]).filter(isShown);
+  const all = withUndefined(keys, [...touched, ...Object.keys(settings)]);
+  placement.note(all);
+  const { groupOf, helpOf } = placement;
+  const shown = all.filter(isShown);
   return (
     <>
       <div className="toolbar options" onKeyDown={(event) => event.key === "Enter" && event.preventDefault()}>
@@ -78,7 +107,9 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
                 key={key.definition.name}
                 definition={key.definition}
                 text={settings[key.definition.name] ?? ""}
+                help={helpOf(key)}
                 errors={errorsOf(key)}
+                warning={warningOf(key)}
                 choices={suggestions(key, plugins)}
                 isFixed={!isNew && key.definition.name === "name"}
                 onChange={(value) => change(key.definition.name, value)}
@@ -98,13 +129,15 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
 interface FieldProps {
   definition: Key["definition"];
   text: string;
+  help: string;
   errors: string[];
+  warning?: string;
   choices: string[];
   isFixed: boolean;
   onChange: (text: string) => void;
 }
 
-function Field({ definition, text, errors, choices, isFixed, onChange }: FieldProps) {
+function Field({ definition, text, help, errors, warning, choices, isFixed, onChange }: FieldProps) {
   const id = useId();
   const control = {
     id,
@@ -113,7 +146,7 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
     spellCheck: false,
     disabled: isFixed,
     "aria-invalid": errors.length > 0,
-    "aria-describedby": `${id}-errors ${id}-help`,
+    "aria-describedby": `${id}-errors ${id}-warning ${id}-help`,
     onChange: (event: { target: { value: string } }) => onChange(event.target.value),
   };
   const hides = isSecret(definition);
@@ -123,7 +156,7 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
       <div>
         <label htmlFor={id}>{definition.name}</label>
         {definition.required && <small className="required">required</small>}
-        <p id={`${id}-help`}>{definition.documentation}</p>
+        <p id={`${id}-help`}>{help}</p>
       </div>
       <div>
         {/* An input would drop the line breaks of a certificate. */}
@@ -146,6 +179,9 @@ function Field({ definition, text, errors, choices, isFixed, onChange }: FieldPr
         {isKept && !errors.length && <small className="muted">The stored secret is kept unless you replace it.</small>}
         <p id={`${id}-errors`} className="bad" aria-live="polite">
           {errors.join(" ")}
+        </p>
+        <p id={`${id}-warning`} className="warn" aria-live="polite">
+          {warning}
         </p>
       </div>
     </div>

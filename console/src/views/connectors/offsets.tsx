@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { api, confirmed, useResource } from "../../api";
 import { Confirm, DialogButton, FormDialog } from "../../components/dialog";
-import { Input, TextArea } from "../../components/form";
+import { Input, newName, TextArea } from "../../components/form";
 import { Card, Empty, Loaded, Notice, Writable } from "../../components/page";
 import { Column, Table } from "../../components/table";
 import { indentJson } from "../../format";
@@ -31,9 +31,16 @@ const topicOf = ({ partition }: Entry) => String(JSON.parse(memberOf(partition, 
 const indexOf = ({ partition }: Entry) => memberOf(partition, "kafka_partition");
 const positionOf = ({ offset }: Entry) => memberOf(offset, "kafka_offset");
 
+/** Apache's workers say so if a connector may keep its offsets elsewhere too. */
+async function send(method: string, path: string, body?: Blob) {
+  const { message } = await api<{ message?: string }>(method, confirmed(path), body);
+  // Foreign text: only the message tells that.
+  return { warnings: message?.includes("framework-managed") ? [message] : [] };
+}
+
 function change(path: string, { partition, offset }: Entry) {
   const body = `{"offsets": [{"partition": ${partition}, "offset": ${offset}}]}`;
-  return api("PATCH", confirmed(path), new Blob([body], { type: "application/json" }));
+  return send("PATCH", path, new Blob([body], { type: "application/json" }));
 }
 
 const SINK_COLUMNS: Column<Entry>[] = [
@@ -90,7 +97,7 @@ export function Offsets({ status }: { status: Status }) {
       <DialogButton dialog={(close) => <Change path={path} onClose={close} />}>Add offset</DialogButton>
       <DialogButton
         className="destructive"
-        dialog={reset("Reset all offsets?", "every partition", () => api("DELETE", confirmed(path)), status.name)}
+        dialog={reset("Reset all offsets?", "every partition", () => send("DELETE", path), status.name)}
       >
         Reset all
       </DialogButton>
@@ -128,7 +135,7 @@ function ChangeSinkOffset({ path, entry, onClose }: EntryDialog) {
   const [position, setPosition] = useState(entry ? positionOf(entry) : "0");
   const submit = async () =>
     change(path, {
-      partition: JSON.stringify({ kafka_topic: topic.trim(), kafka_partition: Number(index) }),
+      partition: JSON.stringify({ kafka_topic: newName(topic, "topic name"), kafka_partition: Number(index) }),
       offset: `{"kafka_offset": ${BigInt(position)}}`,
     });
   return (

@@ -70,7 +70,14 @@ export function Verification({ name }: { name: string }) {
         <>
           <Stats
             items={[
-              ["Result", data.result ? <ResultBadge result={data.result} /> : <Badge tone="info">Running</Badge>],
+              [
+                "Result",
+                data.state === "RUNNING" ? (
+                  <Badge tone="info">Running</Badge>
+                ) : (
+                  <ResultBadge result={data.result ?? "unknown"} />
+                ),
+              ],
               ["Rows read", count(data.rows_read)],
             ]}
           />
@@ -137,6 +144,9 @@ function Start({ path, onClose }: { path: string; onClose: () => void }) {
   const [tables, setTables] = useState("");
   const [rate, setRate] = useState("32");
   const [repair, setRepair] = useState(false);
+  const [isDryRun, setDryRun] = useState(false);
+  const [otherRows, setOtherRows] = useState("");
+  const repairOptions = { dry_run: isDryRun, ...(Number(otherRows) > 0 && { delete_other_rows: Number(otherRows) }) };
   const names = tables
     .split(",")
     .map((table) => table.trim())
@@ -144,9 +154,11 @@ function Start({ path, onClose }: { path: string; onClose: () => void }) {
   return (
     <FormDialog
       title="Verify the copy"
-      action={repair ? "Verify and repair" : "Start"}
+      action={repair && !isDryRun ? "Verify and repair" : "Start"}
       done="Verification started"
-      onSubmit={() => api("POST", path, { tables: names, rate: Number(rate) * 2 ** 20, repair })}
+      onSubmit={() =>
+        api("POST", path, { tables: names, rate: Number(rate) * 2 ** 20, repair, ...(repair && repairOptions) })
+      }
       onClose={onClose}
     >
       <Input
@@ -161,6 +173,19 @@ function Start({ path, onClose }: { path: string; onClose: () => void }) {
         value={repair}
         onChange={setRepair}
       />
+      {repair && (
+        <>
+          <Input
+            label="Other rows to delete, at most"
+            type="number"
+            min={0}
+            value={otherRows}
+            onChange={setOtherRows}
+            hint="Rows that this pipeline is not known to have written (--delete-other-rows). If there are more, all stay."
+          />
+          <Checkbox label="Only show the plan" value={isDryRun} onChange={setDryRun} />
+        </>
+      )}
     </FormDialog>
   );
 }
