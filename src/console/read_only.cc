@@ -12,16 +12,16 @@ namespace highwater::console {
 namespace {
 
 // A variable cannot change the kind of a statement that begins with one of these.
-constexpr std::string_view reading_verbs[] = {"SELECT", "PRINT", "SHOW",   "LIST",     "DESCRIBE", "EXPLAIN",
-                                              "SET",    "UNSET", "DEFINE", "UNDEFINE", "ASSERT",   "WITH"};
+constexpr std::string_view reading_verbs[] = {"SELECT", "PRINT",  "SHOW",     "LIST",   "DESCRIBE", "EXPLAIN", "SET",
+                                              "UNSET",  "DEFINE", "UNDEFINE", "ASSERT", "WITH",     "VALUES"};
 
 bool only_reads(std::string_view script) {
   sql::Lexer lexer(script);
   bool is_at_start = true;
   for (sql::Token token = lexer.next(); token.kind != sql::TokenKind::end; token = lexer.next()) {
     const bool is_verb = std::ranges::any_of(reading_verbs, [&](std::string_view verb) { return token.is(verb); });
-    if (is_at_start && !is_verb && !token.is(";")) return false;
-    is_at_start = token.is(";");
+    if (is_at_start && !is_verb && !token.is(";") && !token.is("(")) return false;
+    is_at_start = token.is(";") || (is_at_start && token.is("("));
   }
   return true;
 }

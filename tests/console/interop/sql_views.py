@@ -6,8 +6,8 @@ import re
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
+from tests.console.servers import Platform
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 
 MARKUP = '<img src=x onerror=alert(1)>; a,"b"] 🌊'
@@ -192,7 +192,7 @@ class SqlViews(BrowserTest):
         self.follow("Tables")
         self.follow("CUSTOMERS")
         self.click("Query")
-        expect(self.editor).to_have_value("SELECT * FROM `CUSTOMERS` EMIT CHANGES;")
+        expect(self.editor).to_have_value("DROP TABLE revenue;\n\nSELECT * FROM `CUSTOMERS` EMIT CHANGES;")
         self.page.go_back()
         self.click("Drop")
         self.submit("Drop table", {"Type CUSTOMERS to confirm": "CUSTOMERS"})

@@ -1,48 +1,38 @@
-import { useEffect, useRef, useState } from "react";
-import { useSession } from "../../api";
-import { CLUSTER_PATH } from "../../cluster";
+import { useRef, useState } from "react";
 import { Confirm } from "../../components/dialog";
 import { Select } from "../../components/form";
 import { Icon } from "../../components/icon";
+import { useOnce } from "../../components/once";
 import { Card, Empty, Notice } from "../../components/page";
-import { setQuery, useParam } from "../../router";
+import { plural } from "../../format";
+import { useParam } from "../../router";
+import { useDraft } from "./draft";
 import { SqlInput } from "./input";
 import { Results } from "./results";
 import { useRun } from "./run";
 import { isDestructive, Problem, splitStatements, Statement } from "./script";
 
-/** The text survives a reload of the tab, unless it may hold a secret. A link's `sql` replaces it, and is not run. */
-function useDraft(): [string, (text: string) => void] {
-  const key = `sql${CLUSTER_PATH}:${useSession().user}`;
-  const [linked] = useParam("sql");
-  const [text, setText] = useState(() => linked.replace(/\r\n?/g, "\n") || (sessionStorage.getItem(key) ?? ""));
-  useEffect(() => {
-    const isKept = text.length < 1_000_000 && !/connector|password|secret/i.test(text);
-    sessionStorage.setItem(key, isKept ? text : "");
-    if (linked && linked !== text) setQuery({ sql: "" });
-  }, [key, text, linked]);
-  return [text, setText];
-}
-
 export function Editor() {
-  const [text, setText] = useDraft();
+  const area = useRef<HTMLTextAreaElement>(null);
+  const [text, setText] = useDraft(area);
   const [from, setFrom] = useParam("from", "earliest");
   const [sent, setSent] = useState("");
   const [unconfirmed, setUnconfirmed] = useState<Statement[]>();
   const { run, start, stop } = useRun();
-  const area = useRef<HTMLTextAreaElement>(null);
 
   const begin = (statements: Statement[]) => {
     setSent(text);
     void start(text, statements, { "auto.offset.reset": from });
   };
-  const submit = () => {
+  // A new run replaces a query, but not a statement whose outcome would then be unknown.
+  const [submit] = useOnce(async () => {
+    if (run?.isChanging) return;
     const { selectionStart, selectionEnd } = area.current!;
     const [first, last] = selectionStart < selectionEnd ? [selectionStart, selectionEnd] : [0, text.length];
     const statements = splitStatements(text.slice(first, last), first);
     if (statements.some(isDestructive)) setUnconfirmed(statements);
     else if (statements.length) begin(statements);
-  };
+  });
   const goTo = ({ offset }: Problem) => {
     area.current!.setSelectionRange(offset, offset);
     area.current!.focus();
@@ -59,7 +49,7 @@ export function Editor() {
           onRun={submit}
         />
         <div className="toolbar">
-          <button className="primary" disabled={!text.trim()} onClick={submit}>
+          <button className="primary" disabled={!text.trim()} aria-busy={run?.isChanging} onClick={submit}>
             <Icon name="play" /> Run
           </button>
           {run?.isRunning && <button onClick={stop}>Stop</button>}
@@ -85,6 +75,7 @@ export function Editor() {
             Line {problem.line}, column {problem.column}
           </button>{" "}
           {problem.message}
+          {run.skipped > 0 && <div>Not run: {plural(run.skipped, "later statement")}.</div>}
         </Notice>
       )}
       {run ? (

@@ -25,11 +25,19 @@ export interface Wait {
   timestamp: number;
 }
 
-export interface QuerySummary {
+/** A definition that takes the query's place once it has caught up. */
+export interface Replaceable {
+  replacement?: string | null;
+  replacementProgress?: string | null;
+}
+
+export interface QuerySummary extends Replaceable {
   id: string;
   queryString: string;
   queryType: string;
   state: string;
+  statusCount?: Record<string, number>; // of servers, by state
+  problem?: WorkProblem | null;
   sinks: string[];
   creator?: string | null; // the owner; only with login
   orphaned?: boolean; // the owner has left
@@ -38,7 +46,7 @@ export interface QuerySummary {
   droppedRecords?: Record<string, number>;
 }
 
-export interface QueryDescription {
+export interface QueryDescription extends Replaceable {
   problem?: WorkProblem | null;
   condition?: string | null;
   id: string;
@@ -83,6 +91,7 @@ export interface SourceDescription {
 /** The result of a statement other than a query. */
 export interface Entity {
   [member: string]: unknown;
+  warnings?: { message: string }[];
   commandSequenceNumber?: number;
   commandStatus?: { message: string };
   queryDescription?: QueryDescription;
@@ -90,14 +99,25 @@ export interface Entity {
 }
 
 export const KSQL = proxy("sql", "/ksql");
-export const execute = (ksql: string) => api<Entity[]>("POST", KSQL, { ksql });
+const execute = (ksql: string) => api<Entity[]>("POST", KSQL, { ksql });
+
+export const warningsIn = (entities: Entity[] = []) =>
+  entities.flatMap((entity) => [
+    ...(entity["@type"] === "warning_entity" ? [String(entity.message)] : []),
+    ...(entity.warnings ?? []).map(({ message }) => message),
+  ]);
+
+/** For a button or a dialog, which keeps the warnings on the screen. */
+export const change = async (ksql: string) => ({ warnings: warningsIn(await execute(ksql)) });
+
 export const editorLink = (sql: string) => `/sql?${query({ sql })}`;
 
 /** One member of the entity of a SHOW, DESCRIBE or EXPLAIN statement. */
-export function useStatement<T>(ksql: string, member: string): Resource<T> {
+export function useStatement<T>(ksql: string, member: string): Resource<T> & { warnings: string[] } {
   const answer = useAnswer<Entity[]>("POST", KSQL, JSON.stringify({ ksql }), 4000);
   const isRefused = answer.error && answer.error.status >= 400 && answer.error.status < 500;
-  return { ...answer, data: isRefused ? undefined : (answer.data?.[0]?.[member] as T | undefined) };
+  const entities = isRefused ? undefined : answer.data;
+  return { ...answer, data: entities?.[0]?.[member] as T | undefined, warnings: warningsIn(entities) };
 }
 
 export function typeText({ type, fields, memberSchema, parameters }: FieldType): string {

@@ -1,5 +1,6 @@
 // Arranges the rows of a result as the series of a chart.
-import { Column, Row, valuesOf } from "./run";
+import { Column } from "./run";
+import { Row, valuesOf } from "./table_rows";
 
 export const MAX_SERIES = 8;
 
@@ -65,14 +66,11 @@ export function plot(columns: Column[], rows: Row[], { kind, x, y, split }: Choi
   const cells = new Map<string, Map<string, string[]>>();
   let replacedRows = 0;
   for (const row of rows) {
-    const { values, isDeleted } = valuesOf(row);
+    const { values } = valuesOf(row);
     const [category, group] = [values[x] ?? String(row.number), split === undefined ? "" : values[split]];
     const groups = cells.get(category) ?? new Map<string, string[]>();
     if (groups.has(group)) replacedRows++;
-    if (isDeleted) groups.delete(group);
-    else groups.set(group, values);
-    if (groups.size) cells.set(category, groups);
-    else cells.delete(category);
+    cells.set(category, groups.set(group, values));
   }
   const categories = [...cells].map(([json, groups]) => ({ ...categoryOf(json, columns[x]), groups }));
   if (kind === "Lines" && categories.every(({ at }) => at !== undefined)) categories.sort((a, b) => a.at! - b.at!);

@@ -7,7 +7,9 @@ import { Empty } from "../../components/page";
 import { count, plural } from "../../format";
 import { useTheme } from "../../theme";
 import { Choice, defaultChoice, isTime, measuresOf, Plot, plot, textOf, timeText } from "./plot";
-import { Column, Row } from "./run";
+import { Column, MAX_ROWS, Result } from "./run";
+import { isPush } from "./script";
+import { MAX_TABLE_ROWS } from "./table_rows";
 
 Chart.register(BarController, BarElement, CategoryScale);
 
@@ -117,10 +119,18 @@ function Canvas({ data: { categories, series }, kind, hasTimes, title }: CanvasP
   );
 }
 
-/** In a push query, later rows are updates, so it is no surprise that they replace earlier ones. */
-export function ResultChart({ columns, rows, isLive }: { columns: Column[]; rows: Row[]; isLive: boolean }) {
+/** A push query on a table is drawn as the table's present rows. */
+export function ResultChart({ columns, result }: { columns: Column[]; result: Result }) {
+  const { table, rows, total } = result;
   const [choice, setChoice] = useState(() => defaultChoice(columns));
-  const data = useMemo(() => plot(columns, rows, choice), [columns, rows, choice]);
+  // `rows` changes whenever `table` does.
+  const data = useMemo(() => plot(columns, table?.rows() ?? rows, choice), [columns, table, rows, choice]);
+  if (result.hasDeletions && !table)
+    return (
+      <Empty title="Select the whole key to draw this">
+        A row was deleted, and without its key columns the result does not tell which.
+      </Empty>
+    );
   const select = (label: string, role: "x" | "y" | "split", other: Option, positions: number[]) => (
     <Select
       label={label}
@@ -158,9 +168,11 @@ export function ResultChart({ columns, rows, isLive }: { columns: Column[]; rows
         ))}
       </ul>
       {data.omittedSeries > 0 && <p className="muted">Not drawn: {count(data.omittedSeries)} more series.</p>}
+      {table?.isCut && <p className="muted">Not drawn: the rows beyond the table's first {count(MAX_TABLE_ROWS)}.</p>}
+      {!table && total > MAX_ROWS && <p className="muted">Not drawn: {plural(total - MAX_ROWS, "earlier row")}.</p>}
       {data.replacedRows > 0 && (
         <p className="muted">
-          {isLive
+          {isPush(result.statement) && !table
             ? "Each point shows its latest row."
             : `Not drawn: ${plural(data.replacedRows, "row")} with the same X value as a later one. Choose a series, or add GROUP BY.`}
         </p>

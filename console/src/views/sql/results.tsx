@@ -1,15 +1,18 @@
 // The results of a script, the last statement's first.
 import { useState } from "react";
 import { Code } from "../../components/code";
-import { Badge, Card, Empty, Notice } from "../../components/page";
+import { Warnings } from "../../components/outcome";
+import { Badge, Card, Empty, Tone } from "../../components/page";
 import { Pager, Table } from "../../components/table";
 import { count, plural } from "../../format";
-import { Entity } from "./ksql";
+import { Entity, warningsIn } from "./ksql";
 import { measuresOf, textOf } from "./plot";
+import { QueryNotices, WriterNotices } from "./notices";
 import { ResultChart } from "./result_chart";
-import { MAX_ROWS, Result, Row, Run, valuesOf } from "./run";
+import { MAX_ROWS, Result, Run } from "./run";
 import { isPush, isQuery } from "./script";
 import { Columns } from "./source";
+import { Row, valuesOf } from "./table_rows";
 import { Topology } from "./topology";
 
 const PAGE_SIZE = 50;
@@ -18,6 +21,7 @@ const TONES = { Running: "info", Live: "info", Done: "good", Stopped: "plain", F
 
 export function Results({ run }: { run: Run }) {
   const shown = run.results.filter((result) => result.state !== "Failed" || result.total > 0);
+  const earlier = shown.slice(0, -MAX_RESULTS);
   return (
     <>
       {shown
@@ -26,15 +30,25 @@ export function Results({ run }: { run: Run }) {
         .map((result) => (
           <Outcome key={result.statement.start} result={result} />
         ))}
-      {shown.length > MAX_RESULTS && (
-        <p className="muted">{plural(shown.length - MAX_RESULTS, "earlier statement")} succeeded.</p>
-      )}
+      {earlier.length > 0 && <p className="muted">{plural(earlier.length, "earlier statement")} succeeded.</p>}
+      <Warnings warnings={earlier.flatMap(noticesOf)} />
     </>
   );
 }
 
+const noticesOf = ({ notice, skipNotice, entities }: Result) =>
+  [notice, skipNotice, ...warningsIn(entities)].filter((text): text is string => !!text);
+
+function badgeOf(result: Result): [Tone, string] {
+  const { state, isSilent, mayBeWrong } = result;
+  if (state === "Live" && isSilent) return ["warn", "No response"];
+  if (state === "Live" && mayBeWrong) return ["warn", "May be wrong"];
+  return [state === "Done" && noticesOf(result).length ? "warn" : TONES[state], state];
+}
+
 function Outcome({ result }: { result: Result }) {
-  const { statement, entities, columns, rows, total, isCut, state } = result;
+  const { statement, entities, columns, total, isCut, state } = result;
+  const [tone, label] = badgeOf(result);
   const [view, setView] = useState("Table");
   const canDraw = !!columns && total > 0 && measuresOf(columns).length > 0;
   const isDrawn = canDraw && view === "Chart";
@@ -57,12 +71,10 @@ function Outcome({ result }: { result: Result }) {
             ))}
           </div>
         )}
-        <Badge tone={TONES[state]}>{state}</Badge>
+        <Badge tone={tone}>{label}</Badge>
       </header>
-      {result.notice && <Notice tone="warn">{result.notice}</Notice>}
-      {isDrawn && (
-        <ResultChart key={JSON.stringify(columns)} columns={columns} rows={rows} isLive={isPush(statement)} />
-      )}
+      <Warnings warnings={noticesOf(result)} />
+      {isDrawn && <ResultChart key={JSON.stringify(columns)} columns={columns} result={result} />}
       {isQuery(statement) &&
         !isDrawn &&
         (total ? <Rows result={result} /> : <Empty title={TONES[state] === "info" ? "Waiting for rows" : "No rows"} />)}
@@ -129,12 +141,23 @@ function Rows({ result: { statement, columns, rows } }: { result: Result }) {
 const cellText = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value ?? null));
 
 function EntityView({ entity }: { entity: Entity }) {
-  if (entity.queryDescription) return <Topology text={entity.queryDescription.topology} />;
-  if (entity.sourceDescription) return <Columns fields={entity.sourceDescription.fields} />;
-  const members = Object.entries(entity).filter(
-    ([name, value]) =>
-      name !== "@type" && name !== "statementText" && (name !== "warnings" || cellText(value) !== "[]"),
-  );
+  const { queryDescription: query, sourceDescription: source } = entity;
+  if (entity["@type"] === "warning_entity") return null;
+  if (query)
+    return (
+      <>
+        <QueryNotices query={query} />
+        <Topology text={query.topology} />
+      </>
+    );
+  if (source)
+    return (
+      <>
+        <WriterNotices source={source} />
+        <Columns fields={source.fields} />
+      </>
+    );
+  const members = Object.entries(entity).filter(([name]) => !["@type", "statementText", "warnings"].includes(name));
   const list = members[0]?.[1];
   if (!Array.isArray(list) || list.some((item) => typeof item !== "object"))
     return (

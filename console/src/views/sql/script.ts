@@ -31,7 +31,7 @@ export function splitStatements(script: string, offset: number): Statement[] {
 
 export const verbOf = (statement: Statement) => statement.words[0].toUpperCase();
 export const isDestructive = (statement: Statement) => ["DROP", "TERMINATE"].includes(verbOf(statement));
-export const isQuery = (statement: Statement) => ["SELECT", "WITH", "PRINT"].includes(verbOf(statement));
+export const isQuery = (statement: Statement) => ["SELECT", "WITH", "VALUES", "(", "PRINT"].includes(verbOf(statement));
 export const isPush = (statement: Statement) =>
   verbOf(statement) === "PRINT" || statement.words.some((word) => word.toUpperCase() === "EMIT");
 

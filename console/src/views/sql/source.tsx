@@ -1,11 +1,13 @@
 // One stream or table.
 import { Confirm, DialogButton } from "../../components/dialog";
 import { Icon } from "../../components/icon";
+import { Warnings } from "../../components/outcome";
 import { Badge, Card, Loaded, Page } from "../../components/page";
 import { Table } from "../../components/table";
 import { href, Link, navigate, Params } from "../../router";
 import { SqlText } from "./input";
-import { editorLink, execute, Field, SourceDescription, typeText, useStatement } from "./ksql";
+import { change, editorLink, Field, SourceDescription, typeText, useStatement } from "./ksql";
+import { WriterNotices } from "./notices";
 import { QueryTable } from "./query";
 import { quoted } from "./script";
 
@@ -57,6 +59,8 @@ function SourcePage({ name }: { name: string }) {
       <Loaded resource={resource}>
         {(source) => (
           <>
+            <Warnings warnings={resource.warnings} />
+            <WriterNotices source={source} />
             <Card>
               <Columns fields={source.fields} />
             </Card>
@@ -77,7 +81,11 @@ function SourcePage({ name }: { name: string }) {
 
 function Actions({ source }: { source: SourceDescription }) {
   const noun = source.type === "TABLE" ? "table" : "stream";
-  const drop = () => execute(`DROP ${noun} ${quoted(source.name)};`).then(() => navigate(listOf(source)[1]));
+  const drop = async () => {
+    const outcome = await change(`DROP ${noun} ${quoted(source.name)};`);
+    navigate(listOf(source)[1]);
+    return outcome;
+  };
   return (
     <>
       <DialogButton

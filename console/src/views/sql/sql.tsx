@@ -1,6 +1,7 @@
 // The editor, and the lists of streams, tables and queries.
 import { ReactNode } from "react";
 import { Search } from "../../components/form";
+import { Warnings } from "../../components/outcome";
 import { Card, Empty, Loaded, Page, Tabs } from "../../components/page";
 import { Table } from "../../components/table";
 import { count, includes } from "../../format";
@@ -60,6 +61,7 @@ function List<Item>(props: { kind: string; text: (item: Item) => string; childre
               {count(items.length)} of {count(all.length)}
             </span>
           </div>
+          <Warnings warnings={resource.warnings} />
           {props.children(items)}
         </Card>
       )}
