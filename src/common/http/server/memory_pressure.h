@@ -8,7 +8,7 @@
 
 namespace highwater::http {
 
-// Has status 503, which clients retry.
+// Has status 503, which asks the client to try again.
 Rejection short_of_memory();
 // For a handler that is about to add state which outlasts its request, and which takes about `bytes`. It must not ask
 // for state that exists already, or before it frees any.

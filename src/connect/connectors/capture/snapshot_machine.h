@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "common/foundation/base/retry.h"
+#include "connect/api/held_rows.h"
 #include "connect/connectors/capture/reread_marks.h"
 #include "connect/connectors/capture/snapshot_reader.h"
 
@@ -32,8 +33,6 @@ class SnapshotMachine {
   using Time = std::chrono::steady_clock::time_point;
   enum class Stream : bool { in_transaction, between_transactions };
 
-  // Of the events that wait for a whole read. Beyond it, the stream waits.
-  static constexpr std::size_t max_held_bytes = 64 << 20;
   // Of the events during a query. Beyond it, the stream waits.
   static constexpr std::size_t max_changed_keys = 100'000;
 
@@ -67,8 +66,8 @@ class SnapshotMachine {
   void on_table_renamed();
   // The stream is closed for a while, and may continue on another server.
   void suspend();
-  // If so, it must not be read. The batches go on.
-  bool blocks_stream() const { return held_bytes_ > max_held_bytes; }
+  // Whether too many events wait for a whole read. The stream must then not be read, but the batches go on.
+  bool blocks_stream() const { return held_bytes_ > held_bytes_max(WhenFull::waits); }
 
   // -- For each batch --
 

@@ -88,9 +88,9 @@ TaskResult<> CopyMachine::expire_waiting() {
       break;
     }
     if (entry.is_conflict() && deadline_ms() > now_ms) {
-      return cannot_write(entry.record, fmt::format("{}. Over {} MiB of records conflict with other rows of the target "
+      return cannot_write(entry.record, fmt::format("{}. Over {} of records conflict with other rows of the target "
                                                     "table, which exceeds the limit for records that wait for a retry",
-                                                    entry.refusal.reason, WaitingChanges::max_bytes >> 20));
+                                                    entry.refusal.reason, held_bytes_text));
     }
     if (entry.is_captured && entry.queue != Queue::none && !full_partitions_.empty())
       return cannot_write(entry.record, fmt::format("{}. {}", entry.refusal.reason, too_many_orphans));

@@ -214,7 +214,7 @@ WaitingChanges::Entries WaitingChanges::next_of(const std::string& table, Queue 
 kafka::Partitions WaitingChanges::full_partitions() const {
   kafka::Partitions full;
   for (const auto& [partition, bytes] : queued_bytes_)
-    if (bytes > max_bytes / queued_bytes_.size()) full.insert(partition);
+    if (bytes > held_bytes_max(WhenFull::waits) / queued_bytes_.size()) full.insert(partition);
   return full;
 }
 

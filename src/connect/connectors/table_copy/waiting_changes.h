@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "connect/api/held_rows.h"
 #include "connect/connectors/table_copy/row_change.h"
 
 namespace highwater::connect::table_copy {
@@ -28,7 +29,6 @@ struct Time {
 
 class WaitingChanges {
  public:
-  static constexpr std::size_t max_bytes = std::size_t{64} << 20;
   // Where the source's progress is only likely, a wait may take this many timeouts.
   static constexpr std::int64_t max_timeouts = 20;
 
@@ -71,7 +71,7 @@ class WaitingChanges {
   // Not while empty().
   const Entry& oldest() const { return entries_.begin()->second; }
   // Without the queues, which full_partitions() limits.
-  bool is_full() const { return bytes_ > max_bytes; }
+  bool is_full() const { return bytes_ > held_bytes_max(WhenFull::gives_up); }
   bool has_conflicts() const { return conflicts_ > 0; }
   // Oldest first.
   Entries conflicts() const;
@@ -83,7 +83,7 @@ class WaitingChanges {
   std::vector<std::string> blocked_tables() const;
   // Up to `count`, oldest first. Refused ones begin after the last that was refused again, so that each gets its turn.
   Entries next_of(const std::string& table, Queue queue, std::size_t count) const;
-  // Those whose queued changes exceed an equal share of max_bytes. They must not be read for now.
+  // Those whose queued changes exceed an equal share of held_bytes_max(). They must not be read for now.
   kafka::Partitions full_partitions() const;
 
   // The change that ends a wait was made before the wait began, so it may still come while the records are older.

@@ -1,8 +1,11 @@
 #include "connect/connectors/postgres/source/deferred_rows.h"
 
+#include <fmt/format.h>
+
 #include <iterator>
 #include <utility>
 
+#include "connect/api/held_rows.h"
 #include "connect/connectors/capture/envelope.h"
 
 namespace highwater::connect::postgres_source {
@@ -41,8 +44,9 @@ Result<void> DeferredRows::take(std::vector<Record>& records, std::size_t first)
     const std::string_view operation = record.value.value.is_null() ? "" : part(record, field::op).as_string();
     if (has_overflowed_ && (operation == "u" || operation == "d") && !std::exchange(has_failed_, true))
       taken = failure(
-          "one transaction updates or deletes rows after it has written over 64 MiB of rows with new keys (inserts or "
-          "key updates), which is more than the connector can buffer for reordering");
+          fmt::format("one transaction updates or deletes rows after it has written over {} of rows with new keys "
+                      "(inserts or key updates), which is more than the connector can buffer for reordering",
+                      held_bytes_text));
     if (operation == "t") *this = {};
     std::optional<Record> earlier = operation == "u" || operation == "d" ? extract(record) : std::nullopt;
     if (operation == "d") is_cancelled = earlier.has_value();
@@ -58,7 +62,7 @@ Result<void> DeferredRows::take(std::vector<Record>& records, std::size_t first)
       records.push_back(std::move(record));
     }
   }
-  if (bytes_ <= max_bytes) return taken;
+  if (bytes_ <= held_bytes_max(WhenFull::gives_up)) return taken;
   release(records);
   has_overflowed_ = true;
   return taken;

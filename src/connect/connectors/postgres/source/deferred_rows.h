@@ -16,10 +16,8 @@ namespace highwater::connect::postgres_source {
 // Of one table in one transaction.
 class DeferredRows {
  public:
-  static constexpr std::size_t max_bytes = 64 << 20;
-
-  // Takes those records of one change, from `first` on, that must wait. Beyond the maximum, it releases all rows, and
-  // fails once for a later update or delete, whose records it leaves.
+  // Takes those records of one change, from `first` on, that must wait. Beyond held_bytes_max(), it releases all rows,
+  // and fails once for a later update or delete, whose records it leaves.
   Result<void> take(std::vector<Record>& records, std::size_t first);
   // When the key is unique: at the commit, and after ALTER TABLE.
   void release(std::vector<Record>& records);
