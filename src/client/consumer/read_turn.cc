@@ -73,6 +73,11 @@ class TurnQueue {
     schedule(now);
   }
 
+  bool is_anyone_waiting() {
+    const MutexLock lock(mutex_);
+    return !waiting_.empty();
+  }
+
   Duration check_interval(const Reader& reader) {
     constexpr Duration step = Duration::from_ms(10);
     constexpr std::int64_t steps_max = 100;
@@ -172,5 +177,7 @@ ReadTurn::State ReadTurn::update(Need need, Instant now) {
 Duration ReadTurn::check_interval() const { return TurnQueue::of_process().check_interval(*reader_); }
 
 void ReadTurn::give_way(Instant now) { TurnQueue::of_process().give_way(*reader_, now); }
+
+bool ReadTurn::is_anyone_waiting() { return TurnQueue::of_process().is_anyone_waiting(); }
 
 }  // namespace highwater::client

@@ -35,6 +35,8 @@ class ReadTurn {
   Duration check_interval() const;
   // For a reader that waits for another one: its turn ends now if others want one.
   void give_way(Instant now);
+  // Whether any reader of this process waits for its turn.
+  static bool is_anyone_waiting();
 
  private:
   std::shared_ptr<Reader> reader_;

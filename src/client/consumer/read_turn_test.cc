@@ -77,6 +77,9 @@ TEST_CASE_FIXTURE(TurnsFixture, "a turn passes on when no part of its reader nee
   CHECK(ask(readers[0]) == State::granted);
   readers[0].give_way(now);
   CHECK((ask(readers[0]) == State::waiting && ask(readers[1]) == State::granted));
+  CHECK(ReadTurn::is_anyone_waiting());
+  readers.clear();
+  CHECK(!ReadTurn::is_anyone_waiting());
 }
 
 }  // namespace

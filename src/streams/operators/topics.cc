@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <tuple>
 #include <vector>
 
 #include "streams/operators/header_codec.h"
@@ -49,28 +50,11 @@ class SourceNode final : public TopicNode {
         peeked_values_(*clone_reading(format.value, headers_), peek_error_) {}
 
   const Event* read(const kafka::Received& record) override {
-    if (is_before_start(record)) return nullptr;
-    event_ = {.timestamp = record.timestamp, .headers = record.headers, .origin = &record};
-    headers_ = record.headers;
-    keys_.decode_key(format_, record.key, event_);
-    if (has_failed(Stage::decode_key, &record)) return nullptr;
-    if (checks_partitioning_ && record.key)
-      task_.host().check_partition(topic_,
-                                   record.key->substr(0, record.key->size() - window_suffix_bytes(format_.window)));
-    event_.value = values_.decode(record.value);
-    if (has_failed(Stage::decode_value, &record)) return nullptr;
-    if (extractor_) {
-      const Result<std::int64_t> timestamp = extractor_(event_);
-      if (!timestamp) error_ = timestamp.error();
-      if (has_failed(Stage::timestamp, &record)) {
-        if (task_.plan().graph.ignores_outliers && !task_.error()) drop(DropCause::invalid_time);
-        return nullptr;
-      }
-      event_.timestamp = *timestamp;
-    }
-    if (event_.timestamp >= 0 && event_.timestamp <= max_timestamp) return &event_;
-    drop(DropCause::invalid_time);
-    return nullptr;
+    const Place place{record.partition, record.offset, record.timestamp};
+    if (is_before_start(record) || (skipped_ == place && is_unreadable(record))) return nullptr;
+    const Event* const event = decode(record);
+    skipped_ = event == nullptr && !task_.error() ? std::optional(place) : std::nullopt;
+    return event;
   }
 
   bool extracts_time() const override { return extractor_ != nullptr; }
@@ -102,7 +86,39 @@ class SourceNode final : public TopicNode {
   }
 
  private:
+  using Place = std::tuple<std::int32_t, std::int64_t, std::int64_t>;  // partition, offset and timestamp
+
   static constexpr std::size_t max_batch_bytes = 64 << 10;
+
+  const Event* decode(const kafka::Received& record) {
+    event_ = {.timestamp = record.timestamp, .headers = record.headers, .origin = &record};
+    headers_ = record.headers;
+    keys_.decode_key(format_, record.key, event_);
+    if (has_failed(Stage::decode_key, &record)) return nullptr;
+    if (checks_partitioning_ && record.key)
+      task_.host().check_partition(topic_,
+                                   record.key->substr(0, record.key->size() - window_suffix_bytes(format_.window)));
+    event_.value = values_.decode(record.value);
+    if (has_failed(Stage::decode_value, &record)) return nullptr;
+    if (extractor_) {
+      const Result<std::int64_t> timestamp = extractor_(event_);
+      if (!timestamp) error_ = timestamp.error();
+      if (has_failed(Stage::timestamp, &record)) {
+        if (task_.plan().graph.ignores_outliers && !task_.error()) drop(DropCause::invalid_time);
+        return nullptr;
+      }
+      event_.timestamp = *timestamp;
+    }
+    if (event_.timestamp >= 0 && event_.timestamp <= max_timestamp) return &event_;
+    drop(DropCause::invalid_time);
+    return nullptr;
+  }
+
+  bool is_unreadable(const kafka::Received& record) {
+    Event event;
+    peek(record, event);
+    return event.timestamp < 0 || event.timestamp > max_timestamp;
+  }
 
   // A topic that was recreated is read from its start.
   bool is_before_start(const kafka::Received& record) const {
@@ -130,6 +146,7 @@ class SourceNode final : public TopicNode {
   bool checks_partitioning_ = task_.plan().graph.topics[topic_].checks_partitioning;
   TimestampExtractor extractor_;
   Event event_;
+  std::optional<Place> skipped_;  // the last record, which is read again after a wait for memory, but reported once
   std::optional<Error> peek_error_;
   Serializer peeked_keys_;
   Serializer peeked_values_;

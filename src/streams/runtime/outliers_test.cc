@@ -116,6 +116,13 @@ TEST_CASE("a run of outliers in old data closes no window, wherever the fetches 
   }
 }
 
+TEST_CASE("a skipped record that is read again after a wait for memory is counted once") {
+  WindowedTask windowed;
+  for (const std::int64_t offset : {0, 0, 1})
+    CHECK(windowed.task().prepare(0, {.offset = offset, .timestamp = -5, .key = "k", .value = "v"}) == -1);
+  CHECK(windowed.task().counters().dropped == 2);
+}
+
 TEST_CASE("a gap in the data closes windows, also if a few late records follow") {
   WindowedTask own;
   std::vector<std::int64_t> times{0, 600'000, 1, 2, 3};

@@ -269,6 +269,8 @@ void Worker::report_wait(const Part& part, OwnedTask& owned, std::int64_t now) {
   if (!settings_.has_order_timeout || block.input->is_overdue) return;
   if (settings_.order_timeout_ms == 0 && block.input->requires_order) return;
   if (std::exchange(owned.stalled_offset, obstacle.offset) != obstacle.offset) owned.stalled_at = now;
+  // The writer may be among them, and a memory limit must not change results.
+  if (!obstacle.application.empty() && client::ReadTurn::is_anyone_waiting()) owned.stalled_at = now;
   const std::int64_t left = owned.stalled_at + settings_.order_timeout_ms - now;
   run_again_in(left);
   if (left > 0) return;
