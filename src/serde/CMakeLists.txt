@@ -20,7 +20,7 @@ highwater_module(serde/parquet_reader PARSER
   LIBRARIES PkgConfig::ZLIB PkgConfig::SNAPPY PkgConfig::ZSTD PkgConfig::LZ4
   TEST_DEPS serde/parquet)
 highwater_module(serde/protobuf PARSER DEPS common/foundation/crypto serde/plain LIBRARIES PkgConfig::PROTOBUF
-  COLD_FILES builtin_files features from_model linker option_text printer resolved_tree source_text syntax)
+  COLD_FILES builtin_files edited_json features from_model linker option_text printer resolved_tree source_text syntax)
 highwater_module(serde/registry
   DEPS common/auth/bearer common/foundation/crypto common/foundation/json common/http common/http/client serde/avro serde/json_schema
     serde/protobuf)

@@ -109,7 +109,7 @@ struct AvroSampler {
 std::string avro_sample(const serde::avro::AvroSchema& schema, std::int64_t now_ms) {
   std::string text = AvroSampler{now_ms}.of(schema.root()).dump(), payload, readable;
   const bool is_valid = schema.from_json(text, payload, serde::JsonStyle::plain, {}) &&
-                        serde::avro::to_readable_json(schema, payload, readable);
+                        serde::avro::to_readable_json(schema.root(), payload, readable);
   return is_valid ? readable : text;
 }
 

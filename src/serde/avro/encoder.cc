@@ -8,6 +8,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "serde/avro/binary.h"
 #include "serde/avro/conventions.h"
+#include "serde/avro/readable_json.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "serde/plain/iso_time.h"
@@ -15,7 +16,7 @@
 namespace highwater::serde::avro {
 namespace {
 
-enum class Input : std::uint8_t { model, plain_json, standard_json };
+enum class Input : std::uint8_t { model, plain_json, readable_json, standard_json };
 enum class UnknownFields : std::uint8_t { refused, dropped };
 // The field names of every record, for matching without regard to case.
 using LooseNames = std::map<const Node*, FieldIndex>;
@@ -84,6 +85,8 @@ class RecordWriter {
   }
 
  private:
+  bool is_from_person() const { return input_ == Input::plain_json || input_ == Input::readable_json; }
+
   std::unexpected<Error> mismatch(const Node& type, const Value& value) const {
     const bool is_object = input_ != Input::model && value.type() == Type::map;
     return type_mismatch(type.full_name, is_object ? "object" : type_name(value.type()));
@@ -104,6 +107,11 @@ class RecordWriter {
       const auto converted = convert_scalar(value, type.scalar, options_, source);
       return converted ? write_scalar(type, *converted, source) : std::unexpected(converted.error());
     }
+    // Java's and Python's readers fail on such a record. Java's JSON decoder, which the standard style follows, writes
+    // it.
+    if (type.kind == Kind::string && is_from_person() && type.attributes["logicalType"].text() == "uuid" &&
+        !uuid_bytes(value.as_string()))
+      return type_mismatch("uuid (such as 123e4567-e89b-42d3-a456-426614174000)", "a string in another format");
     if (type.kind == Kind::boolean) out_ += value.as_bool() ? '\1' : '\0';
     if (type.kind == Kind::float32) write_float(out_, static_cast<float>(value.as_double()));
     if (type.kind == Kind::float64) write_float(out_, value.as_double());
@@ -162,7 +170,7 @@ class RecordWriter {
   }
 
   Result<std::string> decimal_bytes(const Node& type, const Value& value) const {
-    const bool reads_text = options_.lenient || input_ == Input::plain_json;
+    const bool reads_text = options_.lenient || is_from_person();
     const auto number = convert_scalar(value, type.scalar, {.lenient = reads_text});
     if (!number && !is_number(value.type()) && (value.type() != Type::string || !Decimal::parse(value.as_string())))
       return type_mismatch("decimal (a number such as 12.5)", type_name(value.type()));
@@ -181,6 +189,7 @@ class RecordWriter {
     }
     if (value.type() == Type::bytes) return std::string(value.as_string());
     if (type.value_type == Type::decimal) return decimal_bytes(type, value);
+    if (auto bytes = is_from_person() ? bytes_of_readable(value, type) : std::nullopt) return std::move(*bytes);
     if (!is_string) return mismatch(type, value);
     if (input_ == Input::model) return std::string(value.as_string());
     if (auto bytes = crypto::decode_base64(value.as_string())) return std::move(*bytes);
@@ -370,7 +379,8 @@ class RecordWriter {
   Result<void> write_json_union(const Node& type, const Value& value, std::size_t depth) {
     const bool has_one_member = value.type() == Type::map && value.size() == 1;
     const auto wrapped = has_one_member ? branch_named(type, value.key(0).as_string()) : std::nullopt;
-    if (input_ == Input::plain_json) {
+    if (input_ == Input::readable_json && alike_.are_in(type)) return write_alike_branch(type, value, wrapped, depth);
+    if (is_from_person()) {
       if (!wrapped) return write_best_branch(type, value, {}, depth);
       if (attempt([&] { return write_best_branch(type, value, {}, depth); })) return {};
     }
@@ -378,6 +388,36 @@ class RecordWriter {
     if (value.is_null()) return record_error("the union has no branch for null");
     return record_error("a value of a union must be an object with the branch's type as its only key");
   }
+
+  // These values are shown with their branch's name, so a name has priority.
+  Result<void> write_alike_branch(const Node& type, const Value& value, std::optional<std::size_t> named,
+                                  std::size_t depth) {
+    if (named) {
+      auto done = attempt([&] { return write_branch(type, *named, value.value(0), {}, depth); });
+      return done || attempt([&] { return write_best_branch(type, value, {}, depth); }) ? Result<void>() : done;
+    }
+    std::map<std::size_t, const Node*> records;  // that accept the value, by their number of fields
+    for (const Node* branch : type.branches) {
+      if (branch->kind != Kind::record || fit_of(*branch, value, {}) > Fit::close || !accepts(*branch, value, depth))
+        continue;
+      if (const auto [other, is_new] = records.emplace(branch->fields.size(), branch); !is_new)
+        return record_error(fmt::format(R"(the value fits both {0} and {1}; name its branch, as in {{"{1}": ...}})",
+                                        other->second->full_name, branch->full_name));
+    }
+    return write_best_branch(type, value, {}, depth);
+  }
+
+  // Writes nothing, and counts as failed work.
+  bool accepts(const Node& type, const Value& value, std::size_t depth) {
+    bool is_accepted = false;
+    const auto try_once = [&]() -> Result<void> {
+      is_accepted = write(type, value, {}, depth).has_value();
+      return std::unexpected(Error());
+    };
+    return !has_failed_too_often() && !attempt(try_once) && is_accepted;
+  }
+
+  bool has_failed_too_often() const { return failed_work_ > max_failed_work + (16 * work_); }
 
   // Undoes what a failed `write_value` has written.
   template <class Write>
@@ -397,7 +437,7 @@ class RecordWriter {
     for (const Fit fit : {Fit::by_name, Fit::exact, Fit::close, Fit::lossy, Fit::other}) {
       for (std::size_t i = 0; i < type.branches.size(); ++i) {
         if (i == type.null_branch || fit_of(*type.branches[i], value, source) != fit) continue;
-        if (failed_work_ > max_failed_work + 16 * work_) {
+        if (has_failed_too_often()) {
           return record_error("too many union branches were tried; specify the branch of each union value explicitly");
         }
         auto done = attempt([&] { return write_branch(type, i, value, source, depth); });
@@ -420,6 +460,7 @@ class RecordWriter {
   std::size_t work_ = 0;  // about one for each value written
   std::size_t failed_work_ = 0;
   std::size_t default_bytes_ = 0;
+  AlikeBranches alike_;
 };
 
 struct AvroEncoder final : Encoder {
@@ -434,6 +475,13 @@ struct AvroEncoder final : Encoder {
   LooseNames names;
 };
 
+Result<void> write_json(const Node& type, std::string_view json, Input input, UnknownFields unknown, std::string& out) {
+  static const DecoderPtr json_reader = json_decoder();
+  const auto value = json_reader->decode(json);
+  if (!value) return std::unexpected(value.error());
+  return RecordWriter(out, input, unknown, {}, {}).write(type, *value, {}, 0);
+}
+
 }  // namespace
 
 Result<EncoderPtr> AvroSchema::encoder(const Schema& source, const CodecOptions& options) const {
@@ -447,12 +495,13 @@ Result<EncoderPtr> AvroSchema::encoder(const Schema& source, const CodecOptions&
 }
 
 Result<void> AvroSchema::from_json(std::string_view json, std::string& out, JsonStyle style, std::string_view) const {
-  static const DecoderPtr json_reader = json_decoder();
-  const auto value = json_reader->decode(json);
-  if (!value) return std::unexpected(value.error());
   const Input input = style == JsonStyle::plain ? Input::plain_json : Input::standard_json;
   const auto unknown = style == JsonStyle::standard_lenient ? UnknownFields::dropped : UnknownFields::refused;
-  return RecordWriter(out, input, unknown, {}, {}).write(*root_, *value, {}, 0);
+  return write_json(*root_, json, input, unknown, out);
+}
+
+Result<void> from_readable_json(const Node& type, std::string_view json, std::string& out) {
+  return write_json(type, json, Input::readable_json, UnknownFields::refused, out);
 }
 
 }  // namespace highwater::serde::avro

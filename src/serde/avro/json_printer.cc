@@ -1,6 +1,7 @@
 // Prints a record in Avro's binary encoding as JSON, in either style.
 #include <utility>
 
+#include "common/foundation/base/try.h"
 #include "serde/avro/binary.h"
 #include "serde/avro/readable_json.h"
 #include "serde/plain/conversion.h"
@@ -13,9 +14,11 @@ class JsonPrinter {
   JsonPrinter(std::string_view payload, std::string& out, JsonStyle style)
       : in_(payload), out_(out), limit_(out.size() + max_output_bytes), style_(style) {}
 
-  Result<void> print_readable(const Node& type) {
+  Result<bool> print_readable(const Node& type, BranchNames names) {
     is_readable_ = true;
-    return print(type, 0);
+    names_ = names;
+    HW_TRY(print(type, 0));
+    return has_named_branch_;
   }
 
   Result<void> print(const Node& type, std::size_t depth) {
@@ -47,7 +50,9 @@ class JsonPrinter {
     const std::size_t index = in_.read_index(type.branches.size());
     if (in_.failed()) return in_.error();
     const Node& branch = *type.branches[index];
-    if (style_ == JsonStyle::plain || branch.kind == Kind::null) return print(branch, depth);
+    const bool is_named = style_ != JsonStyle::plain || (names_ == BranchNames::where_alike && alike_.are_in(type));
+    if (!is_named || branch.kind == Kind::null) return print(branch, depth);
+    has_named_branch_ = true;
     out_ += '{';
     print_key(branch.full_name);
     auto done = print(branch, depth);
@@ -86,6 +91,9 @@ class JsonPrinter {
   std::size_t limit_;
   JsonStyle style_;
   bool is_readable_ = false;
+  BranchNames names_ = BranchNames::none;
+  AlikeBranches alike_;
+  bool has_named_branch_ = false;
 };
 
 }  // namespace
@@ -94,8 +102,8 @@ Result<void> AvroSchema::to_json(std::string_view payload, std::string& out, Jso
   return JsonPrinter(payload, out, style).print(*root_, 0);
 }
 
-Result<void> to_readable_json(const AvroSchema& schema, std::string_view payload, std::string& out) {
-  return JsonPrinter(payload, out, JsonStyle::plain).print_readable(schema.root());
+Result<bool> to_readable_json(const Node& type, std::string_view payload, std::string& out, BranchNames names) {
+  return JsonPrinter(payload, out, JsonStyle::plain).print_readable(type, names);
 }
 
 }  // namespace highwater::serde::avro

@@ -264,7 +264,8 @@ class CsvColumns {
       return ImportedField{Kind::bytes, std::move(bytes), false, has_schema ? text_checksum(text) : ""};
     }
     if (text.empty()) return std::nullopt;
-    if (indexes_.contains("exact")) return ImportedField{Kind::bytes, std::string(text)};
+    // Without offsets, the file is no export, and has the column only to confirm its tombstones.
+    if (indexes_.contains("exact") && indexes_.contains("offset")) return ImportedField{Kind::bytes, std::string(text)};
     const bool is_hex = text.starts_with("0x") && encode_plain("hex", text.substr(2));
     const bool is_escaped = text.starts_with('\'') && csv_cell(text.substr(1)) == csv_cell(text);
     if (indexes_.contains("offset") && (is_hex || is_escaped))

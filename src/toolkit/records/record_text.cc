@@ -123,7 +123,21 @@ Json record_json(const RecordText& record, std::size_t text_bytes, Audience audi
   return json;
 }
 
+serde::Result<std::string> encode_json(const serde::RegisteredSchema& schema, std::string_view json) {
+  const serde::avro::Node* const root = avro_root_of(*schema.schema);
+  if (root == nullptr) return serde::serialize_json(schema, json);
+  std::string bytes;
+  serde::append_schema_id(bytes, schema.id);
+  HW_TRY(serde::avro::from_readable_json(*root, json, bytes));
+  return bytes;
+}
+
 }  // namespace
+
+const serde::avro::Node* avro_root_of(const serde::ParsedSchema& schema) {
+  if (schema.format() != serde::Format::avro || serde::omits_length(schema)) return nullptr;
+  return &static_cast<const serde::avro::AvroSchema&>(schema).root();
+}
 
 // The last one counts, as for deserializers.
 std::string_view schema_header_of(const kafka::Received& record, serde::RecordPart part) {
@@ -216,6 +230,12 @@ Result<serde::RegisteredSchema> RecordDecoder::find_schema(std::string_view byte
   return std::move(*schema);
 }
 
+void RecordDecoder::forget_registry_failure() {
+  if (registry_failure_.empty()) return;
+  registry_failure_.clear();
+  unknown_schemas_.clear();
+}
+
 Result<FieldText> RecordDecoder::decode_by_schema(std::string_view bytes, std::string_view header,
                                                   serde::RecordOrigin origin) {
   HW_ASSIGN(const serde::RegisteredSchema found, find_schema(bytes, header, origin));
@@ -223,12 +243,12 @@ Result<FieldText> RecordDecoder::decode_by_schema(std::string_view bytes, std::s
   FieldText field{std::string(serde::format_name(kind)), {}, bytes.size(), found.id};
   if (time_fields_.size() == known_schemas_max) time_fields_.clear();
   field.times = time_fields_.try_emplace(found.schema, found.schema).first->second;
-  const auto* avro =
-      kind == serde::Format::avro ? static_cast<const serde::avro::AvroSchema*>(found.schema.get()) : nullptr;
-  // The payload of the schema "bytes" is not in Avro's encoding.
-  if (avro != nullptr && avro->root().kind != serde::avro::Kind::bytes) {
+  if (const serde::avro::Node* const root = avro_root_of(*found.schema)) {
     const std::string_view payload = header.empty() ? bytes.substr(schema_prefix_bytes) : bytes;
-    if (const auto done = to_readable_json(*avro, payload, field.text); !done) return failure(done.error().text);
+    auto names_branches = to_readable_json(*root, payload, field.text);
+    if (names_branches.value_or(false))
+      names_branches = to_readable_json(*root, payload, field.without_branch_names, serde::avro::BranchNames::none);
+    if (!names_branches) return failure(names_branches.error().text);
     return field;
   }
   auto json = deserializer_->to_json(bytes, serde::JsonStyle::plain, header, origin);
@@ -242,22 +262,21 @@ std::optional<RecordDecoder::Writer> RecordDecoder::writer_of(const kafka::Recei
   const std::string_view header = schema_header_of(record, part);
   if (!deserializer_ || !bytes || !names_schema(record, part)) return std::nullopt;
   auto schema = find_schema(*bytes, header, {record.topic, part});
-  if (!schema || schema->id <= 0) return std::nullopt;
+  if (!schema) return std::nullopt;
   std::string_view indexes = header.empty() ? *bytes : header;
   if (!serde::take_schema_identifier(indexes)) return std::nullopt;
   const auto message = schema->schema->read_message_indexes(indexes);
   if (!message) return std::nullopt;
-  return Writer{*schema, std::string(*message)};
+  return Writer{*schema, std::string(*message), header.empty() ? bytes->size() - indexes.size() : 0};
 }
 
-serde::Result<std::string> encode_by_schema(const serde::RegisteredSchema& schema, std::string_view text,
-                                            std::string_view message) {
-  auto bytes = serde::serialize_json(schema, text, serde::JsonStyle::plain, message);
+serde::Result<std::string> encode_by_schema(const serde::RegisteredSchema& schema, std::string_view text) {
+  auto bytes = encode_json(schema, text);
   if (bytes) return bytes;
   // A schema that takes any value would also take malformed JSON as a string.
   const auto model = schema.schema->to_model();
   if (!model || model->type() != serde::Type::string) return bytes;
-  return serde::serialize_json(schema, Json(text).dump());
+  return encode_json(schema, Json(text).dump());
 }
 
 Result<std::string> encode_plain(std::string_view format, std::string_view text) {

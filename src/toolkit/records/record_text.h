@@ -15,6 +15,10 @@
 #include "common/foundation/json/json.h"
 #include "toolkit/records/time_fields.h"
 
+namespace highwater::serde::avro {
+struct Node;
+}  // namespace highwater::serde::avro
+
 namespace highwater::decoding {
 
 struct FieldText {
@@ -26,6 +30,7 @@ struct FieldText {
   std::optional<std::int32_t> schema_id;
   std::string problem;  // why the field is not in the format that was requested or detected
   TimeFields times = {};
+  std::string without_branch_names = {};  // the same JSON, if `text` names a branch of an Avro union
 };
 using OptionalField = std::optional<FieldText>;
 
@@ -59,6 +64,7 @@ class RecordDecoder {
   struct Writer {
     serde::RegisteredSchema schema;
     std::string message = {};
+    std::size_t prefix_bytes = 0;  // of the field, before its payload
   };
   std::optional<Writer> writer_of(const kafka::Received& record, serde::RecordPart part);
 
@@ -67,6 +73,8 @@ class RecordDecoder {
   }
   // Why records were left undecoded although nothing may be wrong with them. Empty unless the registry has failed.
   const std::string& registry_failure() const { return registry_failure_; }
+  // For a long read: the next record asks the registry again.
+  void forget_registry_failure();
 
  private:
   FieldText detect(std::string_view bytes, const kafka::Received& record, serde::RecordPart part);
@@ -93,13 +101,15 @@ std::string_view schema_header_of(const kafka::Received& record, serde::RecordPa
 // By that header, or by what looks like an id in its first bytes.
 bool names_schema(const kafka::Received& record, serde::RecordPart part);
 
+// Null unless the payloads of the schema are in Avro's encoding, which those of the schema "bytes" are not.
+const serde::avro::Node* avro_root_of(const serde::ParsedSchema& schema);
+
 // Text if it is readable, and hex otherwise.
 FieldText text_or_hex(std::string_view bytes);
 
 // The bytes of a field in the format text, hex, integer (8 bytes) or double.
 Result<std::string> encode_plain(std::string_view format, std::string_view text);
-// `text` is JSON. For a schema of strings, it may lack the quotes.
-serde::Result<std::string> encode_by_schema(const serde::RegisteredSchema& schema, std::string_view text,
-                                            std::string_view message = {});
+// `text` is JSON, also as a decoder shows it. For a schema of strings, it may lack the quotes.
+serde::Result<std::string> encode_by_schema(const serde::RegisteredSchema& schema, std::string_view text);
 
 }  // namespace highwater::decoding

@@ -140,6 +140,12 @@ TEST_CASE("an edit beside the exact bytes of an export is refused") {
             .starts_with("Line 2: the value was edited"));
 }
 
+TEST_CASE("the column that confirms tombstones does not exempt text from a schema") {
+  const auto records = read_records("key,value,exact\na,not json,\nb,,", ImportFormat::csv).value();
+  CHECK(records.at(0).value.value_or(ImportedField()).kind == ImportedField::Kind::text);
+  CHECK(!records.at(1).value);
+}
+
 TEST_CASE("files as people and spreadsheets save them are imported") {
   const std::pair<ImportFormat, std::string> files[] = {
       {ImportFormat::jsonl, "\xEF\xBB\xBF{\"key\": 1, \"value\": {\"n\": 1.50}}\r\n\r\n{\"value\": \"ä\"}"},
