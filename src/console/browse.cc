@@ -12,6 +12,9 @@ namespace highwater::console {
 namespace {
 
 constexpr Duration record_read_time = Duration::from_seconds(30);
+// How far a range looks for late records after the first record beyond its end time. No index leads to them.
+constexpr std::int64_t late_offsets_max = 100'000;
+constexpr std::int64_t partition_late_offsets_min = 1000;
 
 // The query's "from" and "at", or "to" and "until".
 struct Boundary {
@@ -33,13 +36,17 @@ void find_ranges(const Call& call, const kafka::Partitions& partitions, Boundary
   const auto starts = call.offsets(partitions, from.kind == "time" ? from.place : kafka::earliest);
   const auto ends = call.offsets(partitions, kafka::latest);
   const auto limits = to.kind == "time" ? call.offsets(partitions, to.place) : ends;
+  const std::int64_t late_offsets =
+      to.kind == "time" ? std::max(late_offsets_max / std::ssize(partitions), partition_late_offsets_min) : 0;
+  if (from.kind == "time") browse.first_time = from.place;
+  if (to.kind == "time") browse.end_time = to.place;
   for (const auto& partition : partitions) {
     if (!starts.contains(partition) || !ends.contains(partition) || !limits.contains(partition)) {
       browse.unavailable.push_back(partition.index);
       continue;
     }
     const Offset start = starts.at(partition), limit = to.kind == "offset" ? to.place + 1 : limits.at(partition);
-    const Offset end = limit == no_offset ? ends.at(partition) : std::min(limit, ends.at(partition));
+    const Offset end = limit == no_offset ? ends.at(partition) : std::min(limit + late_offsets, ends.at(partition));
     browse.ranges[partition.index] = {
         start == no_offset ? end : std::max(start, from.kind == "offset" ? from.place : 0), end};
   }
@@ -59,6 +66,11 @@ Outcome<kafka::TopicFacts> readable_topic(const Call& call, const std::optional<
 }
 
 }  // namespace
+
+bool Browse::matches(const kafka::Received& record) {
+  const bool is_in_range = record.timestamp >= first_time && (record.timestamp < end_time || end_time == INT64_MAX);
+  return is_in_range && filter.matches(record, decoder);
+}
 
 decoding::RecordText Browse::row(const kafka::Received& record) {
   decoding::RecordText text = decoder.decode(record);
@@ -133,6 +145,7 @@ Outcome<Browse> begin_browse(Registries& registries, Call& call, BrowsePurpose p
   const auto removal = must_be_complete ? TopicReader::OnRemoval::fail : TopicReader::OnRemoval::skip;
   HW_ASSIGN(TopicReader reader, checked(TopicReader::open(std::move(config), call.runtime, topic, removal)));
   Browse browse{from.kind == "newest", std::move(*filter), std::move(reader), std::move(decoder), std::move(*columns)};
+  browse.partition_count = topic.partitions.size();
   find_ranges(call, partitions, from, to, browse);
   if (only_committed) {
     const std::int64_t before = offset_count(browse.ranges);

@@ -30,9 +30,13 @@ struct Browse {
   RecordColumns columns;
   OffsetRanges ranges;
   std::vector<std::int32_t> unavailable;  // partitions without a leader
+  std::size_t partition_count = 0;        // of the topic
   bool ends_at_open_transaction = false;
+  // Timestamps may be out of order, so the offsets of a range of time also hold other records.
+  std::int64_t first_time = INT64_MIN;
+  std::int64_t end_time = INT64_MAX;  // exclusive, unless it is the maximum
 
-  bool matches(const kafka::Received& record) { return filter.matches(record, decoder); }
+  bool matches(const kafka::Received& record);
   // With its columns.
   decoding::RecordText row(const kafka::Received& record);
   // Passes on the record at `offset` of the only partition.

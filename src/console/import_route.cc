@@ -6,11 +6,12 @@
 #include <span>
 #include <vector>
 
-#include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
 #include "console/record_routes.h"
 #include "console/record_search.h"
 #include "console/record_writer.h"
+#include "console/records/import_progress.h"
+#include "console/schema_validation.h"
 #include "toolkit/records/record_export.h"
 #include "toolkit/records/record_import.h"
 
@@ -79,7 +80,11 @@ Outcome<void> check_schema_ids(std::span<const decoding::ImportedRecord> records
       const auto& field = part == serde::RecordPart::key ? imported.key : imported.value;
       if (!field || field->decoded_checksum.empty()) continue;
       const auto decoded = decoder.decode(as_received(imported, topic, headers), part);
-      if (decoded && decoding::text_checksum(decoded->text) == field->decoded_checksum) continue;
+      // Exports of earlier releases name no branches.
+      const auto is_exported = [&](const std::string& text) {
+        return !text.empty() && decoding::text_checksum(text) == field->decoded_checksum;
+      };
+      if (decoded && (is_exported(decoded->text) || is_exported(decoded->without_branch_names))) continue;
       if (const std::string& cause = decoder.registry_failure(); !cause.empty())
         return refuse(502, "The file's schema ids cannot be checked: " + cause);
       return refuse(
@@ -92,6 +97,20 @@ Outcome<void> check_schema_ids(std::span<const decoding::ImportedRecord> records
     }
   }
   return {};
+}
+
+// An export restores its bytes, unless the caller has asked for the topic's schemas. Then its text is like any other.
+void include_exported_text(std::span<decoding::ImportedRecord> records) {
+  std::vector<kafka::Header> headers;
+  for (decoding::ImportedRecord& imported : records) {
+    for (const serde::RecordPart part : {serde::RecordPart::key, serde::RecordPart::value}) {
+      auto& field = part == serde::RecordPart::key ? imported.key : imported.value;
+      if (field && field->kind == decoding::ImportedField::Kind::bytes &&
+          decoding::text_or_hex(field->content).format == "text" &&
+          !decoding::names_schema(as_received(imported, {}, headers), part))
+        field->kind = decoding::ImportedField::Kind::text;
+    }
+  }
 }
 
 Json preview_of(std::span<const decoding::ImportedRecord> records, std::string_view topic,
@@ -127,18 +146,42 @@ Outcome<void> refuse_seconds(std::span<const decoding::ImportedRecord> records) 
 }
 
 // The records that are older than the topic's retention. Null if the caller may not read its settings.
-Json count_expired(const Call& call, const std::string& topic, std::span<const decoding::ImportedRecord> records) {
-  auto settings = call.admin().describe_settings(kafka::Owner::topic, topic,
-                                                 {{"retention.ms", "cleanup.policy", "message.timestamp.type"}});
-  if (!settings) return {};
-  const auto value = [&](const char* key) { return (*settings)[key].value.value_or(""); };
-  const std::int64_t retention = whole_number<std::int64_t>(value("retention.ms")).value_or(-1);
-  if (retention < 0 || !value("cleanup.policy").contains("delete") ||
-      value("message.timestamp.type") == "LogAppendTime")
-    return 0;
-  const std::int64_t oldest = io::read_wall().ms - retention;
+Json count_expired(const TopicRules& rules, std::span<const decoding::ImportedRecord> records) {
+  if (!rules.warnings.empty()) return {};
+  if (!rules.retention_ms) return 0;
+  const std::int64_t oldest = io::read_wall().ms - *rules.retention_ms;
   return std::ranges::count_if(
       records, [&](const decoding::ImportedRecord& record) { return record.timestamp.value_or(INT64_MAX) < oldest; });
+}
+
+// All that the broker will check, so that it does not refuse a record after it has taken others.
+Outcome<void> check_as_broker(Registries& registries, const Call& call, const RecordWriter& writer,
+                              std::span<const decoding::ImportedRecord> records) {
+  SchemaValidation validation(registries, call, writer.rules());
+  std::vector<kafka::Header> headers;
+  for (const decoding::ImportedRecord& record : records) {
+    auto allowed = writer.check(view_of(record, headers));
+    if (allowed) allowed = validation.check(as_received(record, writer.rules().topic, headers));
+    if (allowed) continue;
+    allowed.error().text.insert(0, fmt::format("Line {}: ", record.line));
+    return refuse(allowed.error());
+  }
+  return {};
+}
+
+// A failure has "resume", with which the same request writes only the records that are not known to be written.
+Reply write_records(RecordWriter& writer, std::span<const decoding::ImportedRecord> records, ImportProgress& progress) {
+  std::vector<kafka::Header> headers;
+  for (const decoding::ImportedRecord& record : records)
+    if (!writer.write(view_of(record, headers), {.number = static_cast<std::int64_t>(record.line)})) break;
+  Reply reply = writer.finish();
+  if (reply) return reply;
+  std::int64_t sequence = 0;
+  for (std::size_t i = 0; i < progress.size(); ++i)
+    if (!progress.is_written(i) && writer.has_written(sequence++)) progress.set_written(i);
+  Json failure = Json::parse(reply.error().body).value_or(Json());
+  failure.add("resume", progress.token());
+  return std::unexpected(http::Response::json(reply.error().status, failure));
 }
 
 }  // namespace
@@ -154,6 +197,12 @@ Reply import_records(Registries& registries, Call& call) {
   HW_ASSIGN(const kafka::TopicFacts topic, writable_topic(call, name));
   HW_ASSIGN(RecordWriter writer, RecordWriter::open(call, topic, options));
   HW_ASSIGN(std::vector<decoding::ImportedRecord> records, read_file(call, format));
+  ImportProgress progress(call.request.body, fmt::format("{} {}", format, topic.id), records.size());
+  if (const std::string token = call.input.query("resume"); !token.empty() && !progress.resume(token))
+    return refuse(400, "This import cannot be continued, because the file, its format or the topic is another one.");
+  std::erase_if(records, [&](const auto& record) {
+    return progress.is_written(static_cast<std::size_t>(&record - records.data()));
+  });
   for (const decoding::ImportedRecord& record : records)
     if (options.keeps_partitions && record.partition >= std::ssize(topic.partitions))
       return refuse(400, fmt::format("Line {}: topic '{}' has no partition {}. Assign the partitions by record key "
@@ -164,19 +213,17 @@ Reply import_records(Registries& registries, Call& call) {
   const auto registry = registries.of(call.caller);
   serde::Registry* const schemas = uses_schemas ? registry.get() : nullptr;
   if (schemas != nullptr) HW_TRY(check_schema_ids(records, name, {registry, "auto", "auto"}));
+  if (call.input.query("schemas") == "true") include_exported_text(records);
   HW_ASSIGN(const std::size_t keys, apply_schema(schemas, name + "-key", &decoding::ImportedRecord::key, records));
   HW_ASSIGN(const std::size_t values,
             apply_schema(schemas, name + "-value", &decoding::ImportedRecord::value, records));
-  if (only_checks)
-    return Json::object({{"records", records.size()},
-                         {"encoded", keys + values},
-                         {"expired", options.keeps_timestamps ? count_expired(call, name, records) : Json(0)},
-                         {"preview", preview_of(records, name, {registry, "auto", "auto"})}});
-
-  std::vector<kafka::Header> headers;
-  for (const decoding::ImportedRecord& record : records)
-    if (!writer.write(view_of(record, headers), {.number = static_cast<std::int64_t>(record.line)})) break;
-  return writer.finish();
+  HW_TRY(check_as_broker(registries, call, writer, records));
+  if (!only_checks) return write_records(writer, records, progress);
+  return Json::object({{"records", records.size()},
+                       {"encoded", keys + values},
+                       {"expired", options.keeps_timestamps ? count_expired(writer.rules(), records) : Json(0)},
+                       {"warnings", json_array(writer.rules().warnings)},
+                       {"preview", preview_of(records, name, {registry, "auto", "auto"})}});
 }
 
 }  // namespace highwater::console

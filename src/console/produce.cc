@@ -9,6 +9,7 @@
 #include "console/record_routes.h"
 #include "console/record_writer.h"
 #include "console/records/schema_sample.h"
+#include "toolkit/records/record_edit.h"
 #include "toolkit/records/record_text.h"
 
 namespace highwater::console {
@@ -23,7 +24,7 @@ using HeaderBytes = std::vector<std::pair<std::string, OptionalBytes>>;
 struct RecordDraft {
   struct Part {
     OptionalBytes bytes = {};
-    std::optional<decoding::RecordDecoder::Writer> writer = {};
+    std::optional<decoding::RecordDecoder::Writer> writer = {};  // of the bytes, if they are edited as its JSON
   };
 
   Part key = {};
@@ -44,16 +45,9 @@ Outcome<serde::RegisteredSchema> latest_schema(Registries& registries, const Cal
   return std::move(*schema);
 }
 
-// By the latest version of the subject that the field names, or else by the original's schema, or else by the latest
-// version of TOPIC-key or TOPIC-value.
-Outcome<OptionalBytes> encode_by_subject(Registries& registries, Call& call, const Json& field, std::string_view part,
-                                         const std::optional<decoding::RecordDecoder::Writer>& writer) {
+// By the latest version of the subject that the field names, or else of TOPIC-key or TOPIC-value.
+Outcome<OptionalBytes> encode_by_subject(Registries& registries, Call& call, const Json& field, std::string_view part) {
   const auto named = call.input.optional_text(field, "subject");
-  if (writer && !named) {
-    auto bytes = decoding::encode_by_schema(writer->schema, field["text"].text(), writer->message);
-    if (!bytes) return refuse(400, fmt::format("Schema {}: {}", writer->schema.id, bytes.error().text));
-    return std::move(*bytes);
-  }
   if (named) HW_TRY(registries.require_own_rights(call.caller));
   const std::string subject = named.value_or(fmt::format("{}-{}", call.request.parameter("name"), part));
   HW_ASSIGN(const serde::RegisteredSchema schema, latest_schema(registries, call, subject));
@@ -63,19 +57,34 @@ Outcome<OptionalBytes> encode_by_subject(Registries& registries, Call& call, con
 }
 
 // A field is null, a string, or {"format": ..., "text": ...}.
-Outcome<OptionalBytes> encode_field(Registries& registries, Call& call, const Json& field, std::string_view part,
-                                    const std::optional<decoding::RecordDecoder::Writer>& writer = {}) {
+Outcome<OptionalBytes> encode_field(Registries& registries, Call& call, const Json& field, std::string_view part) {
   if (field.is_null()) return std::nullopt;
   if (field.is_string()) return field.text();
   if (!field["text"].is_string() || !field["format"].is_string())
     return refuse(400, fmt::format("The {} must be null, a string, or an object with \"format\" and \"text\".", part));
-  if (field["format"].text() == "schema") return encode_by_subject(registries, call, field, part, writer);
+  if (field["format"].text() == "schema") return encode_by_subject(registries, call, field, part);
   auto bytes = decoding::encode_plain(field["format"].text(), field["text"].text());
   if (!bytes) return refuse(400, fmt::format("Invalid {}: {}.", part, bytes.error().text));
   return std::move(*bytes);
 }
 
-// An entry is {"key": ..., "value": ...}, or {"original": INDEX} for one of `originals`.
+Outcome<void> change_part(Registries& registries, Call& call, std::string_view name, RecordDraft::Part& part) {
+  const Json& field = call.input.body()[name];
+  if (!part.writer || !part.bytes) {
+    HW_ASSIGN(part.bytes, encode_field(registries, call, field, name));
+    return {};
+  }
+  auto bytes = decoding::edit_by_schema(*part.writer, *part.bytes, field["text"].text());
+  if (!bytes) return refuse(400, fmt::format("Schema {}: {}", part.writer->schema.id, bytes.error().text));
+  part.bytes = std::move(*bytes);
+  return {};
+}
+
+bool edits_json(const Json& field) {
+  return field["format"].text() == "schema" && field["text"].is_string() && field["subject"].is_null();
+}
+
+// An entry is {"key": ..., "value": ...}. With "original": INDEX, what it lacks comes from that one of `originals`.
 Outcome<HeaderBytes> encode_headers(Registries& registries, Call& call, const HeaderBytes& originals) {
   Input& input = call.input;
   const auto entries = input.list(input.body(), "headers");
@@ -84,25 +93,27 @@ Outcome<HeaderBytes> encode_headers(Registries& registries, Call& call, const He
   HeaderBytes headers;
   std::vector<bool> is_used(originals.size());  // so that a small request cannot make a huge record
   for (const Json& entry : entries) {
-    if (const auto original = input.optional_integer(entry, "original")) {
+    auto& [key, value] = headers.emplace_back();
+    const auto original = input.optional_integer(entry, "original");
+    if (original) {
       const auto index = static_cast<std::size_t>(*original);
       if (index >= originals.size() || is_used[index])
         return refuse(400,
                       fmt::format("The original record has no header {}, or that header is referenced twice.", index));
       is_used[index] = true;
-      headers.push_back(originals[index]);
-      continue;
+      headers.back() = originals[index];
     }
-    HW_ASSIGN(OptionalBytes bytes, encode_field(registries, call, entry["value"], "header"));
-    headers.emplace_back(input.text(entry, "key"), std::move(bytes));
+    if (!original || entry.contains("key")) key = input.text(entry, "key");
+    if (original && !entry.contains("value")) continue;
+    HW_ASSIGN(value, encode_field(registries, call, entry["value"], "header"));
   }
   return headers;
 }
 
-// Readers prefer such a header, and would take the field's prefix for data.
-bool contradicts_prefix(const Json& body, std::string_view header) {
-  return (header == serde::key_schema_header && body["key"]["format"].text() == "schema") ||
-         (header == serde::value_schema_header && body["value"]["format"].text() == "schema");
+// Readers prefer such a header, and would take the field's new prefix for data. An edit keeps the original's framing.
+bool contradicts_prefix(const Json& body, const RecordDraft& draft, std::string_view header) {
+  return (header == serde::key_schema_header && body["key"]["format"].text() == "schema" && !draft.key.writer) ||
+         (header == serde::value_schema_header && body["value"]["format"].text() == "schema" && !draft.value.writer);
 }
 
 // Replaces the parts of `draft` that the body has.
@@ -112,10 +123,8 @@ Reply write_draft(Registries& registries, Call& call, const kafka::TopicFacts& t
   if (body.contains("partition")) draft.partition = input.optional_integer(body, "partition");
   if (input.failed()) return input.error();
   if (draft.partition >= std::ssize(topic.partitions)) return refuse(404, "The topic has no such partition.");
-  for (const auto& [name, part] : {std::pair{"key", &draft.key}, std::pair{"value", &draft.value}}) {
-    if (!body.contains(name)) continue;
-    HW_ASSIGN(part->bytes, encode_field(registries, call, body[name], name, part->writer));
-  }
+  for (const auto& [name, part] : {std::pair{"key", &draft.key}, std::pair{"value", &draft.value}})
+    if (body.contains(name)) HW_TRY(change_part(registries, call, name, *part));
   if (body.contains("headers")) {
     HW_ASSIGN(draft.headers, encode_headers(registries, call, draft.headers));
   }
@@ -123,7 +132,7 @@ Reply write_draft(Registries& registries, Call& call, const kafka::TopicFacts& t
   std::vector<kafka::Header> headers;
   headers.reserve(draft.headers.size());
   for (const auto& [name, bytes] : draft.headers)
-    if (!contradicts_prefix(body, name)) headers.push_back({name, bytes});
+    if (!contradicts_prefix(body, draft, name)) headers.push_back({name, bytes});
 
   client::admin::KeyPlacement placement;
   if (draft.key.bytes && !draft.partition) {
@@ -156,10 +165,8 @@ Reply produce_again(Registries& registries, Call& call) {
   RecordDraft draft;
   const auto keep = [&](const kafka::Received& record) {
     draft = {{OptionalBytes(record.key)}, {OptionalBytes(record.value)}, {}, record.partition};
-    if (body["key"]["format"].text() == "schema")
-      draft.key.writer = browse.decoder.writer_of(record, serde::RecordPart::key);
-    if (body["value"]["format"].text() == "schema")
-      draft.value.writer = browse.decoder.writer_of(record, serde::RecordPart::value);
+    if (edits_json(body["key"])) draft.key.writer = browse.decoder.writer_of(record, serde::RecordPart::key);
+    if (edits_json(body["value"])) draft.value.writer = browse.decoder.writer_of(record, serde::RecordPart::value);
     for (const kafka::Header& header : record.headers) draft.headers.emplace_back(header.key, header.value);
   };
   HW_TRY(browse.read_one(offset, keep));

@@ -84,6 +84,7 @@ Reply copy_records(Registries& registries, Call& call) {
   HW_TRY(check_partitions(browse, ranges, target, options));
 
   HW_ASSIGN(RecordWriter writer, RecordWriter::open(call, target, options));
+  if (options.keeps_timestamps) HW_TRY(changed(writer.rules().check_keeps_timestamps()));
   std::int64_t scanned = 0;
   HW_ASSIGN(Json reply, writer.finish(copy_step(browse, ranges, limit, writer, scanned)));
   drop_finished(ranges);

@@ -34,13 +34,17 @@ struct PageRequest {
   std::size_t limit = 0;
 
   Json to_json(SearchPage page) const {
-    Json json = Json::object({{"scanned", page.scanned},
+    Json report = browse.filter.report();
+    report.set("unevaluated", page.searched.unevaluated);
+    Json json = Json::object({{"scanned", page.searched.records},
+                              {"examined", page.examined},
                               {"total", offset_count(ranges)},
-                              {"filter", browse.filter.report()},
+                              {"filter", report},
                               {"unavailable", json_array(browse.unavailable)},
                               {"open_transaction", browse.ends_at_open_transaction},
                               {"cursor", page.remaining.empty() ? Json() : cursor_json(page.remaining)},
                               {"bounds", cursor_json(browse.ranges)},
+                              {"partitions", browse.partition_count},
                               {"topic_id", browse.reader.topic_id()}});
     json.add("records", std::move(page.records));
     return json;
@@ -48,7 +52,7 @@ struct PageRequest {
 
   kafka::Result<Json> search(const ShouldStopSearch& should_stop) {
     HW_ASSIGN(SearchPage page, search_records(browse, ranges, limit, should_stop));
-    if (const auto trouble = browse.reader.trouble(); trouble && page.scanned == 0) return std::unexpected(*trouble);
+    if (const auto trouble = browse.reader.trouble(); trouble && page.examined == 0) return std::unexpected(*trouble);
     return to_json(std::move(page));
   }
 };
@@ -76,10 +80,10 @@ Outcome<void> scan_records(Sessions& sessions, Registries& registries, Call& cal
   HW_ASSIGN(PageRequest request, begin_page(registries, call));
   const auto has_logged_out = sessions.watch(call.request);
   Instant sent_at = io::read_monotonic(), advanced_at = sent_at;
-  std::size_t last_scanned = 0;
-  const auto report = [&](std::size_t scanned, const std::function<SearchPage()>& page) {
+  std::size_t last_examined = 0;
+  const auto report = [&](std::size_t examined, const std::function<SearchPage()>& page) {
     const Instant now = io::read_monotonic();
-    if (std::exchange(last_scanned, scanned) != scanned) advanced_at = now;
+    if (std::exchange(last_examined, examined) != examined) advanced_at = now;
     if (now - sent_at >= progress_interval && exchange.is_writable()) {
       exchange.write(request.to_json(page()).dump() + '\n');
       sent_at = now;
@@ -128,20 +132,31 @@ OffsetRanges find_late_partitions(AdminPool& clients, Call& call, Browse& browse
   return late;
 }
 
-// One line of JSON per tick, with the newest matches and the number of those left out. A cursor continues at its ends.
+// A cursor continues at its ends. A partition that was added after the topic had `known_partitions` has only new
+// records.
+Outcome<void> begin_tail(Browse& browse, const OffsetRanges& cursor, std::optional<std::int64_t> known_partitions) {
+  for (const std::int32_t index : browse.unavailable)
+    if (cursor.contains(index)) browse.ranges[index] = cursor.at(index);
+  std::erase_if(browse.unavailable, [&](std::int32_t index) { return cursor.contains(index); });
+  if (browse.ranges.empty()) return refuse(503, "No partition has a leader.");
+  for (auto& [index, range] : browse.ranges) {
+    const std::int64_t start = known_partitions && index >= *known_partitions ? range.first : range.end;
+    range = {cursor.contains(index) ? std::min(cursor.at(index).end, range.end) : start, INT64_MAX};
+  }
+  return {};
+}
+
+// One line of JSON per tick, with the newest matches and the number of those left out.
 Outcome<void> tail_records(Api& api, Registries& registries, Call& call, http::Exchange& exchange) {
   // It keeps a consumer for as long as the page is open.
   if (const auto admitted = http::admit_new_state(); !admitted)
     return refuse(admitted.error().status, admitted.error().message);
   const OffsetRanges cursor = read_cursor(call).value_or(OffsetRanges());
+  const auto known_partitions =
+      call.request.body.empty() ? std::nullopt : call.input.optional_integer(call.input.body(), "partitions");
   auto browse = begin_browse(registries, call, BrowsePurpose::tail);
   if (!browse) return std::unexpected(browse.error());
-  for (const std::int32_t index : browse->unavailable)
-    if (cursor.contains(index)) browse->ranges[index] = cursor.at(index);
-  std::erase_if(browse->unavailable, [&](std::int32_t index) { return cursor.contains(index); });
-  if (browse->ranges.empty()) return refuse(503, "No partition has a leader.");
-  for (auto& [index, range] : browse->ranges)
-    range = {cursor.contains(index) ? std::min(cursor.at(index).end, range.end) : range.end, INT64_MAX};
+  HW_TRY(begin_tail(*browse, cursor, known_partitions));
 
   std::deque<decoding::RecordText> newest;
   std::size_t skipped = 0;
@@ -161,6 +176,7 @@ Outcome<void> tail_records(Api& api, Registries& registries, Call& call, http::E
     if (has_logged_out()) return true;
     if (io::read_monotonic() - looked_at >= tail_lookup_interval) {
       late = find_late_partitions(api.clients(), call, *browse, began_ms);
+      browse->decoder.forget_registry_failure();
       looked_at = io::read_monotonic();
     }
     if (!late.empty()) return true;
@@ -223,7 +239,7 @@ Outcome<void> export_records(Sessions& sessions, Registries& registries, Call& c
   const auto has_left = [&] { return exchange.is_closed() || has_logged_out(); };
   // A browser shows neither headers nor why a download was refused, so the page asks first.
   const bool is_check = call.request.query_flag("check");
-  const bool counts_first = !call.input.query("where").empty() && (is_check || !unevaluated_max);
+  const bool counts_first = is_check ? !browse->filter.empty() : !call.input.query("where").empty() && !unevaluated_max;
   const auto ignore = [](const kafka::Received&) {};
   if (counts_first) HW_TRY(read_all_matches(*browse, ignore, has_left));
   if (is_check) {
@@ -278,13 +294,13 @@ void add_record_routes(Api& api, Registries& registries) {
   api.add("POST", "/topics/{name}/copy", std::bind_front(copy_records, shared),
           {range + placement + "limit", place + "target target_id"}, own_audit);
   api.add("POST", "/topics/{name}/import", std::bind_front(import_records, shared),
-          {placement + "format schemas check", "*"}, own_audit);
+          {placement + "format schemas check resume", "*"}, own_audit);
   api.add("GET", "/topics/{name}/record", std::bind_front(get_record, shared), {one + formats});
   api.add("POST", "/topics/{name}/record", std::bind_front(produce_again, shared), {one, record + "topic_id"},
           own_audit);
   api.add("GET", "/topics/{name}/sample", std::bind_front(get_sample, shared), {"part"});
   api.add_read_stream("POST", "/topics/{name}/tail", std::bind_front(tail_records, std::ref(api), shared),
-                      {matching, place});
+                      {matching, place + "partitions"});
   api.add_read_stream("GET", "/topics/{name}/export", std::bind_front(export_records, sessions, shared),
                       {range + "format unevaluated check:bool"});
 }

@@ -15,10 +15,14 @@ struct Match {
   std::int64_t rank;  // the lowest comes first
   std::int64_t offset;
   Json preview;
+  SearchTally before;  // the partition's records before it, in the order of the page
 };
+
+constexpr SearchTally one_match{.records = 1};
 
 struct PartitionScan {
   OffsetRange unread;
+  SearchTally searched;               // all but the unread range
   std::deque<Match> matches;          // in the order of the page
   std::int64_t frontier = INT64_MIN;  // the rank of the record next to the unread range
   // Compaction and a restore leave wide gaps. Backwards, longer windows follow an empty one. They only probe: once one
@@ -78,17 +82,16 @@ class Search {
       } else {
         scan.unread.first = rest[index].first;
       }
-      if (part.frontier != INT64_MIN) scan.frontier = part.frontier;
-      std::ranges::move(part.matches, std::back_inserter(scan.matches));
+      append(part, scan);
     }
     return status;
   }
 
-  std::size_t scanned() const { return scanned_; }
+  std::size_t examined() const { return examined_; }
 
   // Of the windows that have been read.
   SearchPage page() const {
-    SearchPage page{.scanned = scanned_};
+    SearchPage page{.examined = examined_};
     std::map<std::int32_t, std::size_t> taken;
     std::set<std::pair<std::int64_t, std::int32_t>> heads;
     for (const auto& [index, scan] : scans_)
@@ -102,7 +105,9 @@ class Search {
     }
     for (const auto& [index, scan] : scans_) {
       OffsetRange unread = scan.unread;
-      if (const std::size_t next = taken[index]; next < scan.matches.size()) {
+      const std::size_t next = taken[index];
+      page.searched = page.searched + (next < scan.matches.size() ? scan.matches[next].before : scan.searched);
+      if (next < scan.matches.size()) {
         const std::int64_t offset = scan.matches[next].offset;
         unread = browse_.newest_first ? OffsetRange{unread.first, offset + 1} : OffsetRange{offset, unread.end};
       }
@@ -112,6 +117,16 @@ class Search {
   }
 
  private:
+  // `part` is a window, whose records were counted in ascending order.
+  void append(PartitionScan& part, PartitionScan& scan) const {
+    for (Match& match : part.matches)
+      match.before = scan.searched + (browse_.newest_first ? part.searched - match.before - one_match : match.before);
+    const bool ends_at_match = browse_.newest_first && part.matches.size() == limit_;
+    scan.searched = ends_at_match ? part.matches.back().before + one_match : scan.searched + part.searched;
+    if (part.frontier != INT64_MIN) scan.frontier = part.frontier;
+    std::ranges::move(part.matches, std::back_inserter(scan.matches));
+  }
+
   std::int64_t last_rank_on_page() const {
     std::vector<std::int64_t> ranks;
     for (const auto& [index, scan] : scans_)
@@ -124,12 +139,16 @@ class Search {
 
   // Records arrive in ascending order in both directions.
   bool examine(const kafka::Received& record, PartitionScan& part) {
-    ++scanned_;
+    ++examined_;
     const std::int64_t time = std::clamp<std::int64_t>(record.timestamp, 0, INT64_MAX - 1);
     const std::int64_t rank = browse_.newest_first ? -time : time;
     if (!browse_.newest_first || part.frontier == INT64_MIN) part.frontier = rank;
-    if (!browse_.matches(record)) return true;
-    Match match{rank, record.offset, browse_.row(record).to_json(preview_bytes)};
+    const SearchTally before = part.searched;
+    const std::size_t unevaluated = browse_.filter.unevaluated();
+    const bool is_match = browse_.matches(record);
+    part.searched = before + SearchTally{1, browse_.filter.unevaluated() - unevaluated};
+    if (!is_match) return true;
+    Match match{rank, record.offset, browse_.row(record).to_json(preview_bytes), before};
     if (!browse_.newest_first) {
       part.matches.push_back(std::move(match));
       return part.matches.size() < limit_;
@@ -142,7 +161,7 @@ class Search {
   Browse& browse_;
   std::size_t limit_;
   std::map<std::int32_t, PartitionScan> scans_;
-  std::size_t scanned_ = 0;
+  std::size_t examined_ = 0;
 };
 
 }  // namespace
@@ -151,7 +170,7 @@ kafka::Result<SearchPage> search_records(Browse& browse, const OffsetRanges& ran
                                          const ShouldStopSearch& should_stop) {
   Search search(browse, ranges, limit);
   const std::function<SearchPage()> page = [&] { return search.page(); };
-  const auto stops = [&] { return should_stop(search.scanned(), page); };
+  const auto stops = [&] { return should_stop(search.examined(), page); };
   const auto partitions = std::max<std::int64_t>(std::ssize(ranges), 1);
   // With a filter, small windows would fetch the same batches many times.
   const std::int64_t first_size = browse.filter.empty() ? static_cast<std::int64_t>(limit) / partitions

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "common/io/linux/clock.h"
 #include "common/protocol/api/service_topics.h"
 #include "console/topic_reader.h"
 
@@ -29,6 +30,7 @@ kafka::Result<kafka::Producer> open_producer(const Call& call) {
   config.emplace("delivery.timeout.ms", timeout);
   config.emplace("max.request.size", "16777216");  // the topic's own limit decides
   config["linger.ms"] = "0";
+  config["compression.type"] = "none";  // so that a record's size tells whether the topic takes it
   config["allow.auto.create.topics"] = "false";
   return kafka::Producer::open(config, call.runtime);
 }
@@ -55,7 +57,12 @@ Outcome<kafka::TopicFacts> writable_topic(const Call& call, const std::string& n
 
 RecordWriter::RecordWriter(const Call& call, const kafka::TopicFacts& topic, WriteOptions options,
                            kafka::Producer producer)
-    : call_(&call), topic_(topic.name), topic_id_(topic.id), options_(options), producer_(std::move(producer)) {}
+    : call_(&call),
+      topic_(topic.name),
+      topic_id_(topic.id),
+      options_(options),
+      rules_(TopicRules::read(call, topic.name)),
+      producer_(std::move(producer)) {}
 
 Outcome<RecordWriter> RecordWriter::open(const Call& call, const kafka::TopicFacts& topic, WriteOptions options) {
   const auto allowed = call.caller.user->may({api::AclOperation::write, api::AclResource::topic, topic.name});
@@ -71,7 +78,24 @@ void RecordWriter::Account::add(std::int64_t sequence, Source source, const kafk
     return;
   }
   if (error->maybe_done) ++uncertain;
+  failed_sequences.insert(sequence);
   if (!first_failed || sequence < first_failed->sequence) first_failed = Failed{sequence, source, *error};
+}
+
+void RecordWriter::apply_options(kafka::Record& record) const {
+  record.topic = topic_;
+  if (!options_.keeps_partitions) record.partition.reset();
+  if (!options_.keeps_timestamps || record.timestamp < 0) record.timestamp.reset();
+}
+
+kafka::Result<void> RecordWriter::check(kafka::Record record) const {
+  apply_options(record);
+  return rules_.check(record, io::read_wall().ms);
+}
+
+bool RecordWriter::has_written(std::int64_t sequence) const {
+  const std::lock_guard lock(account_->mutex);
+  return sequence < sent_ && !account_->failed_sequences.contains(sequence);
 }
 
 bool RecordWriter::write(kafka::Record record, Source source) {
@@ -80,15 +104,17 @@ bool RecordWriter::write(kafka::Record record, Source source) {
     unflushed_bytes_ = 0;
   }
   if (const std::lock_guard lock(account_->mutex); account_->first_failed) return false;
-  record.topic = topic_;
-  if (!options_.keeps_partitions) record.partition.reset();
+  apply_options(record);
   if (record.key && !record.partition) {
     if (!placement_) placement_ = key_placement_of(*call_, topic_);
     record.partition = placement_->partition_of(*record.key);
   }
-  if (!options_.keeps_timestamps || record.timestamp < 0) record.timestamp.reset();
   unflushed_bytes_ += record_overhead_bytes + record.key.value_or("").size() + record.value.value_or("").size();
   const std::int64_t sequence = sent_++;
+  if (const auto allowed = check(record); !allowed) {
+    account_->add(sequence, source, &allowed.error());
+    return false;
+  }
   const auto taken = producer_.send(record, [account = account_.get(), sequence, source](const auto& delivery) {
     account->add(sequence, source, delivery ? nullptr : &delivery.error());
   });
@@ -110,7 +136,7 @@ Reply RecordWriter::finish(const Outcome<void>& other_failure) {
   producer_.close();
   Outcome<void> outcome = other_failure && sent_ > 0 && !account_->first_failed ? check_topic_id() : other_failure;
   const std::lock_guard lock(account_->mutex);
-  const auto& [mutex, written, uncertain, failed] = *account_;
+  const auto& [mutex, written, uncertain, failed, failed_sequences] = *account_;
   std::string cause = outcome ? "" : message_of(outcome.error());
   if (failed) {
     const auto [partition, number] = failed->source;
@@ -123,7 +149,11 @@ Reply RecordWriter::finish(const Outcome<void>& other_failure) {
     if (written > failed->sequence)
       cause += fmt::format(" All records before it were written, and {} after it.", written - failed->sequence);
   }
-  if (outcome) return Json::object({{"written", written}});
+  if (outcome) {
+    Json warnings = json_array(rules_.warnings);
+    if (placement_ && !placement_->warning().empty()) warnings.push(placement_->warning());
+    return Json::object({{"written", written}, {"warnings", warnings}});
+  }
   const std::string doubt = uncertain == 0 ? "" : fmt::format(", and perhaps up to {} more", uncertain);
   const int status = outcome.error().status;
   return std::unexpected(http::Response::json(

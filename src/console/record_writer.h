@@ -8,10 +8,12 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/internal/console.h"
 #include "console/api.h"
+#include "console/topic_rules.h"
 
 namespace highwater::console {
 
@@ -40,11 +42,16 @@ class RecordWriter {
 
   static Outcome<RecordWriter> open(const Call& call, const kafka::TopicFacts& topic, WriteOptions options);
 
-  // Sets the record's topic. Returns false once a record has failed.
+  const TopicRules& rules() const { return rules_; }
+  // Why the broker would refuse the record, or change its timestamp.
+  kafka::Result<void> check(kafka::Record record) const;
+  // Sets the record's topic. Returns false once a record has failed. One that fails check() is not sent.
   bool write(kafka::Record record, Source source);
-  // Waits for all records, and returns {"written": N}. If one has failed, or with `other_failure`, the error has
-  // "written" too, and "uncertain" for the records that the broker may or may not have.
+  // Waits for all records, and returns {"written": N, "warnings": [...]}. If one has failed, or with `other_failure`,
+  // the error has "written" too, and "uncertain" for the records that the broker may or may not have.
   Reply finish(const Outcome<void>& other_failure = {});
+  // After finish(): whether the broker has acknowledged the record of this call of write(), counted from 0.
+  bool has_written(std::int64_t sequence) const;
 
  private:
   struct Failed {
@@ -60,15 +67,18 @@ class RecordWriter {
     std::int64_t written = 0;
     std::int64_t uncertain = 0;
     std::optional<Failed> first_failed;
+    std::set<std::int64_t> failed_sequences;
   };
 
   RecordWriter(const Call& call, const kafka::TopicFacts& topic, WriteOptions options, kafka::Producer producer);
   Outcome<void> check_topic_id() const;
+  void apply_options(kafka::Record& record) const;
 
   const Call* call_;
   std::string topic_;
   std::string topic_id_;
   WriteOptions options_;
+  TopicRules rules_;
   std::optional<client::admin::KeyPlacement> placement_;  // once a record has needed it
   std::int64_t sent_ = 0;
   std::size_t unflushed_bytes_ = 0;

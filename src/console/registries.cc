@@ -34,6 +34,12 @@ std::shared_ptr<serde::Registry> Registries::of(const Caller& caller) {
   return clients_[caller.client_key()] = serde::open_http_registry(urls_, std::move(options)).value_or(nullptr);
 }
 
+Result<Json> Registries::get(const Caller& caller, std::string target) const {
+  const auto installations = upstream_.installations(caller);
+  if (installations.empty()) return failure("Schema Registry is not configured: set schema.registry.url.");
+  return installations.front().get(std::move(target));
+}
+
 void Registries::clear() {
   const std::lock_guard lock(mutex_);
   clients_.clear();

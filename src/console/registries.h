@@ -26,6 +26,8 @@ class Registries {
   Result<void, http::Response> require_own_rights(const Caller& caller) const {
     return upstream_.require_own_rights(caller);
   }
+  // A request that serde's client lacks, in the caller's name. The code of a failure is its HTTP status. Blocks.
+  Result<Json> get(const Caller& caller, std::string target) const;
 
  private:
   const Upstream& upstream_;

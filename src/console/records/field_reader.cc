@@ -10,6 +10,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/plain/field_index.h"
+#include "toolkit/records/json_escapes.h"
 
 namespace highwater::console {
 namespace {
@@ -147,6 +148,11 @@ std::span<const Value> FieldReader::read(const kafka::Received& record, decoding
   }
   read_document(Root::key, record, decoder, problem);
   read_document(Root::value, record, decoder, problem);
+  for (Value& value : values_) {
+    if (value.type() != serde::Type::string) continue;
+    if (const auto shown = decoding::unescape_json(value.as_string(), decoding::Escapes::of_visible))
+      value = Value::string(*shown);
+  }
   return values_;
 }
 
@@ -156,16 +162,19 @@ void FieldReader::read_document(Root root, const kafka::Received& record, decodi
   const auto part = root == Root::key ? serde::RecordPart::key : serde::RecordPart::value;
   const decoding::OptionalField field = document.is_named ? decoder.decode(record, part) : std::nullopt;
   if (!field) return;
-  Value content;
+  const bool names_branches = !field->without_branch_names.empty();
+  const std::string& text = names_branches ? field->without_branch_names : field->text;
+  Value content, with_branch_names;
   bool is_projected = true;
   if (!field->problem.empty()) {
     problem = field->problem;
   } else if (document.decoder) {
-    auto decoded = document.decoder->decode(field->text);
+    auto decoded = document.decoder->decode(text);
     // The record may only have another shape than the paths expect.
     is_projected = decoded.has_value();
-    if (!is_projected) decoded = any_json_->decode(field->text);
-    if (decoded && field->format != "hex" && (decoded->is_null() || serde::is_container(decoded->type()))) {
+    if (!is_projected) decoded = any_json_->decode(text);
+    if (decoded && field->format != "hex" &&
+        (names_branches || decoded->is_null() || serde::is_container(decoded->type()))) {
       content = std::move(*decoded);
     } else {
       problem = fmt::format("The {} has no fields: {}.", root == Root::key ? "key" : "value",
@@ -182,6 +191,10 @@ void FieldReader::read_document(Root root, const kafka::Received& record, decodi
     } else {
       texts_[i] = is_projected ? follow_projected(content, document.members, steps) : follow(content, steps);
     }
+    if (names_branches && texts_[i].is_null()) {
+      if (with_branch_names.is_null()) with_branch_names = any_json_->decode(field->text).value_or(Value());
+      texts_[i] = follow(with_branch_names, steps);
+    }
     values_[i] = field->times.typed(texts_[i], steps);
   }
 }
@@ -190,6 +203,9 @@ void FieldReader::read_document(Root root, const kafka::Received& record, decodi
 Value FieldReader::whole_field(const decoding::FieldText& field, std::string_view bytes,
                                std::string_view wanted_format) const {
   if (field.format == "hex" && wanted_format != "hex") return string_or_bytes(bytes);
+  // The name of a branch must not turn a number or a string into an object.
+  if (const std::string& plain = field.without_branch_names; !plain.empty() && plain[0] != '{' && plain[0] != '[')
+    return any_json_->decode(plain).value_or(Value());
   if (field.format == "text" || field.format == "hex" || field.text.starts_with('{') || field.text.starts_with('['))
     return Value::string(field.text);
   return any_json_->decode(field.text).value_or(Value::string(field.text));

@@ -3,6 +3,9 @@
 //   KEY, VALUE, HEADERS, ROWTIME, ROWPARTITION, ROWOFFSET   any other name is a field of the value
 //   a->b, a.b, a['b']                                       a member: by its exact name, or else ignoring case
 //   a[1], a[-1]                                             the first and the last element
+//
+// A path may have or omit the name of a union's branch where the page shows one. A string that holds JSON lacks its
+// needless escapes, as on the page.
 #pragma once
 
 #include <highwater/client.h>

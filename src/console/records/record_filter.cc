@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -69,6 +70,20 @@ struct ConditionParts {
   std::vector<std::string> names;  // by path
 };
 
+// Whether a part is undecoded although nothing may be wrong with it.
+bool lacks_registry(const kafka::Received& record, decoding::RecordDecoder& decoder) {
+  if (decoder.registry_failure().empty()) return false;
+  return std::ranges::any_of(std::array{serde::RecordPart::value, serde::RecordPart::key}, [&](serde::RecordPart part) {
+    if (decoder.format(part) != "auto" || !decoding::names_schema(record, part)) return false;
+    const decoding::OptionalField field = decoder.decode(record, part);
+    return field && !field->schema_id;
+  });
+}
+
+std::string registry_problem(const decoding::RecordDecoder& decoder) {
+  return "The record's schema could not be looked up: " + decoder.registry_failure();
+}
+
 }  // namespace
 
 Result<RecordFilter> RecordFilter::compile(std::string_view text, std::string_view condition) {
@@ -89,20 +104,31 @@ Result<RecordFilter> RecordFilter::compile(std::string_view text, std::string_vi
 }
 
 bool RecordFilter::matches(const kafka::Received& record, decoding::RecordDecoder& decoder) {
-  return search_.matches(record, decoder) && (!logic_ || satisfies_condition(record, decoder));
+  if (search_.matches(record, decoder)) return !logic_ || satisfies_condition(record, decoder);
+  if (lacks_registry(record, decoder)) leave_out(record, registry_problem(decoder));
+  return false;
+}
+
+void RecordFilter::leave_out(const kafka::Received& record, std::string_view problem) {
+  if (unevaluated_++ == 0)
+    first_problem_ = fmt::format("Partition {}, offset {}: {}", record.partition, record.offset, problem);
 }
 
 bool RecordFilter::satisfies_condition(const kafka::Received& record, decoding::RecordDecoder& decoder) {
-  ++evaluated_;
   std::string problem;
   const auto values = reader_->read(record, decoder, problem);
+  // Its fields are unknown, not null.
+  if (!problem.empty() && lacks_registry(record, decoder)) {
+    leave_out(record, registry_problem(decoder));
+    return false;
+  }
+  ++evaluated_;
   for (std::size_t i = 0; i < values.size(); ++i)
     if (!values[i].is_null()) fields_[i].was_seen = true;
   for (std::size_t i = 0; i < operands_.size(); ++i)
     results_[i] = operands_[i].evaluate(values, reader_->texts(), problem);
   if (logic_.test(results_, problem)) return true;
-  if (!problem.empty() && unevaluated_++ == 0)
-    first_problem_ = fmt::format("Partition {}, offset {}: {}", record.partition, record.offset, problem);
+  if (!problem.empty()) leave_out(record, problem);
   return false;
 }
 

@@ -29,8 +29,9 @@ class RecordFilter {
   bool empty() const { return search_.empty() && !logic_; }
   bool matches(const kafka::Received& record, decoding::RecordDecoder& decoder);
 
-  // What may explain a missing match, for all records so far. `unevaluated` counts those that were left out while the
-  // condition failed on them, `problem` is the first cause, and `absent` has the fields that were null in every record.
+  // What may explain a missing match, for all records so far. `unevaluated` counts those that were left out because
+  // the condition failed on them or the registry on their schema, `problem` is the first cause, and `absent` has the
+  // fields that were null in every record.
   Json report() const;
   std::size_t unevaluated() const { return unevaluated_; }
 
@@ -41,6 +42,7 @@ class RecordFilter {
   };
 
   bool satisfies_condition(const kafka::Received& record, decoding::RecordDecoder& decoder);
+  void leave_out(const kafka::Received& record, std::string_view problem);
 
   decoding::TextSearch search_;
   // The operands of AND, OR and NOT are bound separately, so that a field of the wrong type fails only its own.

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "console/records/import_progress.h"
 #include "console/records/record_columns.h"
 #include "console/records/record_filter.h"
 #include "toolkit/records/record_text.h"
@@ -90,6 +91,26 @@ TEST_CASE("a condition reads the fields of a record") {
   CHECK(verdict("k = 1", "\x81\xa1k\x01") == "yes");
   CHECK(verdict("`1` = 150", "\x08\x96\x01") == "yes");
   CHECK(verdict("value LIKE '%disk full'", "\x1b[0m disk full") == "yes");
+}
+
+TEST_CASE("a condition sees JSON without its needless escapes, as the page does") {
+  CHECK(verdict("value LIKE '%Köln%'", R"({"city": "K\u00f6ln"})") == "yes");
+  CHECK(verdict("payload LIKE '%Köln%'", R"({"payload": "{\"city\": \"K\\u00f6ln\"}"})") == "yes");
+  CHECK(verdict("EXTRACTJSONFIELD(value, '$.say') = '\"ö'", R"({"say": "\"\u00f6"})") == "yes");
+  CHECK(verdict("value LIKE '%Köln%'", R"(no JSON: K\u00f6ln)") == "no");
+}
+
+TEST_CASE("an import continues with exactly the records that it has not written") {
+  ImportProgress first("file", "csv", 100);
+  for (const std::size_t index : {0U, 1U, 3U, 10U, 11U, 99U}) first.set_written(index);
+  ImportProgress second("file", "csv", 100);
+  REQUIRE(second.resume(first.token()));
+  for (std::size_t i = 0; i < 100; ++i) CHECK(second.is_written(i) == first.is_written(i));
+  CHECK(second.resume(ImportProgress("file", "csv", 100).token()));
+  CHECK(!ImportProgress("edited", "csv", 100).resume(first.token()));
+  CHECK(!ImportProgress("file", "lines", 100).resume(first.token()));
+  CHECK(!ImportProgress("file", "csv", 1).resume(first.token()));
+  CHECK(!second.resume(first.token() + "!"));
 }
 
 TEST_CASE("a missing field is NULL, whatever type the condition expects") {

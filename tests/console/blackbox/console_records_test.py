@@ -6,17 +6,20 @@ import json
 import re
 import struct
 import subprocess
+import time
 import unittest
 import zlib
 from typing import Any
 from urllib.parse import urlencode
 
 from tests.harness.paths import BINARY, DOCS
-from tests.harness.schema_registry import register
+from tests.harness.schema_registry import ok, register
+from tests.harness.schema_registry import record as avro_record
+from tests.harness.servers import free_port
 from tests.harness.services import Platform, Service
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client, txn_client
-from tests.harness.wire.kafka_wire import Connection, leader_of, record_batch
+from tests.harness.wire.kafka_wire import Connection, crc32c, leader_of, record_batch
 
 START = 1_700_000_000_000
 LOGICAL_TYPES = {
@@ -30,6 +33,11 @@ LOGICAL_TYPES = {
     "id": ({"type": "fixed", "name": "Id", "size": 16, "logicalType": "uuid"}, "AAECAwQFBgcICQoLDA0ODw==", "00010203-0405-0607-0809-0a0b0c0d0e0f"),
     "span": ({"type": "fixed", "name": "Span", "size": 12, "logicalType": "duration"}, "AQAAAAIAAAADAAAA", {"months": 1, "days": 2, "milliseconds": 3}),
 }
+TWINS = [json.loads(avro_record(name, n="int")) for name in ("Paid", "Cancelled")]
+
+
+def lines(*records: Any) -> bytes:
+    return "\n".join(map(json.dumps, records)).encode()
 
 
 def hex_field(content: bytes) -> dict[str, str]:
@@ -186,17 +194,90 @@ class Records(unittest.TestCase):
         self.assertEqual(self.console.delete("/api/topics/long/records?confirm=true").status, 200)
         self.assertRegex(self.post("/long/copy", continuation(steps[0], "short"), 400, **options)["message"], "^Wrote 0 records. .* were removed")
 
-    def test_a_copy_and_an_import_that_fail_midway_say_how_many_they_wrote(self) -> None:
-        values = [b"a" * 1000] * 1500 + [b"b" * 200_000] + [b"c" * 1000] * 1500
+    def test_a_copy_stops_at_the_record_that_the_target_would_refuse(self) -> None:
         self.create("mixed")
-        self.post("/mixed/import", b"\n".join(values), format="lines")
-        for target, place in ("small-copy", "offset 1500 of partition 0"), ("small-import", "line 1501"):
-            self.create(target, **{"max.message.bytes": "100000"})
-            failure = self.post("/mixed/copy", {"target": target}, 413) if target == "small-copy" else \
-                self.post(f"/{target}/import", b"\n".join(values), 413, format="lines")
-            self.assertEqual((failure["written"], failure["uncertain"]), (len(self.records(target)), 0))
-            self.assertRegex(failure["message"], f"^Wrote {failure['written']} records. The record .. {place} failed")
-            self.assertTrue(1500 <= failure["written"] < 3000, failure)
+        self.post("/mixed/import", b"\n".join([b"a" * 1000] * 1500 + [b"b" * 200_000] + [b"c" * 1000] * 1500), format="lines")
+        self.create("small", **{"max.message.bytes": "100000"})
+        failure = self.post("/mixed/copy", {"target": "small"}, 413)
+        self.assertEqual((failure["written"], failure["uncertain"], len(self.records("small"))), (1500, 0, 1500))
+        self.assertRegex(failure["message"], "^Wrote 1500 records. The record at offset 1500 of partition 0 failed")
+
+    def test_an_import_refuses_what_the_broker_would_before_it_writes(self) -> None:
+        now = int(time.time() * 1000)
+        self.create("ruled", **{"cleanup.policy": "compact", "max.message.bytes": "1000", "message.timestamp.before.max.ms": "86400000"})
+        good = {"key": "k", "value": "x" * 926, "headers": {"h": None}}  # exactly 1000 bytes as a batch
+        for bad, status, cause in (({"value": "x"}, 400, "has no key"), (good | {"key": "kk"}, 413, "takes 1001 bytes"),
+                                   (good | {"timestamp": now + 7_200_000}, 400, "in the future"), (good | {"timestamp": START}, 400, "in the past")):
+            for check in "true", "false":
+                self.assertRegex(self.post("/ruled/import", lines(good, bad, good), status, check=check)["message"], f"^Line 2: .*{cause}")
+        self.assertEqual(self.records("ruled"), [])
+        self.assertIn("max.message.bytes", self.post("/ruled/import", lines(good | {"key": "kk"}), 413)["message"])
+        self.post("/ruled/records", {"key": "kk", "value": good["value"], "headers": [{"key": "h", "value": None}]}, 413)
+        self.assertEqual(self.post("/ruled/import", lines(good, good | {"timestamp": START}, good), timestamps="now")["written"], 3)
+
+    def test_timestamps_are_not_kept_where_the_broker_replaces_them(self) -> None:
+        self.create("timed")
+        self.create("appended", **{"message.timestamp.type": "LogAppendTime"})
+        self.write("timed", 0, [b"old"])
+        self.assertIn("LogAppendTime", self.post("/timed/copy", {"target": "appended"}, 400)["message"])
+        self.assertIn("LogAppendTime", self.post("/appended/import", self.export("timed"), 400)["message"])
+        self.post("/timed/copy", {"target": "appended"}, timestamps="now")
+        self.post("/appended/import", {"value": "new"})
+        self.assertEqual(self.values("appended"), ["old", "new"])
+
+    def test_a_range_of_time_has_its_records_when_they_are_out_of_order(self) -> None:
+        self.create("shuffled")
+        self.create("shuffled-copy")
+        for second in 1, 5, 2, 9, 6, 7, 0:
+            self.write("shuffled", 0, [b"%d" % second], START + 1000 * second)
+        times = {"from": "time", "at": START + 5000, "to": "time", "until": START + 7000}
+        self.assertEqual([found["value"]["text"] for found in self.post("/shuffled/search", **times)["records"]], ["5", "6"])
+        self.post("/shuffled/copy", {"target": "shuffled-copy"}, **times)
+        self.assertEqual((self.values("shuffled", **times), self.values("shuffled-copy")), (["5", "6"], ["5", "6"]))
+
+    def test_the_pages_of_a_search_count_each_record_once(self) -> None:
+        self.create("paged", 3)
+        for partition in range(3):
+            self.write("paged", partition, [b"text" if n % 100 == 1 else b'{"n": %d}' % n for n in range(1500)], START + partition)
+        for start in "newest", "oldest":
+            pages = [self.post("/paged/search", where="n % 20 = 0", **{"from": start})]
+            while pages[-1]["cursor"]:
+                pages.append(self.post("/paged/search", {"cursor": pages[-1]["cursor"]}, where="n % 20 = 0", **{"from": start}))
+            self.assertEqual([sum(len(page["records"]) for page in pages), sum(page["scanned"] for page in pages),
+                              sum(page["filter"]["unevaluated"] for page in pages)], [225, 4500, 45], start)
+
+    def test_a_tail_that_resumes_reads_an_added_partition_from_its_start(self) -> None:
+        self.create("growing")
+        page = self.post("/growing/search")
+        self.post("/growing/partitions", {"total": 2})
+        self.write("growing", 1, [b"meanwhile"])
+        with self.console.open("POST", "/api/topics/growing/tail", {"cursor": page["bounds"], "partitions": page["partitions"]}) as tail:
+            self.assertEqual([found["value"]["text"] for found in json.loads(next(tail))["records"]], ["meanwhile"])
+
+    def test_a_filter_says_which_records_it_could_not_decode(self) -> None:
+        self.create("unread")
+        self.register("unread-value", json.loads(avro_record(n="int")))
+        self.post("/unread/import", lines({"value": {"n": 1234}}, {"value": hex_field(b"plain")}))
+        console = self.platform.start("console", {"schema.registry.url": f"http://127.0.0.1:{free_port()}"})
+        for query in "filter=1234", "where=value+NOT+LIKE+'plain'":
+            page = ok(console.post(f"/api/topics/unread/search?{query}"))
+            self.assertEqual((page["records"], page["filter"]["unevaluated"], page["filter"]["absent"]), ([], 1, []))
+            self.assertIn("schema could not be looked up", page["filter"]["problem"])
+            self.assertIn("needs Schema Registry", console.get(f"/api/topics/unread/export?check=true&{query}").text)
+
+    def test_a_branch_is_shown_and_found_and_survives_an_edit(self) -> None:
+        self.create("events")
+        self.register("events-value", json.loads(avro_record(note="string", event=TWINS)))
+        self.assertIn("name its branch", self.post("/events/import", {"value": {"note": "", "event": {"n": 1}}}, 400)["message"])
+        self.post("/events/import", lines(*({"value": {"note": "a", "event": {name: {"n": 1}}}} for name in ("Paid", "Cancelled"))))
+        shown = self.values("events")[1]
+        self.post("/events/record", {"value": {"format": "schema", "text": shown.replace('"a"', '"b"')}}, partition=0, offset=1)
+        self.assertEqual(self.values("events", where="event->Cancelled->n = 1"), [shown, '{"note":"b","event":{"Cancelled":{"n":1}}}'])
+        self.assertEqual(len(self.values("events", where="event->n = 1")), 3)
+        exported, unnamed = self.records("events")[1], '{"note":"a","event":{"n":1}}'
+        exported["value"] |= {"text": unnamed, "text_crc32c": f"{crc32c(unnamed.encode()):08x}"}  # as earlier releases wrote it
+        self.post("/events/import", exported)
+        self.assertEqual(self.values("events")[3], shown)
 
     def test_a_copy_and_an_export_leave_out_aborted_and_open_transactions(self) -> None:
         self.create("ledger")
@@ -253,6 +334,13 @@ class Records(unittest.TestCase):
         self.post("/parcels/import", good, schemas="false")
         self.assertEqual([(record["key"]["format"], record["value"]["format"]) for record in self.records("parcels")], [("AVRO", "AVRO"), ("text", "text")])
         self.post("/_schemas/import", good, 400)
+        self.assertRegex(self.post("/parcels/import", b"key,value,exact\na,not json,\n", 400, format="csv")["message"], "^Line 2 does not match")
+        self.post("/parcels/import", b'key,value,exact\nb,"{""grams"": 6}",\nb,,\n', format="csv")
+        self.assertEqual([found["value"] and found["value"]["format"] for found in self.records("parcels")[2:]], ["AVRO", None])
+        for form in "csv", "jsonl":
+            text = self.export("parcels", format=form, to="offset", until=1)
+            self.assertEqual([self.post("/parcels/import", text, format=form, check="true", **asked)["encoded"] for asked in ({}, {"schemas": "true"})],
+                             [0, 2])
 
     def test_keys_that_look_like_schema_ids_do_not_hide_values(self) -> None:
         self.create("numbered")
@@ -277,7 +365,10 @@ class Records(unittest.TestCase):
         self.post("/guids/import", {"value": hex_field(b"\2"), "headers": [stale, header]})
         self.post("/guids/import", {"value": {"n": 2}, "headers": [header]})
         self.post("/guids/records", {"value": {"format": "schema", "text": '{"n": 3}'}, "headers": [header]})
-        self.assertEqual(self.values("guids"), ['{"n":1}', '{"n":2}', '{"n":3}'])
+        self.post("/guids/record", {"value": {"format": "schema", "text": '{"n": 4}'}}, partition=0, offset=0)
+        self.assertEqual(self.values("guids"), ['{"n":1}', '{"n":2}', '{"n":3}', '{"n":4}'])
+        original, *_, edited = self.records("guids", value_format="hex")
+        self.assertEqual((edited["value"]["text"], edited["headers"]), ("08", original["headers"]))
 
     def test_an_export_fails_if_retention_overtakes_it(self) -> None:
         self.create("expiring")
@@ -316,11 +407,51 @@ class Records(unittest.TestCase):
         original = stored(0)
         self.assertEqual(again({}), original)
         self.assertEqual(again({"value": None, "headers": [{"original": 1}]}), original | {"value": None, "headers": original["headers"][1:2]})
-        self.assertEqual(again({"value": {"format": "schema", "text": '{"n": 5}'}})["value"]["text"], (prefix + b"\x08\5").hex())
+        self.assertEqual(again({"value": {"format": "schema", "text": '{"n": 5}'}})["value"]["text"], (prefix + b"\x08\5\x78\7").hex())
+        self.assertEqual(again({"headers": [{"original": 1, "key": "new"}]})["headers"], [original["headers"][1] | {"key": "new"}])
         for index in [3], [0, 0]:
             again({"headers": [{"original": each} for each in index]}, 400)
         again({"topic_id": "of a topic that was deleted"}, 410)
         self.post("/again/record", {}, 404, partition=0, offset=0)
+
+
+class GuardedImports(unittest.TestCase):
+    def test_an_import_continues_where_the_broker_refused_it(self) -> None:
+        platform = self.enterContext(Platform(BINARY, secure=True))
+        admin = platform.start("console")
+        platform.tool("topic", "create", "tight", "--partitions", "2", "--config", "max.message.bytes=100000")
+        writer = admin.as_user(platform.add_user("writer"))
+        platform.allow("writer", "Write", "--topic", "tight")
+        values = [f"{number:01000}" if number != 1500 else "b" * 200_000 for number in range(4000)]
+        file, path = lines(*({"value": value, "partition": number % 2} for number, value in enumerate(values))), "/api/topics/tight/import"
+        check = until(PATIENCE, "the writer's rights", lambda: writer.post(f"{path}?check=true", file).json().get("warnings"))
+        self.assertIn("settings of topic 'tight' could not be read", check[0])
+        first = writer.post(path, file).json()
+        self.assertIn("The record in line 1501 failed", first["message"])
+        second = writer.post(f"{path}?resume={first['resume']}", file).json()
+        self.assertIn("The record in line 1501 failed", second["message"])
+        self.assertEqual(writer.post(f"{path}?resume={second['resume']}", file + b"\n").status, 400)
+        platform.tool("configs", "--alter", "--topic", "tight", "--add-config", "max.message.bytes=1000000")
+        until(PATIENCE, "the new limit", lambda: admin.post(f"{path}?check=true", file).status == 200)
+        last = ok(writer.post(f"{path}?resume={second['resume']}", file))
+        self.assertEqual(first["written"] + second["written"] + last["written"], len(values))
+        self.assertCountEqual([json.loads(line)["value"]["text"] for line in admin.get("/api/topics/tight/export").text.splitlines()], values)
+
+    def test_an_import_checks_schema_ids_as_a_validating_broker_does(self) -> None:
+        port = free_port()
+        platform = self.enterContext(Platform(BINARY, {"confluent.schema.registry.url": f"http://127.0.0.1:{port}"}))
+        registry = platform.start("registry", port=port)
+        console = platform.start("console", {"schema.registry.url": registry.url})
+        ids = {name: ok(register(registry, f"{name}-value", avro_record(name, n="int")))["id"] for name in ("valid", "other", "shared")}
+        ok(registry.put("/config/aliased-value", {"alias": "shared-value"}))
+        guid = bytes.fromhex(ok(registry.get("/subjects/valid-value/versions/1"))["guid"].replace("-", ""))
+        values = {name: b"\0" + struct.pack(">i", number) + b"\2" for name, number in ids.items()} | {"guid": b"\1" + guid + b"\2", "text": b"a"}
+        for topic, accepted in ("valid", {"valid", "guid"}), ("aliased", {"shared"}):
+            platform.tool("topic", "create", topic, "--config", "confluent.value.schema.validation=true")
+            for name, value in values.items():
+                check = console.post(f"/api/topics/{topic}/import?schemas=false&check=true", {"value": hex_field(value)})
+                written = console.post(f"/api/topics/{topic}/records", {"value": hex_field(value)})
+                self.assertEqual((check.status, written.status), (200, 200) if name in accepted else (400, 400), (topic, name, check, written))
 
 
 if __name__ == "__main__":
