@@ -144,6 +144,8 @@ class SchemaCommand {
   }
 
   Result<void> add() const {
+    if (subject_.starts_with(' ') || subject_.ends_with(' '))
+      return failure(fmt::format("The subject '{}' begins or ends with a blank, so it belongs to no topic.", subject_));
     const auto added = post_file(path_ + "/versions");
     if (!added) return std::unexpected(added.error());
     const std::string number = added->contains("version") ? " version " + (*added)["version"].text() : "";
