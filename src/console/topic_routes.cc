@@ -14,15 +14,17 @@ namespace highwater::console {
 namespace {
 
 Json topic_summary(const kafka::TopicFacts& topic) {
-  std::size_t under_replicated = 0, offline = 0;
+  std::size_t under_replicated = 0, offline = 0, replicas = 0;
   for (const auto& partition : topic.partitions) {
+    // A partition that is moving has more replicas for a while.
+    if (replicas == 0 || partition.replicas.size() < replicas) replicas = partition.replicas.size();
     if (partition.leader == no_node) ++offline;
     if (partition.in_sync.size() < partition.replicas.size()) ++under_replicated;
   }
   return Json::object({{"name", topic.name},
                        {"internal", topic.is_internal || api::holds_platform_state(topic.name)},
                        {"partitions", topic.partitions.size()},
-                       {"replicas", topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size()},
+                       {"replicas", replicas},
                        {"under_replicated", under_replicated},
                        {"offline", offline}});
 }

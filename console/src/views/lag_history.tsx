@@ -18,7 +18,7 @@ export function LagHistory({ id }: { id: string }) {
   return (
     <>
       <RangeTitle title="Lag over time" />
-      {error && <Notice tone={data ? "warn" : "plain"}>{error.message}</Notice>}
+      {error && <Notice tone={[403, 501].includes(error.status) ? "plain" : "warn"}>{error.message}</Notice>}
       {data?.problem && (
         <Notice tone="warn">The console cannot sample this lag with its own credentials. {data.problem}</Notice>
       )}

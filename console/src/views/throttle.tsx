@@ -38,7 +38,7 @@ export function ThrottleInput({
     rates?.fixed
       ? `A rate of ${bytes(kept)}/s is configured for all brokers, and applies.`
       : kept !== null
-        ? `Moves now run at ${bytes(kept)}/s. Another rate applies to all of them.`
+        ? `Moves now run at ${bytes(kept)}/s. A new rate applies to all of them.`
         : "The throttle is removed when the moves have ended.",
     ...(rates ? brokerRates(rates) : []),
   ];
