@@ -35,6 +35,7 @@ function parseSettings(text: string): Settings {
 /** Edits the connector `name`, or creates one. */
 export function Editor({ name, initial }: { name?: string; initial: Settings }) {
   const [cluster, setCluster] = useParam("connect");
+  // The page around it says if they cannot be read.
   const clusters = useResource<Clusters>(name === undefined ? CLUSTERS : null).data?.clusters ?? [];
   const [stored, setStored] = useState(initial);
   const [settings, setSettings] = useState(initial);

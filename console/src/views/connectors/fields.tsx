@@ -2,7 +2,7 @@
 import { useId, useState } from "react";
 import { HIDDEN, useResource } from "../../api";
 import { Checkbox, Search } from "../../components/form";
-import { Empty } from "../../components/page";
+import { Empty, Unread } from "../../components/page";
 import { includes } from "../../format";
 import { connect, Key, Plugin, Settings } from "./connect";
 import { warningOf } from "./validation";
@@ -65,7 +65,7 @@ interface FieldsProps {
 }
 
 export function Fields({ keys, settings, onChange, isNew, showsMissing }: FieldsProps) {
-  const plugins = useResource<Plugin[]>(connect("/connector-plugins?connectorsOnly=false")).data ?? [];
+  const plugins = useResource<Plugin[]>(connect("/connector-plugins?connectorsOnly=false"));
   const [search, setSearch] = useState("");
   const [showsAll, setShowsAll] = useState(false);
   const [touched, setTouched] = useState(() => new Set(Object.keys(settings)));
@@ -97,6 +97,7 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
         <Search label="Find a setting" value={search} onChange={setSearch} />
         <Checkbox label="All settings" value={showsAll} onChange={setShowsAll} />
       </div>
+      <Unread what="The list of converters and transforms" resource={plugins} />
       {[...new Set(shown.map(groupOf))].map((group) => (
         <section key={group} aria-label={`${group} settings`}>
           <h3>{group}</h3>
@@ -110,7 +111,7 @@ export function Fields({ keys, settings, onChange, isNew, showsMissing }: Fields
                 help={helpOf(key)}
                 errors={errorsOf(key)}
                 warning={warningOf(key)}
-                choices={suggestions(key, plugins)}
+                choices={suggestions(key, plugins.data ?? [])}
                 isFixed={!isNew && key.definition.name === "name"}
                 onChange={(value) => change(key.definition.name, value)}
               />

@@ -123,7 +123,8 @@ function Summary({ status, reported }: { status: Status; reported: Resource<Repo
 
 export function Mirror({ params: { name } }: { params: Params }) {
   const status = useResource<Status>(`${connectorPath(name)}/status`, 2000);
-  const config = useResource<Settings>(`${connectorPath(name)}/config`).data;
+  const settings = useResource<Settings>(`${connectorPath(name)}/config`);
+  const config = settings.data;
   const reported = useReport(name);
   const report = reported.data;
   if (config && !isMirror(config))
@@ -145,6 +146,7 @@ export function Mirror({ params: { name } }: { params: Params }) {
       <Loaded resource={status}>
         {(loaded) => (
           <>
+            <Unread what="The mirror's settings" resource={settings} />
             <Summary status={loaded} reported={reported} />
             {report && <Partitions report={report} />}
             {report && <Notes report={report} />}
