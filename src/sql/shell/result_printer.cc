@@ -66,7 +66,7 @@ void ResultPrinter::add_item(const Json& item) {
   if (item.contains("header")) return add_header(item["header"]["schema"].text());
   if (item.contains("row")) return add_row(item["row"]);
   if (item.contains("finalMessage")) return;
-  if (item.contains("mayBeWrong")) return add_condition(item["notice"].text(), item["mayBeWrong"].as_bool() == true);
+  if (item.contains("mayBeWrong")) return add_condition(item);
   if (item.contains("notice")) {
     skip_notice_ = item["notice"].text();
     return;
@@ -75,7 +75,9 @@ void ResultPrinter::add_item(const Json& item) {
 }
 
 // At once, because a push query need not end.
-void ResultPrinter::add_condition(const std::string& text, bool may_be_wrong) {
+void ResultPrinter::add_condition(const Json& item) {
+  const std::string& text = item["notice"].text();
+  const bool may_be_wrong = item["mayBeWrong"].as_bool() == true;
   flush();
   erase_frame();
   std::fflush(stdout);

@@ -32,7 +32,7 @@ class ResultPrinter {
   void add_item(const Json& item);
   void add_header(const std::string& schema);
   void add_row(const Json& item);
-  void add_condition(const std::string& text, bool may_be_wrong);
+  void add_condition(const Json& item);
   void erase_frame();
   void flush();
 
