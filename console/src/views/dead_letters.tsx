@@ -1,7 +1,7 @@
 // The dead letters of share groups: the groups of a topic, and the origin of a record.
 import { Fragment } from "react";
 import { url, useResource } from "../api";
-import { Notice } from "../components/page";
+import { Notice, Unread } from "../components/page";
 import { plural } from "../format";
 import { href, Link } from "../router";
 import { KafkaRecord } from "./record_source";
@@ -9,7 +9,10 @@ import { KafkaRecord } from "./record_source";
 const GroupLink = ({ id }: { id: string }) => <Link to={href`/share-groups/${id}`}>{id}</Link>;
 
 export function DeadLetterGroups({ topic }: { topic: string }) {
-  const { data } = useResource<{ enabled: boolean; groups: string[] }>(url`/api/topics/${topic}/dead-letter-groups`);
+  const resource = useResource<{ enabled: boolean; groups: string[] }>(url`/api/topics/${topic}/dead-letter-groups`);
+  const { data, error } = resource;
+  if (!data && error?.status !== 403 && error?.status !== 501)
+    return <Unread what="Its use for dead letters" resource={resource} />;
   if (!data?.enabled) return null;
   return (
     <Notice tone="info">

@@ -1,10 +1,11 @@
 // The form for a new record, and for one that is produced again.
 import { useState } from "react";
 import { api, asError, query, url, useResource, useSession } from "../api";
-import { FormDialog, KEEP_OPEN, Modal, toast } from "../components/dialog";
-import { Input, Option, optionalNumber, parsePairs, Select, TextArea } from "../components/form";
+import { FormDialog, Modal, toast } from "../components/dialog";
+import { Input, Option, optionalNumber, Select, TextArea } from "../components/form";
 import { Loaded, Notice } from "../components/page";
 import { indentJson } from "../format";
+import { afterTextAreaEdit, headerEntries, headerLine, inTextArea } from "./record_edits";
 import { FieldText, KafkaRecord } from "./record_source";
 import { useSubject } from "./record_subject";
 import { partitionOptions, TopicSummary } from "./topics";
@@ -44,8 +45,11 @@ function usePart(topic: string, name: "key" | "value", original?: KafkaRecord) {
     name,
     subject,
     state,
-    text,
+    text: inTextArea(text),
     setText,
+    edit: (edited: string) => setText(afterTextAreaEdit(text, edited)),
+    // An <input> would drop them.
+    hasLines: /[\r\n]/.test(firstText),
     format,
     choose,
     isEdited,
@@ -93,22 +97,6 @@ function Hint({ path, part }: { path: string; part: Part }) {
   );
 }
 
-/** A line stands for its header only while it is unchanged, so it need not be exact. */
-function headerLine({ key, value }: KafkaRecord["headers"][number]): string {
-  const line = value ? `${key}=${value.format === "hex" ? "0x" : ""}${value.text}` : `${key} (null)`;
-  return line.replace(/\r/g, "\\r").replace(/\n/g, "\\n");
-}
-
-function headerEntries(text: string, originals: string[]) {
-  const unused: (string | null)[] = [...originals];
-  return text.split("\n").flatMap((line): object[] => {
-    const original = unused.indexOf(line);
-    if (original < 0) return parsePairs(line).map(([key, value]) => ({ key, value }));
-    unused[original] = null;
-    return [{ original }];
-  });
-}
-
 interface ProduceProps {
   topic: TopicSummary;
   original?: KafkaRecord;
@@ -123,7 +111,7 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
   const headerLines = original?.headers.map(headerLine) ?? [];
   const [headers, setHeaders] = useState(headerLines.join("\n"));
   const [chosenPartition, setPartition] = useState<string>();
-  const [warning, setWarning] = useState("");
+  const KeyField = key.hasLines ? TextArea : Input;
   // Another key may belong to another partition.
   const partition = chosenPartition ?? (original && !key.isEdited ? String(original.partition) : "");
 
@@ -133,15 +121,12 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
       topic_id: original?.topic_id,
       key: key.isEdited ? key.body : undefined,
       value: value.isEdited ? value.body : undefined,
-      headers: headers === headerLines.join("\n") ? undefined : headerEntries(headers, headerLines),
+      headers: headers === headerLines.join("\n") ? undefined : headerEntries(headers, original?.headers ?? []),
       partition: optionalNumber(partition),
     });
     toast(`Written to partition ${written.partition} at offset ${written.offset}`);
     dispatchEvent(new Event("records-changed"));
-    // A tombstone in the wrong partition deletes nothing.
-    if (!written.warning || value.body !== null) return;
-    setWarning(`Written to partition ${written.partition}. ${written.warning}`);
-    return KEEP_OPEN;
+    return { warnings: written.warning ? [`Written to partition ${written.partition}. ${written.warning}`] : [] };
   };
   return (
     <FormDialog
@@ -152,15 +137,14 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
       onClose={onClose}
       disabled={key.isPending || value.isPending}
     >
-      {warning && <Notice tone="warn">{warning}</Notice>}
       {key.text && <SchemaWarning part={key} />}
       <SchemaWarning part={value} />
       <div className="row lead">
-        <Input
+        <KeyField
           label="Key"
           placeholder={original?.key && !key.isEdited ? "Empty" : "None"}
           value={key.text}
-          onChange={key.setText}
+          onChange={key.edit}
           disabled={key.format === "null"}
           hint={key.hint && <Hint path={path} part={key} />}
         />
@@ -171,7 +155,7 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
           label="Value"
           rows={8}
           value={value.text}
-          onChange={value.setText}
+          onChange={value.edit}
           disabled={value.format === "null"}
           hint={
             value.format === "null"
@@ -187,7 +171,7 @@ export function Produce({ topic, original, onClose }: ProduceProps) {
           rows={Math.min(Math.max(headerLines.length, 2), 5)}
           value={headers}
           onChange={setHeaders}
-          hint={`One key=value per line.${headerLines.length ? " An unchanged line keeps its bytes; others are text." : ""}`}
+          hint={`One key=value per line.${headerLines.length ? " What you do not edit keeps its bytes. New values are text." : ""}`}
         />
         <Select
           label="Partition"

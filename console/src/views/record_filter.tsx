@@ -44,7 +44,7 @@ export function FilterNotices({ report }: { report: FilterReport | undefined }) 
     <>
       {unevaluated > 0 && (
         <Notice tone="warn">
-          The condition could not be evaluated for {plural(unevaluated, "record")}. {problem}
+          The filter could not be evaluated for {plural(unevaluated, "record")}. {problem}
         </Notice>
       )}
       {absent.length > 0 && (

@@ -32,11 +32,13 @@ type Cursor = [partition: number, first: number, end: number][];
 interface Place {
   cursor: Cursor | null;
   topic_id?: string;
+  /** For a tail: how many the topic had. One that was added since is read from its start. */
+  partitions?: number;
 }
 
 const TOPIC_IS_GONE = 410;
 
-/** Why a condition may have missed records. */
+/** Why a filter may have missed records. */
 export interface FilterReport {
   unevaluated: number;
   problem: string;
@@ -59,7 +61,10 @@ interface SearchPage {
   done?: boolean;
   error?: string;
   records: KafkaRecord[];
+  /** The records before the cursor. Those that were examined beyond it count on the next page. */
   scanned: number;
+  examined: number;
+  partitions: number;
   unavailable: number[];
   open_transaction: boolean;
   cursor: Cursor | null;
@@ -80,6 +85,7 @@ interface TailLine {
 interface State {
   records: KafkaRecord[];
   scanned: number;
+  examined: number;
   skipped: number;
   unavailable: number[];
   endsAtOpenTransaction?: boolean;
@@ -99,6 +105,7 @@ export const RECORDS_MAX = 500;
 const INITIAL: State = {
   records: [],
   scanned: 0,
+  examined: 0,
   skipped: 0,
   unavailable: [],
   next: { cursor: null },
@@ -120,12 +127,13 @@ async function loadPage(path: string, base: State, stop: AbortSignal, update: Up
         update(() => ({
           records: [...base.records, ...page.records].slice(-RECORDS_MAX),
           scanned: base.scanned + page.scanned,
+          examined: base.scanned + page.examined,
           total: base.scanned + page.total,
           report: addReports(base.report, page.filter),
           unavailable: page.unavailable,
           endsAtOpenTransaction: page.open_transaction,
           next: { cursor: page.cursor, topic_id: page.topic_id },
-          tail: base.tail ?? { cursor: page.bounds, topic_id: page.topic_id },
+          tail: base.tail ?? { cursor: page.bounds, topic_id: page.topic_id, partitions: page.partitions },
           hasMore: page.cursor !== null,
         }));
       }

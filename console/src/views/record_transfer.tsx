@@ -1,16 +1,17 @@
-// The dialogs that export, copy and import records. `path` is the topic's, and `search` the browser's query string.
+// The dialogs that export and copy records. `path` is the topic's, and `search` the browser's query string.
 import { useEffect, useId, useRef, useState } from "react";
-import { api, ApiError, asError, query, url, useResource } from "../api";
+import { api, ApiError, asError, query, useResource } from "../api";
 import { inCluster } from "../cluster";
 import { FormDialog, KEEP_OPEN, Modal, toast } from "../components/dialog";
-import { Checkbox, Input, Option, Select } from "../components/form";
-import { Meter, Notice } from "../components/page";
-import { bytes, count, plural, timestamp } from "../format";
+import { Input, Option, Select } from "../components/form";
+import { isRepeatedGesture } from "../components/once";
+import { Warnings } from "../components/outcome";
+import { Meter, Notice, Unread } from "../components/page";
+import { count, plural } from "../format";
 import { href, Link } from "../router";
 import { FilterNotices } from "./record_filter";
-import { addReports, FilterReport, KafkaRecord } from "./record_source";
+import { addReports, FilterReport } from "./record_source";
 import { useSubject } from "./record_subject";
-import { Preview } from "./record_table";
 import { TopicSummary } from "./topics";
 
 interface Props {
@@ -19,7 +20,7 @@ interface Props {
   onClose: () => void;
 }
 
-const FILE_FORMATS: Option[] = [
+export const FILE_FORMATS: Option[] = [
   ["jsonl", "JSON Lines"],
   ["csv", "CSV"],
 ];
@@ -71,7 +72,7 @@ interface Placement {
   timestamps: string;
 }
 
-function PlacementFields({ value, onChange }: { value: Placement; onChange: (value: Placement) => void }) {
+export function PlacementFields({ value, onChange }: { value: Placement; onChange: (value: Placement) => void }) {
   return (
     <div className="row">
       <Select
@@ -103,6 +104,7 @@ interface CopyStep {
   remaining: number;
   filter: FilterReport;
   open_transaction: boolean;
+  warnings: string[];
   cursor: unknown;
   topic_id: string;
   target_id: string;
@@ -116,6 +118,7 @@ interface CopyState {
   remaining?: number;
   report?: FilterReport;
   hasOpenTransaction?: boolean;
+  warnings?: string[];
   error?: ApiError;
 }
 
@@ -157,10 +160,15 @@ function CopyProgress({ state, onStop, onClose }: { state: CopyState; onStop: ()
           {state.hasOpenTransaction && (
             <Notice tone="warn">A transaction is open. Its records and all later ones are not copied.</Notice>
           )}
+          <Warnings warnings={state.warnings} />
           <FilterNotices report={state.report} />
         </div>
         <footer>
-          <button type="button" aria-busy={phase === "stopping"} onClick={isRunning ? onStop : onClose}>
+          <button
+            type="button"
+            aria-busy={phase === "stopping"}
+            onClick={() => isRepeatedGesture() || (isRunning ? onStop : onClose)()}
+          >
             {isRunning ? "Stop" : "Done"}
           </button>
         </footer>
@@ -170,12 +178,13 @@ function CopyProgress({ state, onStop, onClose }: { state: CopyState; onStop: ()
 }
 
 export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSummary }) {
-  const others = useResource<TopicSummary[]>("/api/topics").data?.filter(
-    ({ name, internal }) => !internal && name !== topic.name,
-  );
-  const [target, setTarget] = useState("");
+  const topics = useResource<TopicSummary[]>("/api/topics");
+  const others = topics.data?.filter(({ name, internal }) => !internal && name !== topic.name);
+  const [typed, setTyped] = useState("");
+  const target = typed.trim();
   const [chosen, setChosen] = useState<Placement>();
   const [state, setState] = useState<CopyState>();
+  const [refusal, setRefusal] = useState("");
   const shouldStop = useRef(false);
   useEffect(() => () => void (shouldStop.current = true), []);
   const listId = useId();
@@ -204,12 +213,18 @@ export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSum
           remaining: step.remaining,
           report: addReports(total.report, step.filter),
           hasOpenTransaction: total.hasOpenTransaction || step.open_transaction,
+          warnings: [...new Set([...(total.warnings ?? []), ...step.warnings])],
         };
         setState(total);
       } while (total.phase === "running");
       if (total.phase === "stopped") toast(`The copy stopped after ${plural(total.written, "record")}`);
     } catch (caught) {
-      setState({ ...total, phase: "failed", error: asError(caught) });
+      const error = asError(caught);
+      const details = (error.body ?? {}) as { message?: string; written?: number };
+      // A refusal before the first record returns to the form, where it can be corrected.
+      const isRefusal = !step && !!details.message && details.written === undefined;
+      setRefusal(isRefusal ? error.message : "");
+      setState(isRefusal ? undefined : { ...total, phase: "failed", error });
     }
     return KEEP_OPEN;
   };
@@ -220,7 +235,8 @@ export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSum
   if (state) return <CopyProgress state={state} onStop={stop} onClose={onClose} />;
   return (
     <FormDialog title="Copy records" action="Copy" onSubmit={copy} onClose={onClose} disabled={!found}>
-      <Input label="To topic" value={target} onChange={setTarget} list={listId} hint="An existing topic." required />
+      <Unread what="The topics" resource={topics} />
+      <Input label="To topic" value={typed} onChange={setTyped} list={listId} hint="An existing topic." required />
       <datalist id={listId}>
         {others
           ?.filter(({ name }) => name.includes(target))
@@ -237,110 +253,7 @@ export function Copy({ topic, path, search, onClose }: Props & { topic: TopicSum
       {subject === "exists" && (
         <Notice tone="warn">The values of {target} have a schema. The copied records are not converted to it.</Notice>
       )}
-    </FormDialog>
-  );
-}
-
-interface ImportCheck {
-  records: number;
-  encoded: number;
-  expired: number | null;
-  preview: KafkaRecord[];
-}
-
-const formatOfName = (name: string) =>
-  /\.[ct]sv$/i.test(name) ? "csv" : /\.(txt|log)$/i.test(name) ? "lines" : "jsonl";
-
-export function Import({ topic, onClose }: { topic: TopicSummary; onClose: () => void }) {
-  const [file, setFile] = useState<File>();
-  const [format, setFormat] = useState("jsonl");
-  const [placement, setPlacement] = useState({ partitions: "keep", timestamps: "keep" });
-  const [schemas, setSchemas] = useState(true);
-  const [check, setCheck] = useState<{ result?: ImportCheck; error?: string }>({});
-  const subjects = [useSubject(`${topic.name}-key`), useSubject(`${topic.name}-value`)];
-  const fileId = useId();
-  const target = url`/api/topics/${topic.name}/import?` + query({ format, ...placement, schemas: String(schemas) });
-
-  useEffect(() => {
-    setCheck({});
-    if (!file) return;
-    const abort = new AbortController();
-    api<ImportCheck>("POST", `${target}&check=true`, file, abort).then(
-      (result) => abort.signal.aborted || setCheck({ result }),
-      (caught) => {
-        const { status, message } = asError(caught);
-        // The server may close the connection before the browser has sent a file that is too large.
-        const size = status === 0 || status === 413 ? ` The file has ${bytes(file.size)}; splitting it may help.` : "";
-        if (!abort.signal.aborted) setCheck({ error: message + size });
-      },
-    );
-    return () => abort.abort();
-  }, [file, target]);
-
-  const choose = (chosen: File | undefined) => {
-    setFile(chosen);
-    if (chosen) setFormat(formatOfName(chosen.name));
-  };
-  const write = async () => {
-    try {
-      const { written } = await api<{ written: number }>("POST", target, file);
-      toast(`Imported ${plural(written, "record")}`);
-    } finally {
-      dispatchEvent(new Event("records-changed"));
-    }
-  };
-  const { result, error } = check;
-  return (
-    <FormDialog
-      wide
-      title={`Import to ${topic.name}`}
-      action={result ? `Import ${plural(result.records, "record")}` : "Import"}
-      disabled={!result}
-      onSubmit={write}
-      onClose={onClose}
-    >
-      <div className="row">
-        <div className="field">
-          <label htmlFor={fileId}>File</label>
-          <input id={fileId} type="file" onChange={(event) => choose(event.target.files?.[0])} />
-        </div>
-        <Select
-          label="Format"
-          value={format}
-          onChange={setFormat}
-          options={[...FILE_FORMATS, ["lines", "One value per line"]]}
-          hint={format !== "lines" && "An exported file, or the fields key, value, headers, timestamp and partition."}
-        />
-      </div>
-      <PlacementFields value={placement} onChange={setPlacement} />
-      {subjects.some((state) => state === "exists" || state === "unknown") && (
-        <Checkbox label="Encode text with the topic's schemas" value={schemas} onChange={setSchemas} />
-      )}
-      {error && <Notice>{error}</Notice>}
-      {file && !result && !error && <div className="loading" role="status" aria-label="Checking the file" />}
-      {!!result?.expired && (
-        <Notice tone="warn">
-          Retention may delete {plural(result.expired, "record")} at once, because of their age. To keep them, set the
-          timestamps to now.
-        </Notice>
-      )}
-      {result && (
-        <ol className="import-preview" aria-label="The first records">
-          {result.preview.map((record, i) => (
-            <li key={i}>
-              <span>
-                {placement.timestamps === "keep" && record.timestamp >= 0 ? timestamp(record.timestamp) : "Now"}
-              </span>
-              <span>
-                <Preview field={record.key} />
-              </span>
-              <span>
-                <Preview field={record.value} />
-              </span>
-            </li>
-          ))}
-        </ol>
-      )}
+      {refusal && <Notice>{refusal}</Notice>}
     </FormDialog>
   );
 }

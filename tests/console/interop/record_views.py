@@ -8,9 +8,8 @@ from typing import Any
 from playwright.sync_api import Route, expect
 
 from tests.console.interop.browser import PHONE, BrowserTest
-from tests.harness.clusters import Cluster
+from tests.console.servers import Platform, new_cluster
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
 
 MARKUP = "<img src=x onerror=alert(1)> 100%&x=#"
@@ -222,7 +221,7 @@ class RecordViews(BrowserTest):
         expect(self.main.locator(".toolbar .actions button")).to_have_text(["Live tail", "Refresh", "Options", "Columns", "Export"])
 
     def test_a_partition_without_a_leader_is_named_and_stops_an_export(self) -> None:
-        cluster = self.enterContext(Cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, None, dict.fromkeys((1, 2, 3), "highwater")))
+        cluster = self.enterContext(new_cluster(self.enterContext(tempfile.TemporaryDirectory()), BINARY, (1, 2, 3)))
         cluster.create_topic("solo", [[2], [1]])
         console = self.enterContext(Platform(BINARY, bootstrap=cluster.nodes[1].bootstrap)).start("console")
         cluster.end(2)

@@ -7,8 +7,8 @@ import urllib.parse
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
+from tests.console.servers import Platform
 from tests.harness.paths import BINARY
-from tests.harness.services import Platform
 
 MARKUP = "<img src=x onerror=alert(1)> 100%/#? 🌊"
 ID, TOTAL = {"name": "id", "type": "long"}, {"name": "total", "type": "double"}

@@ -3,6 +3,7 @@ import { useState } from "react";
 import { api, useResource, useSession } from "../../api";
 import { DialogButton, FormDialog } from "../../components/dialog";
 import { Option, Select } from "../../components/form";
+import { Unknown, Unread } from "../../components/page";
 import { UNKNOWN } from "../../format";
 import { registry, segment } from "./registry";
 
@@ -20,25 +21,26 @@ const configPath = (subject?: string) => registry(subject === undefined ? "/conf
 const label = (level: string) => level[0] + level.slice(1).toLowerCase().replace("_", " ");
 
 function useLevel(subject?: string) {
-  return useResource<{ compatibilityLevel?: string }>(`${configPath(subject)}?defaultToGlobal=true`).data
-    ?.compatibilityLevel;
+  const { data, error } = useResource<{ compatibilityLevel?: string }>(`${configPath(subject)}?defaultToGlobal=true`);
+  return { level: data?.compatibilityLevel, error };
 }
 
 export function Level({ subject }: { subject: string }) {
-  const level = useLevel(subject);
-  return <>{level ? label(level) : UNKNOWN}</>;
+  const { level, error } = useLevel(subject);
+  return <>{level ? label(level) : error ? <Unknown error={error} /> : UNKNOWN}</>;
 }
 
 export function LevelButton({ subject }: { subject?: string }) {
-  const level = useLevel(subject);
+  const { level, error } = useLevel(subject);
   const isReadOnly = useSession().read_only;
-  if (!level) return null;
+  if (!level && !error) return null;
   const text = (
     <>
-      <span className="muted">{subject === undefined ? "Default compatibility" : "Compatibility"}</span> {label(level)}
+      <span className="muted">{subject === undefined ? "Default compatibility" : "Compatibility"}</span>{" "}
+      {level ? label(level) : <Unknown error={error} />}
     </>
   );
-  if (isReadOnly) return text;
+  if (isReadOnly || !level) return text;
   return (
     <DialogButton dialog={(close) => <ChangeLevel subject={subject} current={level} onClose={close} />}>
       {text}
@@ -48,10 +50,15 @@ export function LevelButton({ subject }: { subject?: string }) {
 
 function ChangeLevel({ subject, current, onClose }: { subject?: string; current: string; onClose: () => void }) {
   const [level, setLevel] = useState(current);
-  const hasOwn = !!useResource(subject === undefined ? null : configPath(subject)).data;
+  const own = useResource<object>(subject === undefined ? null : configPath(subject));
   const options = Object.keys(LEVELS).map((name): Option => [name, label(name)]);
-  const save = () =>
-    level ? api("PUT", configPath(subject), { compatibility: level }) : api("DELETE", configPath(subject));
+  const save = async () => {
+    const path = configPath(subject);
+    // A DELETE would also remove the subject's other settings, such as an alias.
+    const hasOthers = async () =>
+      Object.keys(await api<object>("GET", path)).some((key) => key !== "compatibilityLevel");
+    return level || (await hasOthers()) ? api("PUT", path, { compatibility: level || null }) : api("DELETE", path);
+  };
   return (
     <FormDialog
       title={subject === undefined ? "Default compatibility" : `Compatibility of ${subject}`}
@@ -64,9 +71,10 @@ function ChangeLevel({ subject, current, onClose }: { subject?: string; current:
         label="Level"
         value={level}
         onChange={setLevel}
-        options={hasOwn ? [...options, ["", "The default"]] : options}
-        hint={LEVELS[level] ?? "This removes the subject's whole config, including an alias or default rules."}
+        options={own.data ? [...options, ["", "The default"]] : options}
+        hint={LEVELS[level] ?? "The subject follows the default compatibility. Its other settings stay."}
       />
+      {own.error?.status !== 404 && <Unread what="The subject's own settings" resource={own} />}
     </FormDialog>
   );
 }

@@ -2,7 +2,8 @@
 import { useState } from "react";
 import { api, asError } from "../../api";
 import { FormDialog, KEEP_OPEN, toast } from "../../components/dialog";
-import { Input, parsePairs, Select, TextArea } from "../../components/form";
+import { Input, newName, parsePairs, Select, TextArea } from "../../components/form";
+import { Failure } from "../../components/outcome";
 import { Notice } from "../../components/page";
 import { href, navigate } from "../../router";
 import { formatOf, FORMATS, Reference, registry, segment, subjectPath, textOf, Version } from "./registry";
@@ -16,8 +17,15 @@ function parseReferences(text: string): Reference[] {
   return parsePairs(text).map(([name, target]) => {
     const parts = /^(.+)@(\d+)$/.exec(target);
     if (!parts) throw new Error(`Expected name=subject@version, but found "${name}=${target}".`);
-    return { name, subject: parts[1], version: Number(parts[2]) };
+    return { name, subject: parts[1].trim(), version: Number(parts[2]) };
   });
+}
+
+function newSubject(text: string): string {
+  const subject = newName(text, "subject");
+  if (/\s.*-(key|value)$/.test(subject) || /-\s+(key|value)$/.test(subject))
+    throw new Error(`The subject "${subject}" has a blank, so it cannot belong to any topic.`);
+  return subject;
 }
 
 function Outcome({ verdict }: { verdict: Verdict }) {
@@ -41,23 +49,39 @@ export function Register({ base, onClose }: { base?: Version; onClose: () => voi
     schema: base ? textOf(base) : "",
     references: base?.references?.map((one) => `${one.name}=${one.subject}@${one.version}`).join("\n") ?? "",
   });
-  const [checked, setChecked] = useState<{ draft: typeof draft; verdict: Verdict }>();
-  const { subject, schemaType, schema, references } = draft;
+  const [checked, setChecked] = useState<{ draft: typeof draft; verdict?: Verdict; error?: unknown }>();
+  // The page reloads `base`, but the draft comes from this one.
+  const [editedVersion] = useState(base?.version);
+  const { schemaType, schema, references } = draft;
+  const subjectOfDraft = () => base?.subject ?? newSubject(draft.subject);
   const change = (field: keyof typeof draft) => (value: string) => setDraft({ ...draft, [field]: value });
   const body = () => ({ schemaType, schema, references: parseReferences(references) });
 
   const check = async () => {
-    let verdict: Verdict;
     try {
-      const path = registry(`/compatibility/subjects/${segment(subject)}/versions?verbose=true`);
-      verdict = await api<Verdict>("POST", path, body());
-    } catch (caught) {
-      verdict = { is_compatible: false, messages: [asError(caught).message] };
+      const path = registry(`/compatibility/subjects/${segment(subjectOfDraft())}/versions?verbose=true`);
+      const verdict = await api<Verdict>("POST", path, body());
+      setChecked({ draft, verdict });
+      return verdict.is_compatible;
+    } catch (error) {
+      setChecked({ draft, error });
+      return false;
     }
-    setChecked({ draft, verdict });
-    return verdict.is_compatible;
+  };
+  const refuseNewerVersion = async (subject: string, edited: number) => {
+    const versions = await api<number[]>("GET", `${subjectPath(subject)}/versions`).catch((error) => {
+      if (asError(error).status === 404) return [];
+      throw error;
+    });
+    const latest = versions.at(-1) ?? 0;
+    if (latest > edited)
+      throw new Error(
+        `Version ${latest} was registered while you edited version ${edited}. Copy your changes, and make them in that one.`,
+      );
   };
   const register = async () => {
+    const subject = subjectOfDraft();
+    if (editedVersion) await refuseNewerVersion(subject, editedVersion);
     if (!(await check())) return KEEP_OPEN;
     const { id, version } = await api<Partial<Version>>("POST", `${subjectPath(subject)}/versions`, body());
     toast(`The schema has the id ${id}`);
@@ -65,7 +89,7 @@ export function Register({ base, onClose }: { base?: Version; onClose: () => voi
   };
   return (
     <FormDialog
-      title={base ? `New version of ${subject}` : "Register schema"}
+      title={base ? `New version of ${base.subject}` : "Register schema"}
       action="Register"
       onSubmit={register}
       onClose={onClose}
@@ -73,7 +97,13 @@ export function Register({ base, onClose }: { base?: Version; onClose: () => voi
     >
       {!base && (
         <div className="row lead">
-          <Input label="Subject" placeholder="orders-value" value={subject} onChange={change("subject")} required />
+          <Input
+            label="Subject"
+            placeholder="orders-value"
+            value={draft.subject}
+            onChange={change("subject")}
+            required
+          />
           <Select label="Format" value={schemaType} onChange={change("schemaType")} options={Object.entries(FORMATS)} />
         </div>
       )}
@@ -86,13 +116,13 @@ export function Register({ base, onClose }: { base?: Version; onClose: () => voi
         onChange={change("references")}
       />
       <div>
-        <button type="button" disabled={!subject || !schema} onClick={check}>
+        <button type="button" disabled={!draft.subject || !schema} onClick={check}>
           Check compatibility
         </button>
       </div>
       {checked?.draft === draft && (
         <div ref={reveal}>
-          <Outcome verdict={checked.verdict} />
+          {checked.verdict ? <Outcome verdict={checked.verdict} /> : <Failure error={checked.error} />}
         </div>
       )}
     </FormDialog>

@@ -5,7 +5,7 @@ import { Confirm, DialogButton } from "../../components/dialog";
 import { Diff } from "../../components/diff";
 import { Select } from "../../components/form";
 import { Icon } from "../../components/icon";
-import { Badge, Card, Loaded, Page } from "../../components/page";
+import { Badge, Card, Loaded, Page, Unread } from "../../components/page";
 import { plural } from "../../format";
 import { href, Link, navigate, Params, setQuery, useParam } from "../../router";
 import { LevelButton } from "./level";
@@ -19,7 +19,8 @@ export function Subject({ params: { subject } }: { params: Params }) {
   const all = useResource<number[]>(`${subjectPath(subject)}/versions?deleted=true`, 10_000);
   const liveList = useResource<number[]>(`${subjectPath(subject)}/versions`, 10_000);
   const live = liveList.error?.status === 404 ? [] : liveList.data;
-  const latest = useVersion(subject, live?.at(-1) ?? (live && all.data?.at(-1))).data;
+  const latestVersion = useVersion(subject, live?.at(-1) ?? (live && all.data?.at(-1)));
+  const latest = latestVersion.data;
   const isDeleted = live?.length === 0;
   return (
     <Page
@@ -39,7 +40,16 @@ export function Subject({ params: { subject } }: { params: Params }) {
         )
       }
     >
-      <Loaded resource={all}>{(versions) => live && <Versions subject={subject} all={versions} live={live} />}</Loaded>
+      {!latest && <Unread what="The latest version" resource={latestVersion} />}
+      <Loaded resource={all}>
+        {(versions) =>
+          live ? (
+            <Versions subject={subject} all={versions} live={live} />
+          ) : (
+            <Loaded resource={liveList}>{() => null}</Loaded>
+          )
+        }
+      </Loaded>
     </Page>
   );
 }

@@ -3,7 +3,7 @@ import { useResource } from "../../api";
 import { DialogButton } from "../../components/dialog";
 import { Checkbox, Search } from "../../components/form";
 import { Icon } from "../../components/icon";
-import { Badge, Card, Empty, Loaded, Page } from "../../components/page";
+import { Badge, Card, Empty, Loaded, Page, Unknown } from "../../components/page";
 import { Table } from "../../components/table";
 import { includes, plural, UNKNOWN } from "../../format";
 import { href, Link, useParam } from "../../router";
@@ -81,8 +81,8 @@ export function Subjects() {
 }
 
 function Latest({ subject }: { subject: string }) {
-  const { data } = useResource<Version>(versionPath(subject, "latest"));
-  if (!data) return <>{UNKNOWN}</>;
+  const { data, error } = useResource<Version>(versionPath(subject, "latest"));
+  if (!data) return error ? <Unknown error={error} /> : <>{UNKNOWN}</>;
   return (
     <span className="actions single-line">
       Version {data.version} <Badge>{FORMATS[formatOf(data)]}</Badge>
