@@ -1,5 +1,6 @@
 #include "console/health_routes.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 
@@ -85,7 +86,12 @@ Reply get_service_health(const std::vector<Upstream>& upstreams, Call& call) {
 Outcome<health::Health> check_cluster(const Call& call) {
   const kafka::Admin admin = call.admin();
   const kafka::AdminBody& body = kafka::AdminBody::of(admin);
-  return checked(body.run("Checking the cluster", health::check_health(body.handle())));
+  HW_ASSIGN(health::Health cluster, checked(body.run("Checking the cluster", health::check_health(body.handle()))));
+  // A broker that waits for a controller answers nothing else on that connection, which the next calls would use.
+  if (std::ranges::count(cluster.problems, "no_controller", &health::Problem::code) > 0) {
+    HW_ASSIGN(*call.client, checked(kafka::Admin::open(call.config, call.runtime)));
+  }
+  return cluster;
 }
 
 void add_health_routes(Api& api, const std::vector<Upstream>& upstreams) {

@@ -46,7 +46,7 @@ class Outages(HealthTest):
         until(PATIENCE, "even leaders", lambda: not any("uneven" in note for note in self.status()["notes"]))
 
         # No controller is left to change the metadata, which still gives every partition a leader and three replicas in sync.
-        active = cluster.leader()
+        active = self.status()["controller"]
         for number in active, active % 3 + 1:
             cluster.kill(number)
         [offline] = [problem["count"] for problem in self.status()["problems"] if problem["code"] == "offline_partitions"]
