@@ -1,5 +1,13 @@
 // Calls to the console's API, and to the other services through it.
-import { createContext, useCallback, useContext, useEffect, useLayoutEffect, useState, useSyncExternalStore } from "react";
+import {
+  createContext,
+  useCallback,
+  useContext,
+  useEffect,
+  useLayoutEffect,
+  useState,
+  useSyncExternalStore,
+} from "react";
 import { inCluster } from "./cluster";
 
 export type Service = "registry" | "connect" | "sql";

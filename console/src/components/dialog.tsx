@@ -3,7 +3,7 @@ import { FormEvent, ReactNode, useEffect, useId, useLayoutEffect, useRef, useSta
 import { reloadAll, useSession } from "../api";
 import { Input } from "./form";
 import { Icon } from "./icon";
-import { isRepeatedGesture, useOnce } from "./once";
+import { useOnce } from "./once";
 import { Failure, showWarnings, warningsOf } from "./outcome";
 
 interface ModalProps {
@@ -21,7 +21,7 @@ export function Modal({ title, onClose, kind, children }: ModalProps) {
     const dialog = ref.current!;
     const opener = document.activeElement as HTMLElement | null;
     dialog.showModal();
-    dialog.querySelector<HTMLElement>("input:enabled, select, textarea, .cancel")?.focus();
+    dialog.querySelector<HTMLElement>("input:enabled, select, textarea:enabled, .cancel")?.focus();
     return () => {
       dialog.close();
       setTimeout(() => document.activeElement === document.body && opener?.focus());
@@ -106,7 +106,7 @@ export function FormDialog({
         </div>
         {error !== undefined && <Failure error={error} />}
         <footer>
-          <button type="button" className="cancel" onClick={() => isRepeatedGesture() || onClose()}>
+          <button type="button" className="cancel" onClick={onClose}>
             Cancel
           </button>
           <button className={danger ? "danger" : "primary"} disabled={disabled} aria-busy={isBusy}>
@@ -147,7 +147,7 @@ export function DialogButton(props: {
   if (useSession().read_only && !props.reads) return null;
   return (
     <>
-      <button className={props.className} onClick={() => isRepeatedGesture() || setOpen(true)}>
+      <button className={props.className} onClick={() => setOpen(true)}>
         {props.children}
       </button>
       {isOpen && props.dialog(() => setOpen(false))}

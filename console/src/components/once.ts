@@ -4,6 +4,7 @@ import { useRef, useState } from "react";
 const REPEAT_MS = 1000;
 let lastEnterAt = -Infinity;
 let isRepeatedEnter = false;
+let entered: EventTarget | null = null;
 let clicks = 0;
 let pressed: Element | undefined;
 let hasTargetChanged = false;
@@ -12,16 +13,20 @@ function noteOtherInput() {
   [lastEnterAt, isRepeatedEnter, clicks] = [-Infinity, false, 0];
 }
 
+// The first Enter may move the focus. The second must not press what has it then.
 function noteKey(event: KeyboardEvent) {
   if (event.key === "Enter") {
     isRepeatedEnter = event.repeat || event.timeStamp - lastEnterAt < REPEAT_MS;
     [lastEnterAt, clicks] = [event.timeStamp, 0];
+    if (!isRepeatedEnter) entered = event.target;
+    else if (event.target !== entered) event.preventDefault();
   } else if (event.key !== "Control" && event.key !== "Meta") noteOtherInput();
 }
 
 function notePress(event: MouseEvent) {
   noteOtherInput();
-  const target = event.target instanceof Element ? (event.target.closest("button, a, label, tr") ?? event.target) : undefined;
+  const target =
+    event.target instanceof Element ? (event.target.closest("button, a, label, tr") ?? event.target) : undefined;
   [hasTargetChanged, pressed] = [target !== pressed, target];
 }
 

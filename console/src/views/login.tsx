@@ -49,8 +49,9 @@ function LoginForm({ methods, onDone }: { methods: Methods; onDone: () => void }
     if (failure) history.replaceState(null, "", location.pathname);
   }, [failure]);
   const [logIn, isBusy] = useOnce(() =>
-    api("POST", "/api/login", usesToken ? { token: secret.trim() } : { user, password: secret }).then(onDone, (caught) =>
-      setError(describe(asError(caught))),
+    api("POST", "/api/login", usesToken ? { token: secret.trim() } : { user, password: secret }).then(
+      onDone,
+      (caught) => setError(describe(asError(caught))),
     ),
   );
   const submit = (event: FormEvent) => {

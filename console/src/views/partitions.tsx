@@ -82,39 +82,43 @@ export function PartitionMap({ topic }: { topic?: string }) {
     <Loaded resource={resource}>
       {(map) => (
         <>
-        <Unread what="The health of the partitions" resource={health} />
-        {health.data?.problems.filter(concerns).map((problem, i) => <ProblemNotice key={i} problem={problem} />)}
-        <Card>
-          <div className="toolbar">
-            {!topic && <Search label="Filter topics" value={search} onChange={filter("q")} />}
-            <Checkbox label="Only problems" value={!!problems} onChange={filter("problems")} />
-            {!topic && <Checkbox label="Internal topics" value={!!internal} onChange={filter("internal")} />}
-            <div className="legend">
-              <span className="replica leader">Leader</span>
-              <span className="replica in-sync">In sync</span>
-              <span className="replica lagging">Out of sync</span>
-              <span className="replica offline">Offline</span>
+          <Unread what="The health of the partitions" resource={health} />
+          {health.data?.problems.filter(concerns).map((problem, i) => (
+            <ProblemNotice key={i} problem={problem} />
+          ))}
+          <Card>
+            <div className="toolbar">
+              {!topic && <Search label="Filter topics" value={search} onChange={filter("q")} />}
+              <Checkbox label="Only problems" value={!!problems} onChange={filter("problems")} />
+              {!topic && <Checkbox label="Internal topics" value={!!internal} onChange={filter("internal")} />}
+              <div className="legend">
+                <span className="replica leader">Leader</span>
+                <span className="replica in-sync">In sync</span>
+                <span className="replica lagging">Out of sync</span>
+                <span className="replica offline">Offline</span>
+              </div>
             </div>
-          </div>
-          {map.partitions.length ? (
-            <Matrix map={map} verdicts={verdicts} showsTopic={!topic} onMove={setMoving} />
-          ) : problems && !health.data && !health.error ? (
-            <div className="loading" role="status" aria-label="Loading" />
-          ) : (
-            <Empty
-              title={problems && !page ? withoutProblems(health, !!(topic || filters.search)) : "No partitions to show"}
-              icon="grid"
+            {map.partitions.length ? (
+              <Matrix map={map} verdicts={verdicts} showsTopic={!topic} onMove={setMoving} />
+            ) : problems && !health.data && !health.error ? (
+              <div className="loading" role="status" aria-label="Loading" />
+            ) : (
+              <Empty
+                title={
+                  problems && !page ? withoutProblems(health, !!(topic || filters.search)) : "No partitions to show"
+                }
+                icon="grid"
+              />
+            )}
+            <Pager
+              page={page}
+              pageSize={PAGE_SIZE}
+              total={map.total}
+              onPage={(next) => setQuery({ page: next ? String(next) : "" })}
             />
-          )}
-          <Pager
-            page={page}
-            pageSize={PAGE_SIZE}
-            total={map.total}
-            onPage={(next) => setQuery({ page: next ? String(next) : "" })}
-          />
-          {moving && <MoveReplicas row={moving} onClose={() => setMoving(undefined)} />}
-        </Card>
-</>
+            {moving && <MoveReplicas row={moving} onClose={() => setMoving(undefined)} />}
+          </Card>
+        </>
       )}
     </Loaded>
   );
