@@ -45,9 +45,10 @@ PAGES = {
     "/users": [("/users", "reporting")],
     "/quotas": [("/quotas", "1 MiB/s")],
 }
-# Apache's brokers do not report their clients, and its worker has neither owners nor our mirrors. None leaves a page out.
+# Apache's brokers report neither clients nor super users, and its worker has neither owners nor our mirrors. None leaves a page out.
 ON_APACHE = {"/clients": "Not available on this cluster", f"/topics/{LONG}/activity": "archive", "/connectors": "archive",
-             "/connectors/archive": "Last error of task 0", "/mirrors": "No mirrors", "/mirrors/standby": None}
+             "/connectors/archive": "Last error of task 0", "/mirrors": "No mirrors", "/mirrors/standby": None,
+             "/access?name=orders": "does not report its super.users"}
 CHANGES = re.compile(r"^\s*(Add|Cancel|Change|Copy to|Create|Delete|Drop|Edit|Elect|Execute plan|Import|Move|New|Pause|Plan|Produce|Purge|Register|Reset|"
                      r"Restart|Save|Stop|Terminate)\b")
 
@@ -106,13 +107,12 @@ class AllPagesTest(BrowserTest):
         texts = dict(page for pages in PAGES.values() for page in pages) | (ON_APACHE if IS_APACHE else {})
         cls.pages = {path.format(**names): text for path, text in texts.items() if text}
 
-    def watch(self, page):
+    def watch(self):
         """Loads the console with requests.js."""
-        page.add_init_script(path=Path(__file__).with_name("requests.js"))
-        page.goto("/nowhere")
-        page.get_by_text("There is no such page").wait_for()
-        return page
+        self.page.add_init_script(path=Path(__file__).with_name("requests.js"))
+        self.page.goto("/nowhere")
+        self.sees("There is no such page")
 
-    def visit(self, path, page=None):
-        """On a watched page, without loading the console again."""
-        (page or self.page).evaluate("path => visit(path)", path)
+    def visit(self, path):
+        """After `watch`, without loading the console again."""
+        self.page.evaluate("path => visit(path)", path)

@@ -24,21 +24,15 @@ class BrowserTest(unittest.TestCase):
         cls.addClassCleanup(cls.browser.close)
 
     def setUp(self):
-        self.errors = []
-        self.page = self.new_page()
-        self.main, self.dialog = self.page.get_by_role("main"), self.page.get_by_role("dialog")
-        self.rows = self.main.locator("tbody tr")
-
-    def new_page(self):
-        """With cookies and connections of its own."""
         context = self.browser.new_context(base_url=self.console.url, viewport=DESKTOP, ignore_https_errors=True)
         self.addCleanup(context.close)
         context.set_default_timeout(PATIENCE * 500)
-        page = context.new_page()
-        page.on("pageerror", lambda error: self.errors.append(str(error)))
-        page.on("dialog", lambda dialog: (self.errors.append(dialog.message), dialog.dismiss()))
-        page.on("console", lambda line: line.type == "error" and "Failed to load" not in line.text and self.errors.append(line.text))
-        return page
+        self.page, self.errors = context.new_page(), []
+        self.page.on("pageerror", lambda error: self.errors.append(str(error)))
+        self.page.on("dialog", lambda dialog: (self.errors.append(dialog.message), dialog.dismiss()))
+        self.page.on("console", lambda line: line.type == "error" and "Failed to load" not in line.text and self.errors.append(line.text))
+        self.main, self.dialog = self.page.get_by_role("main"), self.page.get_by_role("dialog")
+        self.rows = self.main.locator("tbody tr")
 
     def tearDown(self):
         self.page.screenshot(path=f"{SCREENSHOTS}/last/{self._testMethodName}.png")

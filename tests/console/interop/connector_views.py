@@ -8,13 +8,14 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
-from tests.console.servers import Platform, highwater_only
+from tests.console.servers import IS_APACHE, Platform, highwater_only
 from tests.harness.connect.connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
 from tests.harness.databases.postgres import PROGRAMS, Postgres
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 
-MARKUP = "<img src=x onerror=alert(1)> 100%#? 🌊"
+# Apache's worker refuses a path with an escaped percent sign.
+MARKUP = "<img src=x onerror=alert(1)> 100%#? 🌊".replace("%", "" if IS_APACHE else "%")
 
 
 class ConnectorViews(BrowserTest):
@@ -41,6 +42,7 @@ class ConnectorViews(BrowserTest):
         self.shot("connector-plugins")
         self.main.get_by_role("link", name="FileStreamSinkConnector").click()
         expect(self.field("topics")).to_have_attribute("aria-invalid", "false")
+        self.fill({"All settings": IS_APACHE}, self.main)  # its file is optional
         self.fill({"name": "archive", "tasks.max": "many", "file": str(self.folder / "orders.txt")}, self.main)
         expect(self.field("tasks.max")).to_have_accessible_description(re.compile("many"))
         self.click("Create")
@@ -157,17 +159,17 @@ class ConnectorViews(BrowserTest):
                                        "highwater.missing.records.tolerance": "all"})
         wait_for_states(self.worker, "strict", "RUNNING", "FAILED")
         self.page.goto("/connectors")
-        expect(self.row("strict")).to_contain_text(re.compile("Failed0 of 1.*events"))
+        expect(self.row("strict")).to_contain_text(re.compile("Failed0 of 1.*" + ("JsonParseException" if IS_APACHE else "events")))
         self.shot("connectors")
         self.follow("strict")
-        expect(self.main.locator(".code")).to_contain_text("offset 0")
+        expect(self.main.locator(".code")).to_contain_text("token 'not'" if IS_APACHE else "offset 0")
         self.click("Switch theme")
         self.shot("connector-failed-dark")
         self.assertEqual(self.console.delete("/api/topics/events/records?confirm=true").status, 200)
         self.click("Restart task")
         expect(self.rows.first).to_contain_text("Running")
         self.console.post("/api/topics/events/records", {"value": "still not JSON"})
-        expect(self.main.locator(".code")).to_contain_text("offset 1")
+        expect(self.main.locator(".code")).to_contain_text("token 'still'" if IS_APACHE else "offset 1")
         self.console.delete("/api/topics/events/records?confirm=true")
         self.click("Restart")
         expect(self.rows.first).to_contain_text("Running")
