@@ -5,7 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "cli/balance/cancel.h"
 #include "client/admin/configs.h"
@@ -13,6 +16,7 @@
 #include "client/balance/execution.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
+#include "common/protocol/api/service_topics.h"
 #include "toolkit/command/target.h"
 #include "toolkit/framework/console.h"
 #include "toolkit/framework/shown.h"
@@ -115,16 +119,29 @@ std::string broker_table(const balance::Plan& plan) {
   return rows_text(rows, Output::table);
 }
 
+// The largest first. Internal topics have many small partitions, which would hide those of the applications.
+void print_moves(std::vector<balance::Move> moves) {
+  const auto is_internal = [](const balance::Move& move) { return api::holds_platform_state(move.partition.topic); };
+  std::int64_t internal_bytes = 0;
+  for (const balance::Move& move : moves) internal_bytes += is_internal(move) ? move.bytes_to_copy() : 0;
+  const std::size_t internal_count = std::erase_if(moves, is_internal);
+  std::multimap<std::int64_t, const balance::Move*, std::greater<>> by_size;
+  for (const balance::Move& move : moves) by_size.emplace(move.bytes_to_copy(), &move);
+  std::vector<nlohmann::ordered_json> rows;
+  for (const auto& [bytes, move] : by_size | std::views::take(listed_moves_max))
+    rows.push_back({{"partition", move->partition.text()},
+                    {"replicas", fmt::format("{} -> {}", fmt::join(move->from, ","), fmt::join(move->to, ","))},
+                    {"copies", bytes_text(bytes)}});
+  write_out(rows_text(rows, Output::table));
+  if (moves.size() > rows.size()) say("and {} more; --output json lists all\n", moves.size() - rows.size());
+  if (internal_count > 0)
+    say("Partitions of internal topics: {}, with {} to copy.\n", internal_count, bytes_text(internal_bytes));
+}
+
 void print_plan(const balance::Plan& plan) {
   say("{}\n", broker_table(plan));
-  std::vector<nlohmann::ordered_json> rows;
-  for (const balance::Move& move : std::span(plan.moves).first(std::min(plan.moves.size(), listed_moves_max)))
-    rows.push_back({{"partition", move.partition.text()},
-                    {"replicas", fmt::format("{} -> {}", fmt::join(move.from, ","), fmt::join(move.to, ","))},
-                    {"copies", bytes_text(move.bytes_to_copy())}});
-  write_out(rows_text(rows, Output::table));
-  if (plan.moves.size() > rows.size()) say("and {} more; --output json lists all\n", plan.moves.size() - rows.size());
-  if (!rows.empty()) write_out("\n");
+  print_moves(plan.moves);
+  if (!plan.moves.empty()) write_out("\n");
   for (const std::string& note : plan.notes) say("{}\n", note);
   if (plan.is_empty()) write_out("Nothing to move.\n");
   if (!plan.moves.empty())
