@@ -2,7 +2,7 @@ highwater_component(cli USES common client broker serde toolkit)
 
 highwater_compile_together(cli_shared cli/commands cli/kafka/console_consumer cli/kafka/console_producer
   cli/kafka/acls cli/kafka/consumer_groups cli/kafka/topics cli/record_io cli/verify)
-highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/grow cli/kafka/* cli/status)
+highwater_compile_together(cli_tools cli/balance cli/dispatch/all cli/grow cli/kafka/* cli/spare cli/status)
 highwater_compile_together(cli_diagnosis cli/debug cli/top)
 highwater_compile_together(cli_recovery cli/restore cli/tiered)
 
@@ -51,13 +51,15 @@ highwater_module(cli/commands NO_EXCEPTIONS
     common/http common/http/client common/io common/io/linux common/machines/configs common/program/launcher common/protocol/api
     common/protocol/records toolkit/service_client
   ADMIN_FILES acl acl_changes blocked_readers group group_reset profile tool_address topic topic_use user_overview)
-highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/balance common/machines/balance)
+highwater_module(cli/balance ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/balance common/machines/balance
+  common/protocol/api)
 highwater_module(cli/grow ADMIN NO_EXCEPTIONS
   DEPS cli/balance toolkit/command toolkit/framework cli/kafka/metadata_quorum client/admin client/balance common/machines/balance
     common/machines/metadata common/protocol/api)
+highwater_module(cli/spare ADMIN NO_EXCEPTIONS DEPS toolkit/command toolkit/framework client/admin client/health client/lag)
 highwater_module(cli/dispatch)
 highwater_module(cli/status ADMIN NO_EXCEPTIONS
-  DEPS toolkit/activity cli/commands toolkit/command toolkit/framework toolkit/usage toolkit/usage/map client/admin client/health common/http common/io)
+  DEPS toolkit/activity cli/commands toolkit/command toolkit/framework toolkit/usage client/admin client/health common/io)
 highwater_module(cli/top ADMIN NO_EXCEPTIONS
   DEPS client/lag toolkit/activity toolkit/command toolkit/framework common/foundation/json common/protocol/activity)
 highwater_module(cli/debug ADMIN NO_EXCEPTIONS
@@ -87,7 +89,7 @@ highwater_module(cli/dispatch/all ADMIN NO_EXCEPTIONS
     cli/kafka/features cli/kafka/get_offsets cli/kafka/groups cli/kafka/leader_election cli/kafka/log_dirs cli/kafka/metadata_quorum
     cli/kafka/metadata_shell cli/kafka/producer_perf_test cli/kafka/reassign_partitions cli/kafka/share_groups
     cli/kafka/streams_application_reset cli/kafka/streams_groups cli/kafka/topics cli/kafka/transactions cli/kafka/verifiable_consumer
-    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/status cli/tiered cli/verify
+    cli/kafka/verifiable_producer cli/kafka/verifiable_share_consumer cli/restore cli/spare cli/status cli/tiered cli/verify
     cli/debug cli/top common/program/launcher)
 highwater_module(cli/dispatch/none COLD NO_EXCEPTIONS DEPS cli/dispatch)
 highwater_module(cli/main ADMIN

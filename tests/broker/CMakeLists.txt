@@ -1,5 +1,5 @@
 highwater_test_program(maintenance_applications SOURCES maintenance/programs/highwater.cc DEPS client/library)
-highwater_blackboxes(NEEDS routine_maintenance:maintenance_applications sasl:login_api)
+highwater_blackboxes(NEEDS operations:highwater-services routine_maintenance:maintenance_applications sasl:login_api)
 
 highwater_test(hostile LABELS blackbox NEEDS highwater COMMAND python3 -B -m tests.broker.hostile.hostile_test $<TARGET_FILE:highwater>)
 highwater_test(hostile_flood LABELS blackbox NEEDS highwater flood

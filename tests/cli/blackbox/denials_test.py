@@ -72,6 +72,7 @@ class Denials(DocTest):
             grant(operation, "--cluster")
         for command in "balance --drain 1 --execute --sample-seconds 0", "balance --execute --sample-seconds 0", "grow":
             self.assertIn("you lack DESCRIBE", self.shell(f"highwater {command} {address} --command-config ann", 1))
+        self.assertIn("DESCRIBE_CONFIGS on the node's topics", self.shell(f"highwater spare 1 {address} --command-config ann", 1))
         self.assertNotIn("needs", as_ann("topics --create --topic c"))  # Kafka's tools keep their words
 
 

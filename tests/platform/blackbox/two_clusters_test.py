@@ -25,7 +25,8 @@ SMALL = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partition
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 # The examples that need more than this test has, with their errors.
 FAILING_EXAMPLES = {"(mirror failover|(mirror|acl|schema) delete)": "--yes", "mirror failback": "neither promoted", "tiered": "server.properties",
-                    "topic restore": "backups/monday", "grow": "other nodes", "connector verify": "not a JDBC", r"\w+ hand-over": "login|authentication",
+                    "topic restore": "backups/monday", "grow": "other nodes", "spare": "only voter",
+                    "connector verify": "not a JDBC", r"\w+ hand-over": "login|authentication",
                     "topic delete": "in use", "status --production": "voter|replica", "connector migrate": "--from", "produce": "has a schema"}
 KAFKA_TOOLS = ("topics --list", "acls --list", "configs --describe --topic orders", "consumer-groups --list", "cluster cluster-id",
                "features describe", "metadata-quorum describe --status", "transactions list", "get-offsets --topic orders", "groups --list",

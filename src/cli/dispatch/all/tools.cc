@@ -42,6 +42,7 @@
 #include "cli/kafka/verifiable_producer/verifiable_producer.h"
 #include "cli/kafka/verifiable_share_consumer/verifiable_share_consumer.h"
 #include "cli/restore/topic_restore.h"
+#include "cli/spare/spare.h"
 #include "cli/status/status.h"
 #include "cli/tiered/tiered.h"
 #include "cli/top/top.h"
@@ -122,8 +123,9 @@ constexpr std::array cli_verbs = {
     Tool{"profile", "Save the addresses and login of a cluster for all commands", run_profile},
     Tool{"verify", "Compare the replicas of a topic", run_verify},
     Tool{"balance", "Spread replicas and leaders evenly, or drain a broker", run_balance},
-    Tool{"grow", "Expand a single-node cluster: add voters and replicas on two new nodes", run_grow},
+    Tool{"grow", "Add the voters and replicas that a new or expanded cluster lacks", run_grow},
     Tool{"status", "Check the health of a cluster", run_status},
+    Tool{"spare", "Wait until a node can be stopped without an outage", run_spare},
     Tool{"top", "Show the busiest clients and slow requests", run_top},
     Tool{"debug", "Write an archive for a bug report", run_debug},
     Tool{"tiered", "Verify the remote store of tiered topics, or restore from it", run_tiered},
