@@ -106,7 +106,8 @@ struct SnapshotComparison {
 };
 
 Result<MetadataDelta> difference(const ImageHandle& base, const SnapshotReplay& snapshot) {
-  MetadataDelta whole(std::make_shared<const MetadataImage>());
+  MetadataDelta whole(
+      std::make_shared<const MetadataImage>(snapshot.earlier != nullptr ? *snapshot.earlier : MetadataImage()));
   for (const MetadataRecord& record : snapshot.records) {
     auto applied = whole.apply(record);
     if (!applied.has_value()) return failure(fmt::format("{}: {}", record_name(record), applied.error().text));

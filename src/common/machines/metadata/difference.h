@@ -16,6 +16,7 @@ namespace highwater::metadata {
 struct SnapshotReplay {
   std::span<const MetadataRecord> records;
   std::int16_t kraft_version = 0;
+  const MetadataImage* earlier = nullptr;  // made of the snapshot's records before these, if it is read in pieces
 };
 
 // A delta on `base`, not finished yet: what records follow may be added. Reads both images whole. The failure names the

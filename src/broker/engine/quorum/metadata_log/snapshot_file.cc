@@ -68,29 +68,33 @@ Slice print_snapshot(const SnapshotId& id, const SnapshotContent& content, std::
   return Slice::copy_of(all);
 }
 
-Result<SnapshotContent> parse_snapshot(ByteView bytes) {
-  SnapshotContent content;
-  bool header = false;
-  bool footer = false;
-  std::optional<std::int16_t> kraft_version;
+Result<std::size_t> SnapshotParser::add(ByteView bytes, Piece piece) {
   records::BatchScanner scanner(bytes);
   while (const auto raw = scanner.next()) {
-    if (footer) return failure("there is data after the snapshot footer");
+    if (has_footer_) return failure("there is data after the snapshot footer");
     if (!raw->has_header()) return failure("a batch has a magic byte other than 2");
     auto batch = decode_metadata_batch(raw->view());
     if (!batch.has_value()) return std::unexpected(batch.error());
     for (const auto type : batch->controls) {
-      if (type == records::ControlType::snapshot_header) header = true;
-      if (type == records::ControlType::snapshot_footer) footer = true;
+      if (type == records::ControlType::snapshot_header) has_header_ = true;
+      if (type == records::ControlType::snapshot_footer) has_footer_ = true;
     }
-    if (!header) return failure("it does not begin with a snapshot header");
-    if (batch->kraft_version.has_value()) kraft_version = batch->kraft_version;
-    if (batch->voters.has_value()) content.voters = {kraft_version.value_or(0), std::move(*batch->voters)};
-    if (batch->last_contained_ms.has_value()) content.last_contained_ms = *batch->last_contained_ms;
-    std::ranges::move(batch->records, std::back_inserter(content.records));
+    if (!has_header_) return failure("it does not begin with a snapshot header");
+    kraft_version_ = batch->kraft_version.value_or(kraft_version_);
+    if (batch->voters.has_value()) content_.voters = {kraft_version_, std::move(*batch->voters)};
+    if (batch->last_contained_ms.has_value()) content_.last_contained_ms = *batch->last_contained_ms;
+    std::ranges::move(batch->records, std::back_inserter(content_.records));
   }
-  if (scanner.end() != records::ScanEnd::clean || !footer) return failure("it ends before its footer");
-  return content;
+  const bool is_clean = scanner.end() == records::ScanEnd::clean;
+  if (piece == Piece::last ? !is_clean || !has_footer_ : !is_clean && scanner.end() != records::ScanEnd::truncated)
+    return failure("it ends before its footer");
+  return scanner.position();
+}
+
+Result<SnapshotContent> parse_snapshot(ByteView bytes) {
+  SnapshotParser parser;
+  HW_TRY(parser.add(bytes, SnapshotParser::Piece::last));
+  return std::move(parser.content());
 }
 
 std::optional<std::int64_t> snapshot_time(ByteView beginning) {

@@ -41,6 +41,22 @@ struct SnapshotContent {
 Slice print_snapshot(const SnapshotId& id, const SnapshotContent& content, std::int64_t now_ms);
 // The records borrow `bytes`. The failure says what is wrong, without naming the file.
 Result<SnapshotContent> parse_snapshot(ByteView bytes);
+
+class SnapshotParser {
+ public:
+  enum class Piece : bool { inner, last };
+
+  // Takes the whole batches at the start of `bytes`, and returns their size. Their records borrow `bytes`.
+  Result<std::size_t> add(ByteView bytes, Piece piece);
+  SnapshotContent& content() { return content_; }
+
+ private:
+  SnapshotContent content_;
+  bool has_header_ = false;
+  bool has_footer_ = false;
+  std::int16_t kraft_version_ = 0;
+};
+
 // Reads the timestamp of the last contained record from the header. Returns nothing if the header is invalid.
 std::optional<std::int64_t> snapshot_time(ByteView beginning);
 

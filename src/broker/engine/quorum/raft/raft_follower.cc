@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/engine/quorum/metadata_log/snapshot_reader.h"
 #include "common/link/call.h"
 #include "common/protocol/messages/fetch_request.h"
 #include "common/protocol/messages/fetch_response.h"
@@ -398,12 +399,10 @@ io::Task<Result<void>> RaftFollower::fetch_snapshot(raft::LogEnd end) {
 
 // Restarts the log at the end of the snapshot. After a crash before that, recovery discards the old log.
 io::Task<Result<void>> RaftFollower::install_snapshot(SnapshotId id) {
-  auto content = co_await reactor_.files().read_file(metadata_log_.snapshots().path(id), snapshot_bytes_max);
-  if (!content.has_value())
-    co_return failure(
-        fmt::format("{} cannot be read ({})", metadata_log_.snapshots().path(id), io::io_error_text(content.error())));
-  auto snapshot = parse_snapshot(content->view());
+  metadata::MetadataLoader content(std::make_shared<const metadata::MetadataImage>());
+  auto snapshot = co_await replay_snapshot(reactor_.files(), metadata_log_.snapshots().path(id), id, content);
   if (!snapshot.has_value()) {
+    if (snapshot.error().kind == SnapshotFailure::Kind::unreadable) co_return failure(snapshot.error().text);
     co_await metadata_log_.snapshots().forget(id);
     co_return failure(metadata_log_.snapshots().damage_message(id, snapshot.error().text));
   }
@@ -414,7 +413,7 @@ io::Task<Result<void>> RaftFollower::install_snapshot(SnapshotId id) {
   const std::int16_t level = snapshot->voters.has_value() ? snapshot->voters->kraft_version : std::int16_t{0};
   Result<void> replaced;
   if (replayer_.position() < id.end_offset)
-    replaced = replayer_.loader().on_snapshot({snapshot->records, level},
+    replaced = replayer_.loader().on_snapshot({.kraft_version = level, .earlier = &content.tail()},
                                               {id.end_offset - 1, id.epoch, snapshot->last_contained_ms});
   if (!replaced.has_value()) {
     co_await metadata_log_.snapshots().forget(id);

@@ -8,6 +8,7 @@
 #include "broker/engine/quorum/metadata_log/damage_check.h"
 #include "broker/engine/quorum/metadata_log/feature_check.h"
 #include "broker/engine/quorum/metadata_log/quorum_state_file.h"
+#include "broker/engine/quorum/metadata_log/snapshot_reader.h"
 
 namespace highwater::engine {
 
@@ -64,6 +65,7 @@ class RaftRecovery {
   bool has_peers() const;
   bool is_checkpoint_current() const;
   io::Task<Result<void>> load_snapshots();
+  io::Task<Result<void>> load_bootstrap_snapshot();
   io::Task<Result<void>> load_snapshot(SnapshotId id);
   io::Task<Result<void>> open_log();
   io::Task<Result<void>> replay_log();
@@ -259,29 +261,42 @@ Result<void> RaftRecovery::check_bootstrap() const {
   return {};
 }
 
-io::Task<Result<void>> RaftRecovery::load_snapshot(SnapshotId id) {
-  const std::string file = metadata_log_.snapshots().path(id);
+// Its records are kept for the first leader, and not applied.
+io::Task<Result<void>> RaftRecovery::load_bootstrap_snapshot() {
+  const std::string file = metadata_log_.snapshots().path(bootstrap_snapshot);
   auto content = co_await reactor_.files().read_file(file, snapshot_bytes_max);
   if (!content.has_value()) co_return std::unexpected(unreadable(file, content.error()));
   auto snapshot = parse_snapshot(content->view());
   if (!snapshot.has_value()) {
-    damaged_snapshots_.push_back({id, metadata_log_.snapshots().damage_message(id, snapshot.error().text)});
+    damaged_snapshots_.push_back(
+        {bootstrap_snapshot, metadata_log_.snapshots().damage_message(bootstrap_snapshot, snapshot.error().text)});
     co_return Result<void>{};
   }
   if (snapshot->voters.has_value()) {
     replayer_.loader().on_kraft_version(snapshot->voters->kraft_version);
     voters_ = std::move(snapshot->voters);
   }
-  if (id == bootstrap_snapshot) {
-    if (!snapshot->records.empty()) bootstrap_ = {{std::move(snapshot->records), file}, *content, true};
+  if (!snapshot->records.empty()) bootstrap_ = {{std::move(snapshot->records), file}, *content, true};
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> RaftRecovery::load_snapshot(SnapshotId id) {
+  if (id == bootstrap_snapshot) co_return co_await load_bootstrap_snapshot();
+  auto snapshot =
+      co_await replay_snapshot(reactor_.files(), metadata_log_.snapshots().path(id), id, replayer_.loader());
+  if (!snapshot.has_value()) {
+    const auto& [kind, text] = snapshot.error();
+    if (kind == SnapshotFailure::Kind::unreadable) co_return failure(text);
+    const std::string message = metadata_log_.snapshots().damage_message(id, text);
+    if (kind == SnapshotFailure::Kind::contradictory) co_return failure(message);
+    damaged_snapshots_.push_back({id, message});
+    replayer_.reset(std::make_shared<const metadata::MetadataImage>());
     co_return Result<void>{};
   }
+  if (snapshot->voters.has_value()) voters_ = std::move(snapshot->voters);
   if (voters_.has_value()) voters_in_log_ = true;
-  auto applied =
-      replayer_.loader().on_batch(snapshot->records, {id.end_offset - 1, id.epoch, snapshot->last_contained_ms});
-  if (!applied.has_value()) co_return failure(metadata_log_.snapshots().damage_message(id, applied.error().text));
   snapshot_end_ = id.end_offset;
-  co_return applied;
+  co_return Result<void>{};
 }
 
 io::Task<Result<void>> RaftRecovery::load_snapshots() {
