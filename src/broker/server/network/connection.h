@@ -134,6 +134,7 @@ class Connection final : private io::TurnEndHook, private DirectOwner {
     Answer answer;
     io::MemoryPool::Lease reservation;  // of the request
     io::MemoryPool::Lease listing;
+    std::shared_ptr<ListingBudget> listing_budget;
     std::unique_ptr<DirectRequest> direct;
     std::size_t request_bytes = 0;
     Instant received;

@@ -60,7 +60,7 @@ void Connection::let_out(Slot& slot) {
   if (slot.answer.kind == AnswerKind::hang_up) hang_up(slot.answer.reason);
   const std::size_t before = unsent_.bytes();
   for (Piece& piece : slot.answer.pieces) unsent_.add(std::move(piece));
-  if (slot.listing.bytes() != 0) unsent_.hold_listing(std::move(slot.listing));
+  if (slot.listing.bytes() != 0) unsent_.hold_listing(std::move(slot.listing), std::move(slot.listing_budget));
   count_released(slot, unsent_.bytes() - before);
 }
 

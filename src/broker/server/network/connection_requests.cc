@@ -171,7 +171,9 @@ io::Task<void> Connection::serve_one(Waiting request, std::size_t slot) {
     for (const Piece& piece : answer.pieces) bytes += piece.size();
     room_.listings.note_encoded(handler->key, bytes);
     context.listing.resize(bytes);
+    if (context.listing_budget != nullptr) context.listing_budget->release_copies();
     slots_[slot - slot_base_].listing = std::move(context.listing);
+    slots_[slot - slot_base_].listing_budget = std::move(context.listing_budget);
   }
   if (usage_ != nullptr) note_served(slot, context, answer);
   answered(slot, std::move(answer));

@@ -1,6 +1,5 @@
 #include "broker/server/network/listing_budget.h"
 
-#include <algorithm>
 #include <cstddef>
 
 #include "common/foundation/base/allocator.h"
@@ -10,6 +9,7 @@ namespace {
 
 // An operator must be able to look at a node that is full.
 constexpr std::int64_t short_listing_bytes = 1 << 20;
+constinit std::atomic<std::int64_t> claimed_by_listings = 0;
 
 std::uint64_t thread_statistic(const char* name) {
   std::uint64_t value = 0;
@@ -20,16 +20,32 @@ std::uint64_t thread_statistic(const char* name) {
 
 }  // namespace
 
-bool fits_listing(const MemoryGauge& memory, std::size_t bytes) {
-  return std::cmp_less_equal(bytes, std::max((memory.limit() - memory.used()) / 2, short_listing_bytes));
+std::shared_ptr<ListingBudget> ListingBudget::of(const MemoryGauge& memory) {
+  return memory.limit() == 0 ? nullptr : std::make_shared<ListingBudget>(memory);
 }
 
-// The answers are copied into the response and then encoded, and another listing may be under way.
-std::shared_ptr<ListingBudget> ListingBudget::of(const MemoryGauge& memory) {
-  constexpr std::int64_t copies = 4;
-  if (memory.limit() == 0) return nullptr;
-  return std::make_shared<ListingBudget>(std::max((memory.limit() - memory.used()) / copies, short_listing_bytes));
+ListingBudget::~ListingBudget() { claimed_by_listings -= for_copies_ + for_response_; }
+
+void ListingBudget::claim_copy(std::int64_t bytes) {
+  constexpr std::int64_t copies = 2;  // an answer is copied once more, into the response
+  const std::int64_t own = for_copies_ += copies * bytes;
+  const std::int64_t all = claimed_by_listings += copies * bytes;
+  if (own > copies * short_listing_bytes && all > free_at_start_ / 2) is_exceeded_ = true;
 }
+
+bool ListingBudget::claim_response(std::size_t bytes) {
+  const auto wanted = static_cast<std::int64_t>(bytes);
+  // The check and the claim are one step, so that two listings do not refuse each other.
+  std::int64_t all = claimed_by_listings;
+  do {
+    if (wanted > short_listing_bytes && all - for_copies_ + wanted > (memory_.limit() - memory_.used()) / 2)
+      return false;
+  } while (!claimed_by_listings.compare_exchange_weak(all, all + wanted));
+  for_response_ += wanted;
+  return true;
+}
+
+void ListingBudget::release_copies() { claimed_by_listings -= for_copies_.exchange(0); }
 
 std::int64_t ListingBudget::thread_allocated_bytes() {
   return static_cast<std::int64_t>(thread_statistic("thread.allocated") - thread_statistic("thread.deallocated"));

@@ -1,5 +1,6 @@
-// How much one listing may copy out of the coordinators. Their state may fill most of the memory, and the size of a
-// copy is known only afterwards, so each answer is measured by the allocator. Any core may call.
+// How much one listing may copy out of the coordinators, and encode. Their state may fill most of the memory, and the
+// size of a copy is known only afterwards, so each answer is measured by the allocator. The listings of all cores share
+// the free memory, since the governor sees what they take only later. Any core may call.
 #pragma once
 
 #include <atomic>
@@ -12,17 +13,20 @@
 
 namespace highwater::server {
 
-// Whether there is memory to encode a listing of this size.
-bool fits_listing(const MemoryGauge& memory, std::size_t bytes);
-
 class ListingBudget {
  public:
   // Null without a memory limit.
   static std::shared_ptr<ListingBudget> of(const MemoryGauge& memory);
-  explicit ListingBudget(std::int64_t bytes) : bytes_left_(bytes) {}
+  explicit ListingBudget(const MemoryGauge& memory) : memory_(memory), free_at_start_(memory.limit() - memory.used()) {}
+  ListingBudget(const ListingBudget&) = delete;
+  ListingBudget& operator=(const ListingBudget&) = delete;
+  ~ListingBudget();
 
   // Some answers may then be empty, so the response must not be sent.
-  bool is_exceeded() const { return bytes_left_.load(std::memory_order_relaxed) < 0; }
+  bool is_exceeded() const { return is_exceeded_.load(std::memory_order_relaxed); }
+  // Whether there is memory to encode a response of this size. It stays claimed while this object exists.
+  bool claim_response(std::size_t bytes);
+  void release_copies();
 
   template <class Question>
   static auto limit(std::shared_ptr<ListingBudget> budget, Question question) {
@@ -31,7 +35,7 @@ class ListingBudget {
       if (budget->is_exceeded()) return decltype(question(machine))();
       const std::int64_t before = thread_allocated_bytes();
       auto answer = question(machine);
-      if (const std::int64_t bytes = thread_allocated_bytes() - before; bytes > 0) budget->bytes_left_ -= bytes;
+      if (const std::int64_t bytes = thread_allocated_bytes() - before; bytes > 0) budget->claim_copy(bytes);
       return answer;
     };
   }
@@ -39,8 +43,13 @@ class ListingBudget {
  private:
   // What this thread has allocated, less what it has freed. Always 0 with another allocator than jemalloc.
   static std::int64_t thread_allocated_bytes();
+  void claim_copy(std::int64_t bytes);
 
-  std::atomic<std::int64_t> bytes_left_;
+  const MemoryGauge& memory_;
+  const std::int64_t free_at_start_;
+  std::atomic<std::int64_t> for_copies_ = 0;
+  std::int64_t for_response_ = 0;
+  std::atomic<bool> is_exceeded_ = false;
 };
 
 }  // namespace highwater::server

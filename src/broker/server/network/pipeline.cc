@@ -109,8 +109,8 @@ ExchangeBase::~ExchangeBase() = default;
 
 void ExchangeBase::write() {
   constexpr std::size_t spare_bytes = 256;  // for the header, or for a short response
-  const std::size_t bytes = listing_memory != nullptr ? response_bytes() : 0;
-  if (listing_memory != nullptr && !fits_listing(*listing_memory, bytes)) {
+  const std::size_t bytes = listing_budget != nullptr ? response_bytes() : 0;
+  if (listing_budget != nullptr && !listing_budget->claim_response(bytes)) {
     answer = {AnswerKind::hang_up, {}, std::string(header.api->name) + ": " + std::string(listing_refusal)};
     return;
   }
@@ -150,7 +150,7 @@ io::Task<Answer> run(std::unique_ptr<ExchangeBase> owned, RequestContext& contex
 
   charge(context);
   exchange.complete_response(context);
-  if (context.listing_budget != nullptr) exchange.listing_memory = context.doors.memory;
+  exchange.listing_budget = context.listing_budget;
   if (shared && (context.held || context.answer_length == AnswerLength::long_list)) {
     exchange.image = context.image;
     co_await run_on_worker(shared, &ExchangeBase::write, context);

@@ -59,7 +59,7 @@ class ExchangeBase {
   RequestHeader header;
   metadata::ImageHandle image;
   wire::Reader reader;
-  const MemoryGauge* listing_memory = nullptr;  // set for a listing, which is encoded only if it fits
+  std::shared_ptr<ListingBudget> listing_budget;  // set for a listing, which is encoded only if it fits
   bool decoded = false;
   Answer answer;
 

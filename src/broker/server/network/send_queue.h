@@ -7,10 +7,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "broker/server/network/limits.h"
+#include "broker/server/network/listing_budget.h"
 #include "common/foundation/base/file_part.h"
 #include "common/io/memory_pool.h"
 #include "common/io/reactor.h"
@@ -30,8 +32,10 @@ class SendQueue {
   std::uint64_t end() const { return sent_ + bytes_; }
 
   void add(Piece piece);
-  // Keeps the lease until everything that was added so far is sent.
-  void hold_listing(io::MemoryPool::Lease lease) { listings_.push_back({std::move(lease), end()}); }
+  // Keeps both until everything that was added so far is sent.
+  void hold_listing(io::MemoryPool::Lease lease, std::shared_ptr<ListingBudget> budget) {
+    listings_.push_back({std::move(lease), std::move(budget), end()});
+  }
   void release_listings() { listings_.clear(); }
   // One call to the socket with at most `bytes_max`: as many pieces of memory as there are in a row, and the part of a
   // file behind them. The socket may keep pages of that file. Fails if the file was truncated since.
@@ -47,6 +51,7 @@ class SendQueue {
  private:
   struct Listing {
     io::MemoryPool::Lease lease;
+    std::shared_ptr<ListingBudget> budget;
     std::uint64_t end = 0;
   };
 

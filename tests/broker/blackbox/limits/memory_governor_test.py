@@ -25,7 +25,7 @@ from tests.harness.wire.wide_topics import end_offsets
 MIB = 1 << 20
 LIMIT = 256 * MIB
 PARTITIONS = 100
-FETCH, OFFSET_FETCH, CREATE_TOPICS, INIT_PRODUCER_ID, CREATE_ACLS, DELETE_GROUPS, ALTER_CONFIGS = 1, 9, 19, 22, 30, 42, 44
+FETCH, OFFSET_FETCH, CREATE_TOPICS, INIT_PRODUCER_ID, DESCRIBE_ACLS, CREATE_ACLS, DELETE_GROUPS, ALTER_CONFIGS = 1, 9, 19, 22, 29, 30, 42, 44
 MESSAGE_TOO_LARGE, LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS, THROTTLING_QUOTA_EXCEEDED = 10, 14, 19, 89
 PERCENT_OF_PRESSURE = {0: 10, 2: 68, 4: 84, 5: 95}
 
@@ -176,6 +176,35 @@ class MemoryGovernor(NodeTest):
             self.assertRaises(ConnectionError, fetch_offsets, 4000)
             self.node.process.wait_for("OffsetFetch version 8: no memory for the reply")
             self.assertLess(peak_mib(self.node) - before, 40)
+
+    def add_long_acls(self, mib):
+        for first in range(0, 16 * mib, 16):
+            acls = [{"ResourceType": 3, "ResourceName": f"{number:032000}", "Principal": f"User:{number:032000}", "Host": "*", "Operation": 3,
+                     "PermissionType": 3} for number in range(first, first + 16)]
+            self.assertEqual({one["ErrorCode"] for one in self.speaker.call(CREATE_ACLS, 3, {"Creations": acls})["Results"]}, {0})
+
+    def test_listings_of_separate_pools_share_the_free_memory(self):
+        every_acl = {"ResourceTypeFilter": 1, "ResourceNameFilter": None, "PatternTypeFilter": 1, "PrincipalFilter": None, "HostFilter": None,
+                     "Operation": 1, "PermissionType": 1}
+        self.start(settings=OPEN_AUTHORIZER)
+        self.add_long_acls(LIMIT * 6 // 100 // MIB)
+        self.press(4)  # 16 % are free, of which listings get half
+        self.speaker.send(DESCRIBE_ACLS, 3, every_acl)
+        length = int.from_bytes(self.speaker.read(4))
+        with closing(Speaker(self.node.controller_port)) as other:
+            self.assertRaises(ConnectionError, other.call, DESCRIBE_ACLS, 3, every_acl)
+        self.speaker.read(length)
+        self.assertEqual(self.speaker.call(DESCRIBE_ACLS, 3, every_acl)["ErrorCode"], 0)
+
+    def test_a_start_does_not_hold_the_metadata_snapshot_beside_its_image(self):
+        self.start(settings=OPEN_AUTHORIZER | {"metadata.log.max.record.bytes.between.snapshots": 47 * MIB})
+        empty = peak_mib(self.node)
+        self.add_long_acls(50)
+        self.node.process.wait_for("Successfully wrote snapshot")
+        self.node.stop()
+        self.node.start()
+        if self.is_measurable():
+            self.assertLess(peak_mib(self.node), empty + 2 * 50 + 25)  # the image has each ACL and its index
 
     def test_a_scrape_is_not_held_whole(self):
         self.start()
