@@ -5,20 +5,23 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.console import package_records
-from tests.console.servers import Platform, new_cluster
+from tests.console.servers import IS_APACHE, Platform, new_cluster
 from tests.harness import corpus
 from tests.harness.connect.connect_api import cluster_settings
 from tests.harness.schema_registry import ok
 from tests.harness.services import NO_RETENTION_CHECK, write_properties
 from tests.harness.waiting import PATIENCE, until
-from tests.harness.wire.sasl_client import SCRAM, client_settings
+from tests.harness.wire.sasl_client import SCRAM, client_settings, jaas
 
 MECHANISM = "SCRAM-SHA-512"
 ADMIN = ("admin", "secret")
 LOGIN = client_settings(MECHANISM, username=ADMIN[0], password=ADMIN[1])
+# Apache's brokers refuse the SCRAM messages of Debian's librdkafka.
+KCAT_MECHANISM = "PLAIN" if IS_APACHE else MECHANISM
 BROKER_SETTINGS = NO_RETENTION_CHECK | {
     "inter.broker.listener.name": "SASL_PLAINTEXT", "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "sasl.enabled.mechanisms": ",".join(SCRAM), "sasl.mechanism.inter.broker.protocol": MECHANISM,
+    "sasl.enabled.mechanisms": ",".join(dict.fromkeys((*SCRAM, KCAT_MECHANISM))), "sasl.mechanism.inter.broker.protocol": MECHANISM,
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config": jaas("PLAIN", user_admin=ADMIN[1]) if IS_APACHE else None,
     **{f"listener.name.sasl_plaintext.{name.lower()}.sasl.jaas.config": LOGIN["sasl.jaas.config"] for name in SCRAM},
     # The nodes are anonymous on the controllers' listener.
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin;User:ANONYMOUS",
@@ -34,7 +37,7 @@ class SecuredPlatform(Platform):
         self.cluster = new_cluster(self.folder, binary, (1, 2, 3), BROKER_SETTINGS | (broker_settings or {}), roles="broker,controller")
         self.bootstrap = ",".join(node.bootstrap for node in self.cluster.brokers())
         self.auth, self.client, self.client_file = ADMIN, LOGIN, write_properties(f"{self.folder}/admin.properties", LOGIN)
-        self.kcat = ["kcat", "-b", self.bootstrap, "-X", "security.protocol=SASL_PLAINTEXT", "-X", f"sasl.mechanism={MECHANISM}",
+        self.kcat = ["kcat", "-b", self.bootstrap, "-X", "security.protocol=SASL_PLAINTEXT", "-X", f"sasl.mechanism={KCAT_MECHANISM}",
                      "-X", f"sasl.username={ADMIN[0]}", "-X", f"sasl.password={ADMIN[1]}"]
         self.files = Path(self.folder, "files")
         self.files.mkdir()

@@ -52,7 +52,7 @@ class ConnectorViews(BrowserTest):
         self.field("topics").press("Enter")
         expect(self.rows.first).to_contain_text("Running")
         until(PATIENCE, "the file", lambda: len(lines_in(self.folder / "orders.txt")) == 1)
-        expect(self.rows.first.locator("td.number")).to_have_text("0")
+        expect(self.rows.first.locator("td.number")).to_have_text("–" if IS_APACHE else "0")  # the lag
 
         self.click("Pause")
         expect(self.rows.first).to_contain_text("Paused")
