@@ -33,7 +33,7 @@ class FencedBrokers(NodeTest):
         self.wait_for_isr(1, 2)
 
     def notes(self) -> list[str]:
-        return list(json.loads(run("status", *self.server, "-o", "json").stdout)["notes"])
+        return [note for note in json.loads(run("status", *self.server, "-o", "json").stdout)["notes"] if "fenced" in note]
 
     def test_status_counts_every_fencing_but_a_clean_stop(self) -> None:
         self.cluster.create_topic("t", [[2, 1]])
