@@ -122,7 +122,8 @@ TEST_CASE("a member's lag is the sum of its partitions") {
   GroupLag group = group_of({aged(in_log(4, 0, 10), Age::State::known, 5), in_log(10, 0, 10),
                              aged(in_log({}, 0, 3), Age::State::known, 70), in_log(0, 0, 99)});
   group.members = {{.member_id = "late"}, {.member_id = "current"}, {.member_id = "idle"}};
-  for (const std::int32_t index : {0, 1, 2}) group.partitions.at({"t", index}).owners = {group.members[index % 2]};
+  for (const std::int32_t index : {0, 2}) group.partitions.at({"t", index}).owners = {group.members[0]};
+  group.partitions.at({"t", 1}).owners = {group.members[1]};
   const std::vector<MemberLag> members = totals_by_member(group);
   REQUIRE(members.size() == 3);
   CHECK(members[0].partitions == std::vector<Partition>{{"t", 0}, {"t", 2}});
