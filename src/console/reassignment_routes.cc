@@ -4,6 +4,7 @@
 #include <highwater/maintenance.h>
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include "common/http/message.h"
@@ -87,15 +88,19 @@ Outcome<Racks> racks_of(const std::vector<NodeId>& ids, const std::vector<kafka:
 }
 
 Reply plan_moves(const kafka::Results<std::string, kafka::TopicFacts>& topics, const Racks& racks,
-                 std::optional<std::size_t> replica_count) {
+                 std::optional<std::size_t> replica_count,
+                 const std::map<kafka::Partition, kafka::Reassignment>& running) {
   std::vector<kafka::Partition> partitions;
   Placement current;
   for (const auto& [name, topic] : topics) {
     for (const auto& partition : topic->partitions) {
-      if (const std::size_t count = replica_count.value_or(partition.replicas.size()); count > racks.size())
-        return refuse(400, fmt::format("Topic '{}' needs {} brokers for its replicas.", name, count));
       partitions.push_back({name, partition.index});
-      current.push_back(partition.replicas);
+      std::vector<NodeId>& replicas = current.emplace_back(partition.replicas);
+      // During a move, the list has the old and the new replicas.
+      if (const auto move = running.find(partitions.back()); move != running.end())
+        for (const NodeId leaving : move->second.removing) std::erase(replicas, leaving);
+      if (const std::size_t count = replica_count.value_or(replicas.size()); count > racks.size())
+        return refuse(400, fmt::format("Topic '{}' needs {} brokers for its replicas.", name, count));
     }
   }
   if (current.size() > planned_partitions_max)
@@ -128,7 +133,8 @@ Reply plan_reassignment(Call& call) {
   const auto racks = racks_of(brokers, metadata->brokers);
   if (!racks) return std::unexpected(racks.error());
   HW_TRY(refuse_cordoned(call, {brokers.begin(), brokers.end()}));
-  return plan_moves(metadata->topics, *racks, replica_count);
+  HW_ASSIGN(const auto running, checked(call.admin().list_reassignments()));
+  return plan_moves(metadata->topics, *racks, replica_count, running);
 }
 
 Reply elect_preferred_leaders(Call& call) {

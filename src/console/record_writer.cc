@@ -30,7 +30,7 @@ kafka::Result<kafka::Producer> open_producer(const Call& call) {
   config.emplace("delivery.timeout.ms", timeout);
   config.emplace("max.request.size", "16777216");  // the topic's own limit decides
   config["linger.ms"] = "0";
-  config["compression.type"] = "none";  // so that a record's size tells whether the topic takes it
+  config.emplace("compression.type", "none");  // so that a record's size tells whether the topic takes it
   config["allow.auto.create.topics"] = "false";
   return kafka::Producer::open(config, call.runtime);
 }
@@ -62,7 +62,11 @@ RecordWriter::RecordWriter(const Call& call, const kafka::TopicFacts& topic, Wri
       topic_id_(topic.id),
       options_(options),
       rules_(TopicRules::read(call, topic.name)),
-      producer_(std::move(producer)) {}
+      producer_(std::move(producer)) {
+  // The topic limits the compressed size, which only the write shows.
+  if (const auto codec = call.config.find("compression.type"); codec != call.config.end() && codec->second != "none")
+    rules_.batch_bytes_max = INT64_MAX;
+}
 
 Outcome<RecordWriter> RecordWriter::open(const Call& call, const kafka::TopicFacts& topic, WriteOptions options) {
   const auto allowed = call.caller.user->may({api::AclOperation::write, api::AclResource::topic, topic.name});

@@ -67,8 +67,11 @@ Result<bool> SchemaValidation::is_registered(std::string_view identifier, const 
   } else {
     HW_ASSIGN(ids, find(fmt::format("/schemas/guids/{}/ids", serde::guid_text(identifier))));
   }
-  HW_ASSIGN(const Json config,
-            subject.empty() ? Json() : find("/config/" + qualified(rules_->validation_context, subject)));
+  Result<Json> found_config =
+      subject.empty() ? Json() : find("/config/" + qualified(rules_->validation_context, subject));
+  // The broker, too, sees no alias in settings that it may not read.
+  if (!found_config && found_config.error().code == 403) found_config = Json();
+  HW_ASSIGN(const Json config, std::move(found_config));
   const std::string& alias = config["alias"].text();
   for (const Json& entry : ids.items()) {
     for (const std::string& wanted : {subject, alias.empty() ? subject : alias}) {

@@ -107,8 +107,8 @@ class RecordWriter {
       const auto converted = convert_scalar(value, type.scalar, options_, source);
       return converted ? write_scalar(type, *converted, source) : std::unexpected(converted.error());
     }
-    // Java's and Python's readers fail on such a record. Java's JSON decoder, which the standard style follows, writes
-    // it.
+    // Readers that convert uuids, such as fastavro, fail on such a record. Java's JSON decoder, which the standard
+    // style follows, writes it.
     if (type.kind == Kind::string && is_from_person() && type.attributes["logicalType"].text() == "uuid" &&
         !uuid_bytes(value.as_string()))
       return type_mismatch("uuid (such as 123e4567-e89b-42d3-a456-426614174000)", "a string in another format");

@@ -50,6 +50,12 @@ class Moves(ChangeTest):
         self.eventually("/reassignments", lambda moves: [move["throttled"] for move in moves] == [True, True])
         self.assertEqual(self.call("GET", "/throttle")["rate"], SLOW)
 
+    def test_a_plan_during_a_move_keeps_the_replication_factor(self):
+        self.move({0: [2]}, throttle=SLOW)
+        self.eventually("/reassignments", lambda moves: len(moves) == 1)
+        plan = self.call("POST", "/reassignments/plan", {"topics": ["heavy"], "brokers": [1]})
+        self.assertEqual([(move["partition"], move["replicas"]) for move in plan["partitions"]], [(0, [1])])
+
     def test_a_rate_that_cannot_apply_is_reported(self):
         self.call("PATCH", "/brokers/2/config", {"config": {"follower.replication.throttled.rate": "2048"}})
         self.addCleanup(self.call, "PATCH", "/brokers/2/config", {"config": {"follower.replication.throttled.rate": None}})

@@ -17,11 +17,13 @@ constexpr std::size_t max_named_items = 10;
 }  // namespace
 
 void require_qualified_tables(Config& config, std::string_view qualifier) {
-  for (const std::string& item : config.list(table_list_key))
-    if (!item.empty() && item.find_first_of(".\\[") == std::string::npos)
-      config.reject(
-          table_list_key,
-          fmt::format("{0} can match no table, because a table's name is {1}.TABLE; write {1}.{0}", item, qualifier));
+  // If another item can match, the connector works, and warn_of_unmatched_tables() names this one.
+  const auto may_match = [](const std::string& item) { return item.find_first_of(".\\[") != std::string::npos; };
+  const std::vector<std::string> items = config.list(table_list_key);
+  if (items.empty() || items.front().empty() || std::ranges::any_of(items, may_match)) return;
+  config.reject(table_list_key,
+                fmt::format("{0} can match no table, because a table's name is {1}.TABLE; write {1}.{0}", items.front(),
+                            qualifier));
 }
 
 void warn_of_unmatched_tables(Config& config, std::span<const std::string> captured) {
