@@ -42,7 +42,6 @@ class ConnectorViews(BrowserTest):
         self.shot("connector-plugins")
         self.main.get_by_role("link", name="FileStreamSinkConnector").click()
         expect(self.field("topics")).to_have_attribute("aria-invalid", "false")
-        self.fill({"All settings": IS_APACHE}, self.main)  # its file is optional
         self.fill({"name": "archive", "tasks.max": "many", "file": str(self.folder / "orders.txt")}, self.main)
         expect(self.field("tasks.max")).to_have_accessible_description(re.compile("many"))
         self.click("Create")

@@ -8,7 +8,7 @@ import { connect, Key, Plugin, Settings } from "./connect";
 import { warningOf } from "./validation";
 
 const USUAL_KEY =
-  /^(tasks\.max|topics|(key|value)\.converter|table\.include\.list|(database|connection)\.(port|user(name)?|password))$/;
+  /^(tasks\.max|topics|file|(key|value)\.converter|table\.include\.list|(database|connection)\.(port|user(name)?|password))$/;
 const PLUGIN_TYPES: [key: RegExp, type: string][] = [
   [/^(key|value)\.converter$/, "converter"],
   [/^header\.converter$/, "header_converter"],
