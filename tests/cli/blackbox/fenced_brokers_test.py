@@ -49,13 +49,14 @@ class FencedBrokers(NodeTest):
         until(PATIENCE, "the fencing", lambda: Scrape(self.metrics_port).sum("kafka_controller_kafkacontroller_fencedbrokercount") == 1)
         paused.send(signal.SIGCONT)
         self.wait_for_isr(1, 2)
-        finding, remedy = self.notes()
+        finding, _ = self.notes()
         self.assertRegex(finding, r"Broker 2 was fenced 2 times in the last hour without a clean stop, most recently \d+ s ago")
         self.assertEqual([Scrape(self.metrics_port).sum("highwater_broker_fencings_total", broker=broker) for broker in "12"], [0, 2])
         # The machine's disk may be slow or full.
         done = run("status", *self.server, "-o", "json")
         self.assertLessEqual({each["code"] for each in json.loads(done.stdout)["problems"]}, {"slow_disks", "disks_almost_full"})
 
+        [remedy] = [note for note in json.loads(done.stdout)["notes"] if note.startswith("The leaders are uneven")]
         subprocess.run([BINARY, *remedy.partition("run: highwater ")[2].split()], capture_output=True, timeout=PATIENCE, check=True)
         until(PATIENCE, "the preferred leader", lambda: placement_of(self.cluster, "t").leader == 2)
 
