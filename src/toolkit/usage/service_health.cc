@@ -60,6 +60,7 @@ void check_readiness(const ServiceAddress& address, health::Health& cluster, std
   const std::string cause = response ? response->body.substr(0, std::min<std::size_t>(response->body.find('\n'), 1000))
                                      : response.error().text;
   std::string text = printable("The service at " + address.url + " is not ready: " + cause);
+  // Foreign text: the body of /readyz names the error code only in its sentence.
   if (is_down) {
     degrade(cluster, "service_unreachable", std::move(text), std::string(unreachable_service_remedy));
   } else if (cause.contains("_AUTHORIZATION_FAILED")) {
