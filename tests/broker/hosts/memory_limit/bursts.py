@@ -8,6 +8,7 @@ import socket
 import ssl
 import struct
 import time
+from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -25,6 +26,7 @@ from tests.harness.wire.wide_topics import end_offsets
 
 NOT_ENOUGH_REPLICAS, DELETE_TOPICS = 19, 20
 FLEET_STEP = 4096  # a power of two
+IP_BIND_ADDRESS_NO_PORT = 24
 
 
 def one_partition_fleet(options: Options) -> str:
@@ -61,12 +63,15 @@ class TlsClients:
 
     def __init__(self, port: int, context: ssl.SSLContext) -> None:
         self.port, self.context, self.selector = port, context, selectors.DefaultSelector()
-        self.retries: list[float] = []
+        self.retries = deque[float]()  # when each waiting client is due
         self.admitted = 0
 
     def connect(self) -> None:
         plain = socket.socket()
         plain.setblocking(False)
+        # From a single address, the kernel takes milliseconds to find each further port.
+        plain.setsockopt(socket.IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, 1)
+        plain.bind((f"127.0.0.{plain.fileno() % 16 + 1}", 0))
         assert plain.connect_ex(("127.0.0.1", self.port)) in (0, errno.EINPROGRESS)
         self.selector.register(plain, selectors.EVENT_WRITE, "connecting")
 
@@ -90,12 +95,14 @@ class TlsClients:
         client.close()
 
     def step(self) -> None:
-        for key, _ in self.selector.select(0.1):
+        for key, _ in self.selector.select(0.005):
             assert isinstance(key.fileobj, socket.socket)
             self.advance(key.fileobj, key.data)
-        while self.retries and self.retries[0] <= time.monotonic():
-            self.retries.pop(0)
-            self.connect()
+        # In portions, since this one process must answer the node as promptly as separate clients would.
+        for _ in range(20):
+            if self.retries and self.retries[0] <= time.monotonic():
+                self.retries.popleft()
+                self.connect()
 
     def open_count(self) -> int:
         return len(self.selector.get_map()) + len(self.retries)
@@ -108,8 +115,7 @@ def tls_storm(options: Options) -> str:
         clients, node = TlsClients(cluster.tls_ports[1], cluster.tls_context), cluster.nodes[1]
         cpu_before, progress = cpu_seconds(node), (0, time.monotonic())
         while clients.admitted < count:
-            while clients.open_count() < min(at_once, count - clients.admitted):
-                clients.connect()
+            clients.retries.extendleft([0.0] * (min(at_once, count - clients.admitted) - clients.open_count()))
             clients.step()
             if clients.admitted > progress[0]:
                 progress = (clients.admitted, time.monotonic())

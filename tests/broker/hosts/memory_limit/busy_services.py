@@ -1,10 +1,13 @@
 """Services of 512 MiB that start with a backlog, or get many queries at once. Their broker has no limit. Meanwhile another client
 writes small records to a topic of its own, and waits for each one's effect."""
 
+import functools
 import json
 import re
 import shutil
+import socket
 import statistics
+import struct
 import subprocess
 import threading
 import time
@@ -18,7 +21,6 @@ from tests.broker.hosts.memory_limit.options import Options
 from tests.broker.support.memory_loads import create_topics
 from tests.harness.connect.connect_api import STRING, create, lines_in
 from tests.harness.connect.connector_fixture import PLAIN, worker_settings
-from tests.harness.databases.postgres import PROGRAMS
 from tests.harness.faults.memory_limit import EnforcedLimit
 from tests.harness.services import Platform, Service
 from tests.harness.waiting import until
@@ -118,20 +120,29 @@ def small_count(server: Service) -> int:
     return sum(count for count, in rows_of(server, "SELECT n FROM small_count WHERE k = 'a';") or [])
 
 
+def count_once(port: int) -> str:
+    """Speaks PostgreSQL's protocol itself, since thousands of psql processes would starve the server. Returns "" after a refusal."""
+    login, query = struct.pack(">i", 3 << 16) + b"user\0ann\0\0", b"SELECT COUNT(*) FROM t\0"
+    with socket.create_connection(("127.0.0.1", port), PATIENCE) as server, server.makefile("rb") as messages:
+        server.sendall(struct.pack(">i", 4 + len(login)) + login)
+        while True:
+            kind, length = struct.unpack(">ci", messages.read(5))
+            body = messages.read(length - 4)
+            if kind == b"Z":
+                server.sendall(struct.pack(">ci", b"Q", 4 + len(query)) + query)
+            elif kind == b"D":
+                return body[6:].decode()
+            elif kind == b"E":
+                assert re.search(b"too many|short of memory", body, re.IGNORECASE), body
+                return ""
+
+
 def count_at_once(server: Service, clients: range) -> set[str]:
     """Each client counts the stream, and repeats the query while it is refused."""
-    port = re.findall(r"can connect to 127.0.0.1:(\d+)", server.output)[-1]
-
-    def count() -> str:
-        done = subprocess.run([f"{PROGRAMS}/psql", "-XAtw", f"host=127.0.0.1 port={port} user=ann", "-c", "SELECT COUNT(*) FROM t"],
-                              capture_output=True, text=True, timeout=PATIENCE)
-        if done.returncode != 0:
-            assert re.search("too many|short of memory", done.stderr, re.IGNORECASE), done.stderr
-            time.sleep(1)
-        return done.stdout.strip()
-
+    port = int(re.findall(r"can connect to 127.0.0.1:(\d+)", server.output)[-1])
+    crowding = max(len(clients) / 200, 1)
     with ThreadPoolExecutor(len(clients)) as pool:
-        return set(pool.map(lambda _: until(PATIENCE, "a count", count), clients))
+        return set(pool.map(lambda _: until(PATIENCE * crowding, "a count", lambda: count_once(port) or time.sleep(crowding)), clients))
 
 
 def views_with_a_backlog(options: Options) -> str:
@@ -143,8 +154,10 @@ def views_with_a_backlog(options: Options) -> str:
         server.stop()
         write_records(platform, 250_000, 190)
         with limited(options, server, figures), small_writes(platform, lambda: small_count(server), figures):
+            # The views take turns, so the first may finish as late as the last.
             for view in views:
-                until(PATIENCE, f"view {view}", lambda view=view: rows_of(server, f"SELECT total FROM v{view};") == [[250]] * 1000)
+                until(PATIENCE * max(options.factor, 1), f"view {view}",
+                      lambda view=view: rows_of(server, f"SELECT total FROM v{view};") == [[250]] * 1000 or time.sleep(1))
     return ", ".join(figures)
 
 
@@ -185,13 +198,14 @@ def file_sinks(options: Options) -> str:
         create(worker, "small", {"connector.class": "FileStreamSink", "topics": "small", "file": file, "value.converter": STRING})
         worker.stop()
         write_records(platform, count, 970)
+        count_lines = functools.cache(lambda path: path.read_bytes().count(b"\n"))  # a file appears only when it is complete
+
+        def lines_of(sink: int) -> int:
+            return sum(map(count_lines, Path(platform.folder).glob(f"bucket/sink{sink}/t/*/*.json")))
+
         with limited(options, worker, figures), small_writes(platform, lambda: len(lines_in(file)), figures):
             for sink in sinks:
-                def lines(sink: int = sink) -> int:
-                    time.sleep(1)
-                    return sum(path.read_bytes().count(b"\n") for path in Path(platform.folder).glob(f"bucket/sink{sink}/t/*/*.json"))
-
-                until(PATIENCE, f"the files of sink {sink}", lambda lines=lines: lines() == count)
+                until(PATIENCE * max(options.factor, 1), f"the files of sink {sink}", lambda sink=sink: lines_of(sink) == count or time.sleep(1))
     return ", ".join(figures)
 
 
