@@ -128,6 +128,8 @@ function Matrix(props: { map: MapPage; verdicts: Verdicts; showsTopic: boolean; 
   const { map, verdicts, showsTopic, onMove } = props;
   const brokers = [...map.brokers].sort((a, b) => (a.rack ?? "").localeCompare(b.rack ?? "") || a.id - b.id);
   const racks = [...new Set(brokers.map((broker) => broker.rack))];
+  const isSilent = ({ id }: MapBroker) =>
+    !verdicts.isChecked && map.partitions.some((row) => row.replicas.includes(id) && row.log_ends[id] === undefined);
   const edge = (i: number) => (i === 0 || brokers[i - 1].rack !== brokers[i].rack ? "broker edge" : "broker");
   return (
     <div className="scroll">
@@ -157,12 +159,14 @@ function Matrix(props: { map: MapPage; verdicts: Verdicts; showsTopic: boolean; 
             {brokers.map((broker, i) => (
               <th key={broker.id} className={edge(i)}>
                 <Link to={href`/brokers/${broker.id}`}>Broker {broker.id}</Link>
-                {verdicts.stateOf(broker) === "up" ? (
+                {verdicts.stateOf(broker) !== "up" ? (
+                  <small className="bad">{verdicts.stateOf(broker)}</small>
+                ) : isSilent(broker) ? (
+                  <small className="warn">no response yet</small>
+                ) : (
                   <small>
                     leads {count(broker.leaders)} of {count(broker.replicas)}
                   </small>
-                ) : (
-                  <small className="bad">{verdicts.stateOf(broker)}</small>
                 )}
               </th>
             ))}

@@ -65,12 +65,15 @@ export function rankOf(topic: TopicCounts, { troubleOf }: TopicStates): number {
 
 export function TopicState({ topic, states }: { topic: TopicCounts; states: TopicStates }) {
   const trouble = states.troubleOf(topic);
-  if (trouble)
-    return (
+  const doubt = states.isChecking ? <Badge>checking</Badge> : !states.isCertain && <Unknown error={states.error} />;
+  if (!trouble) return doubt || <Badge tone="good">in sync</Badge>;
+  // The check takes longest in an outage, when the metadata understates the trouble.
+  return (
+    <>
       <Badge tone={trouble.isCritical ? "bad" : "warn"}>
         {count(trouble.count)} {trouble.label}
-      </Badge>
-    );
-  if (states.isChecking) return <Badge>checking</Badge>;
-  return states.isCertain ? <Badge tone="good">in sync</Badge> : <Unknown error={states.error} />;
+      </Badge>{" "}
+      {!trouble.isCritical && doubt}
+    </>
+  );
 }

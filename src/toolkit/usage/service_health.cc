@@ -59,7 +59,9 @@ void check_readiness(const ServiceAddress& address, health::Health& cluster, std
   if (is_down && address.service != Service::registry) return;  // the survey reports that
   const std::string cause = response ? response->body.substr(0, std::min<std::size_t>(response->body.find('\n'), 1000))
                                      : response.error().text;
-  std::string text = printable("The service at " + address.url + " is not ready: " + cause);
+  std::string text =
+      printable(fmt::format("The {} at {} is not ready: {}",
+                            address.service == Service::registry ? "Schema Registry" : "service", address.url, cause));
   // Foreign text: the body of /readyz names the error code only in its sentence.
   if (is_down) {
     degrade(cluster, "service_unreachable", std::move(text), std::string(unreachable_service_remedy));

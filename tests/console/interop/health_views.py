@@ -59,6 +59,12 @@ class Outages(HealthTest):
         self.shot("map-without-controller")
         self.fill({"Only problems": False}, self.main)
         expect(self.rows.filter(has_text="packages").filter(has_text="no leader")).to_have_count(2)
+        self.page.goto("/topics/packages/partitions")
+        self.sees("2 offline")
+        self.page.route("**/api/health?*", lambda route: None)  # the check takes long in such an outage
+        self.page.reload()
+        self.sees("checking")
+        self.sees("no response yet")
 
 
 class Findings(HealthTest):
