@@ -2,7 +2,7 @@ highwater_component(service USES common client serde)
 
 highwater_module(service/host COLD
   DEPS client/internal common/auth/bearer common/auth/client common/auth/providers common/foundation/crypto common/foundation/json
-    common/foundation/metrics common/http common/http/client common/http/server common/io/linux common/io/linux/identity common/io/tls
+    common/foundation/metrics common/http common/http/client common/http/server common/io common/io/linux common/io/linux/identity common/io/tls
     common/link common/machines/access common/machines/sasl common/protocol/api common/protocol/messages
   LIBRARIES crypt PkgConfig::CRYPTO)
 highwater_module(service/main ADMIN
