@@ -229,8 +229,13 @@ std::string Session::trouble(NodeId node, link::LinkError error) const {
     return fmt::format("Node {} is not among the live nodes of the cluster: is it running?", node);
   if (is_told && error == link::LinkError::timed_out)
     return fmt::format("Broker {} at {} has not answered in time: highwater status may show why", node, place);
+  if (is_told && error == link::LinkError::disconnected)
+    return fmt::format("Broker {} at {} closed the connection: see its log, or check its advertised.listeners", node,
+                       place);
   if (is_told)
-    return fmt::format("Broker {} advertises {}, which cannot be reached: check its advertised.listeners", node, place);
+    return fmt::format(
+        "Broker {} advertises {}, which cannot be reached: if it is running, check its advertised.listeners", node,
+        place);
   return fmt::format("No answer from {}: is the server running, and is this its port?{}{}", place,
                      error == link::LinkError::disconnected ? hint : "",
                      for_people_ || options_.call_timeout == Duration{}
