@@ -7,7 +7,7 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
-from tests.console.servers import Platform
+from tests.console.servers import Platform, highwater_only
 from tests.harness.connect.connect_api import SINK, SOURCE, cluster_settings, create, lines_in, path_of, wait_for_states
 from tests.harness.paths import BINARY
 from tests.harness.schema_registry import ok, record, register
@@ -46,6 +46,7 @@ class ActivityViews(BrowserTest):
         found = ok(self.console.get(f"/api/topics/{topic}/record?partition=0&offset={offset}&key_format=hex&value_format=hex"))
         return found["key"], found["value"], found["headers"]
 
+    @highwater_only("its brokers do not report their clients")
     def test_a_client_id_stays_text(self):
         self.topic_with("visits")
         with Connection(self.broker_port) as connection:

@@ -11,11 +11,12 @@ from playwright.sync_api import expect
 
 from tests.console.interop.browser import BrowserTest
 from tests.console.interop.shop import Shop
-from tests.console.servers import Platform, new_cluster
+from tests.console.servers import IS_APACHE, Platform, new_cluster
 from tests.harness.paths import BINARY
 from tests.harness.waiting import PATIENCE, until
 from tests.harness.wire import group_client
 
+HEALTHY = "no known problem" if IS_APACHE else "healthy"  # Apache's brokers do not report damaged logs and stalled disks
 MARKUP = '<img src=x onerror=alert(1)><b id="injected">x</b>'
 
 
@@ -69,7 +70,7 @@ class Views(BrowserTest):
         self.click("Delete")
         expect(self.dialog.get_by_role("button", name="Delete topic")).to_be_disabled()
         self.shot("confirm")
-        self.submit("Delete topic anyway", {"Type returns to confirm": "returns"})
+        self.submit("Delete topic" if IS_APACHE else "Delete topic anyway", {"Type returns to confirm": "returns"})  # only ours report producers
         expect(self.row("orders")).to_be_visible()
         expect(self.row("returns")).to_have_count(0)
 
@@ -213,7 +214,7 @@ class Views(BrowserTest):
     def recover(self, broker):
         self.shop.cluster.nodes[broker].start()
         self.follow("Overview")
-        self.sees("healthy")
+        self.sees(HEALTHY)
         self.follow("Reassignments")
         self.click("Elect preferred leaders")
         self.submit("Elect")
