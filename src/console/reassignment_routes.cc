@@ -133,7 +133,10 @@ Reply plan_reassignment(Call& call) {
   const auto racks = racks_of(brokers, metadata->brokers);
   if (!racks) return std::unexpected(racks.error());
   HW_TRY(refuse_cordoned(call, {brokers.begin(), brokers.end()}));
-  HW_ASSIGN(const auto running, checked(call.admin().list_reassignments()));
+  auto listed = call.admin().list_reassignments();
+  // A user who may not see the moves cannot start one either.
+  if (!listed && listed.error().code == api::wire_code(api::ErrorCode::cluster_authorization_failed)) listed.emplace();
+  HW_ASSIGN(const auto running, checked(std::move(listed)));
   return plan_moves(metadata->topics, *racks, replica_count, running);
 }
 

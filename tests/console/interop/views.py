@@ -262,6 +262,7 @@ class Views(BrowserTest):
         keys.press("Enter")
         expect(self.page).to_have_url(re.compile("/topics/page-views$"))
         produce = self.page.get_by_role("button", name="Produce")
+        keys.press("Tab")  # towards the button; Enter twice in a row would be one gesture
         produce.press("Enter")
         expect(self.dialog.get_by_label("Key", exact=True)).to_be_focused()
         keys.press("Escape")
@@ -270,7 +271,7 @@ class Views(BrowserTest):
         expect(self.main.get_by_role("searchbox")).to_have_value("pa")
 
     def test_views_open_by_url_in_light_and_dark(self):
-        views = {"overview": ("/", "Consumer lag"), "map": ("/partitions", "Rack zone-b"), "broker": ("/brokers/2", "Edit"),
+        views = {"overview": ("/", "Records per second" if IS_APACHE else "Consumer lag"), "map": ("/partitions", "Rack zone-b"), "broker": ("/brokers/2", "Edit"),
                  "topics": ("/topics", "iB"), "records": ("/topics/orders", "order-"), "consumers": ("/topics/orders/consumers", "billing"),
                  "groups": ("/groups", "orders, payments"), "group": ("/groups/billing", "billing-1"), "acls-off": ("/acls", "Not available"),
                  "missing": ("/topics/missing", "does not exist")}
