@@ -7,6 +7,7 @@
 #include "common/foundation/base/saved_text.h"
 #include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/exact_nulls.h"
 
 namespace highwater::serde {
 namespace {
@@ -51,10 +52,13 @@ class DelimitedCodec final : public Encoder, public Decoder {
     std::string unquoted;
     std::size_t count = 0;
     for (;; line.remove_prefix(delimiter_.size())) {
+      const bool is_quoted = line.starts_with('"');
       const auto text = take_column(line, unquoted);
       if (!text) return std::unexpected(text.error());
       if (count < items.size() && columns_[count].schema) {
-        auto item = column_value(*text, columns_[count].schema);
+        const bool is_null = text->empty() && !(is_quoted && quotes_empty_value(count));
+        auto item =
+            is_null ? convert_null(columns_[count].schema, strict_) : column_value(*text, columns_[count].schema);
         if (!item) return in_column(count, std::move(item.error()));
         items[count] = std::move(*item);
       }
@@ -71,9 +75,13 @@ class DelimitedCodec final : public Encoder, public Decoder {
     return is_struct_ ? in_field(columns_[index].name, std::move(error)) : std::unexpected(std::move(error));
   }
 
+  bool quotes_empty_value(std::size_t index) const {
+    return columns_[index].schema.parameter(exact_nulls_parameter).has_value();
+  }
+
   // Quotes what Apache Commons CSV quotes, so that the lines equal ksqlDB's.
   void append_column(std::string& out, std::string_view text, std::size_t index) const {
-    const bool needs_quotes = text.empty() ? index == 0
+    const bool needs_quotes = text.empty() ? index == 0 || quotes_empty_value(index)
                                            : static_cast<unsigned char>(text.front()) <= '#' ||
                                                  static_cast<unsigned char>(text.back()) <= ' ' ||
                                                  text.find_first_of("\"\r\n") != std::string_view::npos ||
@@ -109,7 +117,6 @@ class DelimitedCodec final : public Encoder, public Decoder {
   }
 
   Result<Value> column_value(std::string_view text, const Schema& schema) const {
-    if (text.empty()) return convert_null(schema, strict_);
     if (schema.type() == Type::string) return text_value(text);
     if (schema.type() == Type::bytes) {
       const auto bytes = crypto::decode_base64(text);

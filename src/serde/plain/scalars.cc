@@ -81,11 +81,20 @@ Result<Value> to_float(const Value& value, Type target, const CodecOptions& opti
   return Value::float32(by_digits.value_or(static_cast<float>(*number)));
 }
 
+// By at most a millionth of the number, or of the last digit that is kept.
+bool differs_by_noise(const Decimal& number, const Decimal& rounded) {
+  const double exact = Value::decimal(number).as_double();
+  const double change = std::abs(exact - Value::decimal(rounded).as_double());
+  return change <= 1e-6 * std::max(std::abs(exact), std::pow(10.0, -rounded.scale()));
+}
+
 Result<Value> to_decimal(const Value& value, const Schema& target, const CodecOptions& options) {
   auto number = exact_number(value, options);
   if (!number) return mismatch(Type::decimal, value);
-  if (number->scale() > target.scale() && target.parameter(rounding_parameter))
-    number = number->with_scale(target.scale(), Rounding::half_up).value_or(*number);
+  if (number->scale() > target.scale() && target.parameter(rounding_parameter)) {
+    const Decimal rounded = number->with_scale(target.scale(), Rounding::half_up).value_or(*number);
+    if (!target.parameter(whole_parameter) || differs_by_noise(*number, rounded)) number = rounded;
+  }
   const auto has_room = [&] {
     return target.precision() == 0 || number->sign() == 0 ||
            number->precision() - number->scale() <= target.precision() - target.scale();

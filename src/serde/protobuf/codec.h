@@ -29,9 +29,18 @@ struct CodecSource {
   const pb::DescriptorPool* pool;
   const pb::Descriptor* message;
   ValueUse use = ValueUse::model;
+  const pb::Descriptor* reader = nullptr;  // for decoders: the version of `message` whose names the target has
 };
+
+// Follows the number of a repeated field in a null marker that stands for one item, not for the field.
+inline constexpr std::uint64_t null_item_bit = std::uint64_t{1} << 32;
 
 EncoderPtr make_encoder(const CodecSource& from, const Schema& source, const CodecOptions& options);
 DecoderPtr make_decoder(const CodecSource& from, const Schema& target, const CodecOptions& options);
+
+// `target` has names of `reader`, another version of the schema, whose fields are found by their numbers. Both schemas
+// must outlive the decoder.
+Result<DecoderPtr> make_resolving_decoder(const ProtobufSchema& writer, const ProtobufSchema& reader,
+                                          const Schema& target, const CodecOptions& options);
 
 }  // namespace highwater::serde::protobuf

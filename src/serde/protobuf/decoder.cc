@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "serde/protobuf/known_types.h"
 #include "serde/protobuf/model.h"
 #include "serde/protobuf/stable_order.h"
+#include "serde/protobuf/versions.h"
 
 namespace highwater::serde::protobuf {
 namespace {
@@ -39,6 +41,7 @@ struct ReadSlot {
   bool is_standard = false;
   bool is_quoted = false;                           // a 64-bit integer in the standard style
   const pb::EnumDescriptor* closed_enum = nullptr;  // in the standard style
+  const pb::EnumDescriptor* reader_enum = nullptr;  // its names have priority
   Known known = Known::none;
   bool has_json_form = false;
   std::uint32_t unit = 0;
@@ -51,7 +54,8 @@ struct ReadSlot {
 
 struct ReadPlan {
   const pb::Descriptor* message = nullptr;
-  Schema target;  // a struct or none
+  Schema target;                           // a struct or none
+  const pb::Descriptor* reader = nullptr;  // see CodecSource
   // A unit is a field or the cases of one oneof. Slots are ordered by unit.
   std::vector<ReadSlot> slots;
   std::vector<const ReadSlot*> by_small_number;
@@ -68,21 +72,25 @@ class ReadPlans {
  public:
   ReadPlans(const CodecSource& from, const Schema& target, const CodecOptions& options)
       : use_(from.use), options_(options) {
-    plan_for(*from.message, target);
+    plan_for(*from.message, target, from.reader);
     for (std::size_t i = 0; i < plans_.size(); ++i) fill(plans_[i]);
   }
   const ReadPlan& root() const { return plans_.front(); }
 
  private:
-  const ReadPlan* plan_for(const pb::Descriptor& message, const Schema& wanted) {
+  const ReadPlan* plan_for(const pb::Descriptor& message, const Schema& wanted, const pb::Descriptor* reader) {
     const Schema target = wanted.type() == Type::structure ? wanted : Schema();
-    auto& candidates = known_[{&message, target.hash()}];
+    auto& candidates = known_[{&message, reader, target.hash()}];
     for (const ReadPlan* plan : candidates)
       if (plan->target == target) return plan;
-    return candidates.emplace_back(&plans_.emplace_back(&message, target));
+    return candidates.emplace_back(&plans_.emplace_back(&message, target, reader));
   }
 
-  ReadSlot slot_for(const pb::FieldDescriptor& field, const Schema& target, std::size_t position) {
+  // `declared` is of the message whose names the target has, and `written` has its number in the record's message.
+  ReadSlot slot_for(const pb::FieldDescriptor& declared, const pb::FieldDescriptor* written, const Schema& target,
+                    std::size_t position) {
+    const bool is_resolved = written != nullptr && written != &declared;
+    const pb::FieldDescriptor& field = is_resolved ? field_to_read(declared, *written) : declared;
     ReadSlot slot{&field, field.type(), wire_type_of(field), field.is_repeated()};
     slot.is_map = is_map_field(field) && target.type() != Type::array && (use_ == ValueUse::model || field.is_map());
     slot.has_presence =
@@ -95,17 +103,20 @@ class ReadPlans {
     if (slot.is_standard && slot.has_presence != slot.is_repeated && field.enum_type() != nullptr &&
         !is_open(*field.enum_type()))
       slot.closed_enum = field.enum_type();
-    const auto* oneof = field.real_containing_oneof();
+    if (is_resolved) slot.reader_enum = declared.enum_type();
+    const auto* oneof = declared.real_containing_oneof();
+    if (oneof != nullptr) slot.has_presence = true;
     slot.unit = static_cast<std::uint32_t>(oneof != nullptr ? oneof->field(0)->number() : field.number());
     slot.target = target;
     slot.item = slot.is_repeated ? (target.type() == Type::array ? target.element() : Schema()) : target;
     slot.wants_microseconds = slot.item.parameter(avro_logical_type_parameter).value_or("").ends_with("-micros");
     slot.position = position;
-    if (field.message_type() != nullptr) plan_message(slot, *field.message_type());
+    if (field.message_type() != nullptr)
+      plan_message(slot, *field.message_type(), is_resolved ? declared.message_type() : nullptr);
     return slot;
   }
 
-  void plan_message(ReadSlot& slot, const pb::Descriptor& message) {
+  void plan_message(ReadSlot& slot, const pb::Descriptor& message, const pb::Descriptor* reader) {
     Schema target = slot.item;
     if (slot.is_map) {
       target = Schema::structure({{"key", slot.target.key()}, {"value", slot.target.value()}});
@@ -116,7 +127,8 @@ class ReadPlans {
       if (use_ != ValueUse::model && !is_kept) slot.known = Known::none;
       if (slot.known == Known::wrapper) target = Schema::structure({{"value", target}});
     }
-    slot.message = plan_for(message, target);
+    if (reader != nullptr && known_type(*reader) != known_type(message)) reader = nullptr;
+    slot.message = plan_for(message, target, reader);
   }
 
   static FieldIndex names_of(const pb::Descriptor& message, const CodecOptions& options) {
@@ -126,8 +138,17 @@ class ReadPlans {
     return {std::move(names), options};
   }
 
+  bool goes_by_number(const ReadPlan& plan) const {
+    if (plan.reader == nullptr || !have_stable_numbers(*plan.reader, *plan.message)) return false;
+    const FieldIndex declared = names_of(*plan.reader, options_);
+    const FieldIndex written = names_of(*plan.message, options_);
+    return std::ranges::none_of(plan.target.fields(), [&](const Field& field) {
+      return !declared.find(field.name) && written.find(field.name);
+    });
+  }
+
   void match_fields(ReadPlan& plan) {
-    const pb::Descriptor& message = *plan.message;
+    const pb::Descriptor& message = goes_by_number(plan) ? *plan.reader : *plan.message;
     const FieldIndex names = names_of(message, options_);
     std::vector<std::optional<ReadSlot>> slots(static_cast<std::size_t>(message.field_count()));
     const auto assign = [&](const Field& field, std::size_t position, std::optional<std::size_t> case_position,
@@ -136,7 +157,8 @@ class ReadPlans {
       if (!match || match->index >= slots.size() || (slots[match->index] && !match->is_exact)) return;
       const pb::FieldDescriptor& declared = *message.field(static_cast<int>(match->index));
       if (oneof != nullptr && declared.containing_oneof() != oneof) return;
-      slots[match->index] = slot_for(declared, field.schema, position);
+      slots[match->index] =
+          slot_for(declared, plan.message->FindFieldByNumber(declared.number()), field.schema, position);
       slots[match->index]->case_position = case_position;
     };
     const auto fields = plan.target.fields();
@@ -152,7 +174,7 @@ class ReadPlans {
       auto& slot = slots[static_cast<std::size_t>(i)];
       // An unwanted case of a oneof is not decoded, but it unsets the others.
       if (!slot && message.field(i)->real_containing_oneof() != nullptr)
-        slot = slot_for(*message.field(i), {}, fields.size());
+        slot = slot_for(*message.field(i), nullptr, {}, fields.size());
       if (slot) plan.slots.push_back(std::move(*slot));
     }
   }
@@ -160,7 +182,7 @@ class ReadPlans {
   void fill(ReadPlan& plan) {
     if (plan.target) match_fields(plan);
     for (int i = 0; !plan.target && i < plan.message->field_count(); ++i)
-      plan.slots.push_back(slot_for(*plan.message->field(i), {}, 0));
+      plan.slots.push_back(slot_for(*plan.message->field(i), nullptr, {}, 0));
     sort_stably(plan.slots, &ReadSlot::unit);
     plan.by_small_number.resize(4 * plan.slots.size() + 16);
     for (const ReadSlot& slot : plan.slots) {
@@ -172,7 +194,7 @@ class ReadPlans {
   ValueUse use_;
   const CodecOptions& options_;
   std::deque<ReadPlan> plans_;
-  std::map<std::pair<const pb::Descriptor*, std::size_t>, std::vector<const ReadPlan*>> known_;
+  std::map<std::tuple<const pb::Descriptor*, const pb::Descriptor*, std::size_t>, std::vector<const ReadPlan*>> known_;
 };
 
 // Reads one record. A message is scanned first, because its fields may come in any order and any number of times.
@@ -198,7 +220,7 @@ class RecordReader {
     const ReadSlot* slot = nullptr;
     std::uint64_t bits = 0;
     std::string_view bytes = {};
-    bool is_null = false;  // the null marker of a repeated field
+    bool is_null = false;  // a null marker, of the repeated field or of one item
   };
   // Indexes into found_, which grows while nested messages are read.
   struct Run {
@@ -215,7 +237,7 @@ class RecordReader {
   void add_null(const ReadPlan& plan, const WireField& marker) {
     const ReadSlot* slot = plan.find(static_cast<std::uint32_t>(marker.bits));
     if (slot == nullptr || !slot->has_null_marker || ++values_ > max_record_values) return;
-    found_.push_back({.slot = slot, .is_null = true});
+    found_.push_back({.slot = slot, .bits = marker.bits & null_item_bit, .is_null = true});
   }
 
   Result<void> scan(const ReadPlan& plan, std::string_view bytes) {
@@ -297,7 +319,7 @@ class RecordReader {
 
   Result<Value> field_value(const ReadSlot& slot, Run run, std::size_t depth) {
     for (std::size_t i = run.begin; slot.has_null_marker && i < run.end; ++i)
-      if (found_[i].is_null) return Value();
+      if (found_[i].is_null && (found_[i].bits == 0 || slot.is_map)) return Value();
     if (slot.is_repeated) return repeated(slot, run, depth);
     if (run.begin == run.end) {
       if (!slot.has_presence) return single(slot, {}, depth);
@@ -314,6 +336,7 @@ class RecordReader {
     Value array = Value::container(Type::array, run.end - run.begin);
     const auto items = array.mutable_items();
     for (std::size_t i = 0; i < items.size(); ++i) {
+      if (found_[run.begin + i].is_null) continue;
       auto item = single(slot, found_[run.begin + i], slot.is_map ? depth : depth + 1);
       if (!item) return in_element(i, std::move(item.error()));
       items[i] = std::move(*item);
@@ -394,8 +417,8 @@ class RecordReader {
         return Value::int64(from_zigzag(found.bits));
       case TYPE_UINT64:
       case TYPE_FIXED64:
-        // An int64 gets the same 64 bits, as in Confluent's converter.
-        if (found.bits >> 63 == 0 || slot.item.type() == Type::int64)
+        // An int64 gets the same 64 bits, as in Confluent's converter. A lenient reader computes with the number.
+        if (found.bits >> 63 == 0 || (slot.item.type() == Type::int64 && !options_.lenient))
           return Value::int64(static_cast<std::int64_t>(found.bits));
         return Value::decimal(*Decimal::parse(std::to_string(found.bits)));
       case TYPE_BOOL:
@@ -416,7 +439,9 @@ class RecordReader {
     const pb::EnumDescriptor& type = *slot.field->enum_type();
     if (is_number(slot.item.type())) return Value::int32(number);
     if (slot.is_standard && type.full_name() == "google.protobuf.NullValue") return {};
-    if (const auto* constant = type.FindValueByNumber(number)) return Value::string(constant->name());
+    const auto* constant = slot.reader_enum != nullptr ? slot.reader_enum->FindValueByNumber(number) : nullptr;
+    if (constant == nullptr) constant = type.FindValueByNumber(number);
+    if (constant != nullptr) return Value::string(constant->name());
     // The name that Protobuf's Java library gives to a constant of a later schema.
     return slot.item ? Value::string("UNKNOWN_ENUM_VALUE_" + type.name() + "_" + std::to_string(number))
                      : Value::int32(number);
@@ -450,6 +475,14 @@ class ProtobufDecoder final : public Decoder {
 
 DecoderPtr make_decoder(const CodecSource& from, const Schema& target, const CodecOptions& options) {
   return std::make_shared<const ProtobufDecoder>(from, target, options);
+}
+
+Result<DecoderPtr> make_resolving_decoder(const ProtobufSchema& writer, const ProtobufSchema& reader,
+                                          const Schema& target, const CodecOptions& options) {
+  HW_ASSIGN(const pb::Descriptor* written, writer.find_message(options.message));
+  // A topic may also have messages of unrelated types.
+  const pb::Descriptor* declared = reader.find_message(written->full_name()).value_or(nullptr);
+  return make_decoder({nullptr, writer.file().pool(), written, ValueUse::model, declared}, target, options);
 }
 
 }  // namespace highwater::serde::protobuf

@@ -10,6 +10,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/exact_nulls.h"
 #include "serde/plain/field_index.h"
 #include "serde/protobuf/codec.h"
 #include "serde/protobuf/features.h"
@@ -174,6 +175,11 @@ class RecordWriter {
     return {};
   }
 
+  void write_null_marker(std::uint64_t place) {
+    write_tag(out_, null_marker_number, WireType::varint);
+    write_varint(out_, place);
+  }
+
   // In JSON, null is a value of google.protobuf.Value and of google.protobuf.NullValue.
   bool holds_null(const WriteSlot& slot) const {
     if (!is_json()) return false;
@@ -183,10 +189,7 @@ class RecordWriter {
 
   Result<void> field(const WriteSlot& slot, const Value* value, std::vector<const WriteSlot*>& cases,
                      std::size_t depth) {
-    if (slot.has_null_marker && value != nullptr && value->is_null()) {
-      write_tag(out_, null_marker_number, WireType::varint);
-      write_varint(out_, slot.number);
-    }
+    if (slot.has_null_marker && value != nullptr && value->is_null()) write_null_marker(slot.number);
     if (value == nullptr || (value->is_null() && (slot.field->is_repeated() || !holds_null(slot))))
       return slot.field->is_required() ? Result<void>(record_error("it is required but missing")) : Result<void>();
     if (const auto* oneof = slot.field->real_containing_oneof()) {
@@ -211,10 +214,16 @@ class RecordWriter {
   }
 
   Result<void> elements(const WriteSlot& slot, const Value& array, std::size_t depth) {
-    const bool is_packed = slot.is_packed && array.size() > 0;
+    const bool marks_nulls = slot.has_null_marker && slot.source.parameter(exact_nulls_parameter) &&
+                             std::ranges::any_of(array.items(), &Value::is_null);
+    const bool is_packed = slot.is_packed && array.size() > 0 && !marks_nulls;
     if (is_packed) write_tag(out_, slot.number, WireType::delimited);
     const std::size_t start = is_packed ? begin_delimited(out_) : 0;
     for (std::size_t i = 0; i < array.size(); ++i) {
+      if (marks_nulls && array[i].is_null()) {
+        write_null_marker(slot.number | null_item_bit);
+        continue;
+      }
       if (array[i].is_null() && !holds_null(slot)) return in_element(i, {.text = "a repeated field cannot hold null"});
       auto done = is_packed ? scalar(slot, array[i], Tag::packed) : single(slot, array[i], depth);
       if (!done) return in_element(i, std::move(done.error()));
@@ -290,7 +299,8 @@ class RecordWriter {
     }
     const bool is_unsigned32 = slot.type == TYPE_UINT32 || slot.type == TYPE_FIXED32;
     // In the model, a negative int64 stands for the uint64 with the same bits.
-    if (is_unsigned32 ? field.bits >> 32 != 0 : is_unsigned64(slot) && is_ready && is_json() && value.as_int() < 0)
+    const bool is_signed = is_ready && (is_json() || options_.lenient);
+    if (is_unsigned32 ? field.bits >> 32 != 0 : is_unsigned64(slot) && is_signed && value.as_int() < 0)
       return out_of_range(slot);
     if (slot.omits_zero && field.bits == 0 && field.bytes.empty()) return {};
     if (tag == Tag::own) write_tag(out_, slot.number, slot.wire_type);

@@ -9,6 +9,7 @@
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
 #include "serde/plain/conversion.h"
+#include "serde/plain/exact_nulls.h"
 #include "serde/plain/untyped_field.h"
 #include "serde/protobuf/builtin_files.h"
 #include "serde/protobuf/model.h"
@@ -179,7 +180,7 @@ class FileWriter {
     if (const auto name = schema.parameter(name_parameter);
         name && std::ranges::all_of(*name, [](char c) { return is_name_character(c) || c == '.'; }))
       add(name_parameter, *name);
-    if (whole.parameter(nullable_parameter)) add(nullable_parameter, "true");
+    if (whole.parameter(nullable_parameter) || whole.parameter(exact_nulls_parameter)) add(nullable_parameter, "true");
     if (entries.empty()) return "";
     imports_.insert(meta_file);
     return fmt::format(" [(confluent.field_meta) = {{ params: [{}] }}]", entries);

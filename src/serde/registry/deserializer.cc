@@ -3,8 +3,10 @@
 
 #include <array>
 
+#include "serde/avro/decoder.h"
 #include "serde/avro/resolution.h"
 #include "serde/avro/to_model.h"
+#include "serde/protobuf/codec.h"
 #include "serde/registry/errors.h"
 #include "serde/registry/framing.h"
 
@@ -39,6 +41,18 @@ Result<Schema> model_of(const ParsedSchema& schema, const TranslationOptions& op
   return avro::to_model_with_logical_types(static_cast<const avro::AvroSchema&>(schema), options);
 }
 
+// Both have one format.
+Result<DecoderPtr> resolving_decoder(const ParsedSchema& writer, const ParsedSchema& reader, const Schema& target,
+                                     const CodecOptions& options) {
+  if (writer.format() == Format::avro)
+    return avro::make_resolving_decoder(static_cast<const avro::AvroSchema&>(writer).root(),
+                                        static_cast<const avro::AvroSchema&>(reader).root(), target, options);
+  if (writer.format() == Format::protobuf)
+    return protobuf::make_resolving_decoder(static_cast<const protobuf::ProtobufSchema&>(writer),
+                                            static_cast<const protobuf::ProtobufSchema&>(reader), target, options);
+  return writer.decoder(target, options);
+}
+
 }  // namespace
 
 struct Deserializer::State {
@@ -48,6 +62,9 @@ struct Deserializer::State {
   std::size_t reader_count = 0;
   std::string completed = {};
   std::string resolved = {};
+
+  // Records are then decoded in one pass, and refused only if the target cannot hold them.
+  bool resolves_into_target() const { return options.reader && options.target && options.codec.lenient; }
 
   Result<Reader> create_reader(std::string_view identifier, RecordOrigin origin) const {
     const std::optional<std::int32_t> id = schema_id_of(identifier);
@@ -61,6 +78,7 @@ struct Deserializer::State {
       return error_of(Error::Kind::record, fmt::format("the record's schema {} is {}, not {}", reader.writer.id,
                                                        format_name(schema.format()), format_name(*options.format)));
     if (!options.reader || options.reader->format() != Format::avro || schema.format() != Format::avro) return reader;
+    if (resolves_into_target()) return reader;
     auto resolver = avro::Resolver::create(static_cast<const avro::AvroSchema&>(*options.reader),
                                            static_cast<const avro::AvroSchema&>(schema));
     if (!resolver) return std::unexpected(resolver.error());
@@ -106,7 +124,10 @@ struct Deserializer::State {
     if (payload.schema->format() == Format::protobuf) translation.name = codec.message = payload.message;
     const Result<Schema> model = options.target ? options.target : model_of(*payload.schema, translation);
     if (!model) return std::unexpected(model.error());
-    auto decoder = payload.schema->decoder(*model, codec);
+    const bool is_other_version = resolves_into_target() && payload.schema != options.reader.get() &&
+                                  payload.schema->format() == options.reader->format();
+    auto decoder = is_other_version ? resolving_decoder(*payload.schema, *options.reader, *model, codec)
+                                    : payload.schema->decoder(*model, codec);
     if (!decoder) return std::unexpected(decoder.error());
     return &codecs.emplace(payload.message, MessageCodec{*model, std::move(*decoder)}).first->second;
   }
