@@ -1,7 +1,7 @@
 highwater_component(sql USES common client serde toolkit streams service EXPORTS sql/expression sql/functions sql/syntax sql/types)
 
 highwater_compile_together(sql_values sql/expression sql/functions sql/types)
-highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull)
+highwater_compile_together(sql_queries sql/catalog sql/engine sql/execution sql/formats sql/migration sql/plan sql/pull)
 highwater_compile_together(sql_service sql/runtime sql/server sql/shell sql/testing)
 
 highwater_module(sql/syntax COLD)
@@ -19,6 +19,7 @@ highwater_module(sql/execution
   LIBRARIES PkgConfig::XXHASH)
 highwater_module(sql/engine COLD DEPS common/foundation/crypto serde/cdc sql/catalog sql/execution sql/expression sql/formats sql/plan
   sql/syntax sql/types)
+highwater_module(sql/migration COLD DEPS common/foundation/json sql/engine sql/plan sql/syntax TEST_DEPS sql/execution)
 highwater_module(sql/pull
   DEPS serde/datetime sql/catalog sql/execution sql/expression sql/formats sql/plan sql/syntax sql/types)
 highwater_module(sql/pgwire COLD PARSER
@@ -28,7 +29,7 @@ highwater_module(sql/pgwire/catalog COLD PARSER
   DEPS common/foundation/json sql/catalog sql/functions sql/pgwire sql/pull sql/syntax sql/types)
 highwater_module(sql/runtime
   DEPS client/internal common/foundation/crypto common/foundation/regex common/http common/io/linux common/machines/supervisor
-    common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/plan sql/pull sql/syntax sql/types
+    common/protocol/api serde/cdc serde/datetime service/host service/topic_log sql/catalog sql/engine sql/execution sql/formats sql/migration sql/plan sql/pull sql/syntax sql/types
     streams/driver streams/operators streams/runtime
   COLD_FILES answer_watch capture_.* catch_up cluster command_.* persistent_queries processing_guarantee query_properties query_supervisor replacements rounding_watch server_group
     settings source_routes spill_file staged_rows)
@@ -43,7 +44,7 @@ highwater_module(sql/server COLD
 highwater_module(sql/testing ADMIN
   DEPS common/foundation/crypto common/foundation/json sql/catalog sql/engine sql/execution sql/formats sql/syntax streams/driver
   LIBRARIES PkgConfig::RE2
-  TEST_DEPS sql/expression sql/functions sql/types)
+  TEST_DEPS sql/expression sql/functions sql/migration sql/types)
 highwater_module(sql/shell ADMIN
   DEPS toolkit/service_client common/foundation/json common/http common/io/linux serde/datetime sql/syntax sql/testing
   LIBRARIES PkgConfig::EDIT

@@ -109,6 +109,19 @@ Columns Source::columns_of(RecordPart part) const {
   return with_role(columns, part == RecordPart::key ? ColumnRole::key : ColumnRole::value);
 }
 
+Columns Source::star_columns() const {
+  Columns all;
+  if (shown && !window) {
+    for (const std::string& each : *shown)
+      if (const Column* column = find(each)) all.push_back(*column);
+    return all;
+  }
+  all = with_role(columns, ColumnRole::key);
+  for (const Column& column : columns)
+    if (column.role != ColumnRole::key) all.push_back(column);
+  return all;
+}
+
 Columns Source::readable_columns() const {
   Columns all = {{"ROWTIME", TypeKind::bigint}, {"ROWPARTITION", TypeKind::integer}, {"ROWOFFSET", TypeKind::bigint}};
   if (window) all.insert(all.end(), {{"WINDOWSTART", TypeKind::bigint}, {"WINDOWEND", TypeKind::bigint}});
@@ -132,15 +145,15 @@ Json source_to_json(const Source& source) {
     json.add("window", Json::object({{"type", to_sql(source.window->kind)}, {"size", source.window->size}}));
   if (source.is_view) json.add("view", true);
   if (source.has_envelope) json.add("envelope", "DEBEZIUM");
-  // Release 1.3.0 ignores the second member.
-  Json types = Json::object(), captured = Json::object();
-  for (const Column& column : source.columns) {
-    if (const std::string name = stored_type_name(without_captured_type(column.type)); !name.empty())
-      types.add(column.name, name);
-    if (is_captured_type(column.type)) captured.add(column.name, stored_type_name(column.type));
+  if (source.skips_errors) json.add("skipsErrors", true);
+  if (source.shown) {
+    Json& names = json.add("shown", Json::array());
+    for (const std::string& name : *source.shown) names.push(name);
   }
+  Json types = Json::object();
+  for (const Column& column : source.columns)
+    if (const std::string name = stored_type_name(column.type); !name.empty()) types.add(column.name, name);
   if (types.size() > 0) json.add("databaseTypes", std::move(types));
-  if (captured.size() > 0) json.add("capturedTypes", std::move(captured));
   return json;
 }
 
@@ -154,14 +167,17 @@ SqlResult<Source> source_from_json(const Json& json) {
                 .read_only = json["readOnly"].as_bool().value_or(false),
                 .derived = json["derived"].as_bool().value_or(false),
                 .is_view = json["view"].as_bool().value_or(false),
-                .has_envelope = json.contains("envelope")};
+                .has_envelope = json.contains("envelope"),
+                .skips_errors = json["skipsErrors"].as_bool().value_or(false)};
+  if (const Json* shown = json.find("shown")) {
+    std::vector<std::string>& names = source.shown.emplace();
+    for (const Json& name : shown->items()) names.push_back(name.text());
+  }
   if (source.name.empty() || source.topic.empty() || source.partitions < 1)
     return invalid("The stored definition of a stream or table lacks its name, topic or partition count.");
   HW_ASSIGN(source.columns, parse_schema(json["schema"].text()));
-  for (Column& column : source.columns) {
-    const Json& types = json[json["capturedTypes"].contains(column.name) ? "capturedTypes" : "databaseTypes"];
-    column.type = column.type.with_database_type(parse_database_type(types[column.name].text()));
-  }
+  for (Column& column : source.columns)
+    column.type = column.type.with_database_type(parse_database_type(json["databaseTypes"][column.name].text()));
   HW_ASSIGN(source.key_format, format_from_json(json["key"]));
   HW_ASSIGN(source.value_format, format_from_json(json["value"]));
   if (const Json* window = json.find("window")) {

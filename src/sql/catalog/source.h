@@ -90,6 +90,9 @@ struct Source {
   bool derived = false;       // created AS SELECT
   bool is_view = false;       // created as a MATERIALIZED VIEW
   bool has_envelope = false;  // its records are change events, and its columns those of their rows
+  bool skips_errors = false;  // ON_ERROR='SKIP'
+  // Of a view: the columns that it has selected, in that order. Its topic has the key first, which may be generated.
+  std::optional<std::vector<std::string>> shown;
   std::string statement;
   // These follow from the query of a derived source, in milliseconds.
   std::optional<std::int64_t> window_lifetime;  // see Plan
@@ -98,8 +101,6 @@ struct Source {
   bool skips_versions = false;         // its topic may lack versions of a row, because no lookup had asked for them
   std::set<std::string> time_columns;  // of a stream: its queries write the record's timestamp there
   bool is_final = false;               // a table whose rows are written once
-  bool has_postgres_types = false;     // a view whose query has PostgreSQL's rules
-  std::uint8_t plan_version = 0;       // the PlanVersion of its query, if it has had one
   bool is_system = false;              // a table of PostgreSQL's catalog. It has no topic and no key
 
   const Column* find(std::string_view column) const;
@@ -111,6 +112,9 @@ struct Source {
   bool holds_null_key() const {
     return is_view && kind == SourceKind::table && has_optional_wrapping(key_format.kind) && !key_format.unwrapped;
   }
+  bool has_own_star() const { return shown && !window; }
+  // What `*` selects: a view's shown columns, and otherwise the key and then the rest.
+  Columns star_columns() const;
   // What a query can name: ROWTIME, ROWPARTITION, ROWOFFSET, the window bounds if any, then the declared columns.
   Columns readable_columns() const;
 };

@@ -50,9 +50,7 @@ struct CapturedFixture final : Environment {
 TEST_CASE("a captured table of 1.3.0 keeps its types when it is replaced, but learns the order of its enums") {
   CapturedFixture fixture;
   Json earlier = fixture.declare().to_json();
-  CHECK(earlier["format"] == Json(11));
-  CHECK(earlier["source"]["databaseTypes"].dump() == R"({"ID":"uuid","ATTRS":"opaque","MOOD":"enum"})");
-  REQUIRE(earlier.find("source")->erase("capturedTypes"));
+  earlier.find("source")->set("databaseTypes", Json::object({{"ID", "uuid"}, {"ATTRS", "opaque"}, {"MOOD", "enum"}}));
   fixture.apply(earlier);
   CHECK(fixture.count_captured("T") == 0);
   fixture.apply(fixture.declare().to_json());
@@ -65,13 +63,13 @@ TEST_CASE("a query whose rules compare an enum as text advises a new view") {
   fixture.apply(fixture.declare().to_json());
   const auto advises_view = [&](const std::string& create, const std::string& name, bool is_earlier = false) {
     Command command = fixture.prepare(create + " " + name + " AS SELECT id, seats FROM t WHERE mood > 'sad';");
-    if (is_earlier) command.format = Command::Format::postgres_types;
+    command.layout.has_text_types = is_earlier;
     fixture.apply(command.to_json());
     return std::ranges::any_of(captured_input_warnings(*fixture.engine.query_of(name)->plan), [](const auto& warning) {
       return warning.contains("MOOD of T") && warning.contains("create a new materialized view");
     });
   };
-  CHECK(advises_view("CREATE TABLE", "PLAIN"));
+  CHECK(!advises_view("CREATE TABLE", "PLAIN"));
   CHECK(advises_view("CREATE MATERIALIZED VIEW", "EARLIER", true));
   CHECK(advises_view("CREATE OR REPLACE MATERIALIZED VIEW", "EARLIER"));
   CHECK(!advises_view("CREATE MATERIALIZED VIEW", "FRESH"));
@@ -89,7 +87,7 @@ TEST_CASE("a new label renews the readers of an enum, and rebuilds only those th
   CHECK(!with_new_labels(table, table.columns));
   CHECK(with_new_labels(table, {{"MOOD", enum_of("glad,sad")}}));
   const auto changed = std::make_shared<Source>(with_new_labels(table, {{"MOOD", enum_of("sad,calm,glad")}}).value());
-  fixture.apply(Command{.source = changed, .format = Command::Format::postgres_sql}.to_json());
+  fixture.apply(Command{.source = changed}.to_json());
   for (const std::string name : {"COUNTS", "BEST"}) {
     const PersistentQuery& query = *fixture.engine.query_of(name);
     CHECK(find_widened_input(query, fixture.engine) == "MOOD of T");

@@ -135,7 +135,8 @@ bool has_wider_number(const Type& before, const Type& after) {
 }
 
 bool follows_type(const Plan& plan, const Type& before, const Type& after) {
-  return has_wider_number(before, after) || (plan.rules.expressions.orders_enums && has_other_labels(before, after));
+  return has_wider_number(before, after) ||
+         (plan.rules.expressions.has_ordered_enum && has_other_labels(before, after));
 }
 
 bool orders_by_earlier_labels(const Plan& plan, const Source& current) {

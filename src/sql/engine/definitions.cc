@@ -138,17 +138,20 @@ class SourceBuilder {
   }
 
   SqlResult<Definition> derived() {
+    const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
+    // The readers of a view rely on the names and the order of its columns.
+    if (source_.is_view && (!replaced || replaced->shown)) source_.shown.emplace();
     HW_ASSIGN(const auto plan, plan_query(*statement_.query, context_.catalog, context_.properties,
-                                          QueryUse::persistent, &source_, context_.version));
+                                          QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
     source_.columns = plan->columns;
+    if (source_.shown) source_.shown = plan->selected;
     source_.window = plan->window;
     if (source_.is_view) source_.kind = plan->analysis.kind;
     HW_TRY(check_sink(*plan, source_));
-    const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
     if (source_.topic.empty() && replaced && replaced->derived) source_.topic = replaced->topic;
     if (source_.topic.empty()) source_.topic = setting("ksql.output.topic.name.prefix") + source_.name;
-    HW_TRY(inherit_formats(input, *plan));
+    HW_TRY(inherit_formats(input, *plan, replaced.get()));
     HW_ASSIGN(auto inherited, describe(input.topic));
     if (!inherited)
       return invalid(fmt::format("The topic '{}' of {} no longer exists.", input.topic, quote_identifier(input.name)));
@@ -203,7 +206,7 @@ class SourceBuilder {
     return read_format_options(with_, part, format);
   }
 
-  SqlResult<void> inherit_formats(const Source& input, const Plan& plan) {
+  SqlResult<void> inherit_formats(const Source& input, const Plan& plan, const Source* replaced) {
     const bool keyless = source_.columns_of(RecordPart::key).empty();
     const bool gains_key = !keyless && input.key_format.kind == FormatKind::none;
     HW_TRY(choose_format(RecordPart::key, gains_key ? nullptr : &input.key_format));
@@ -214,18 +217,19 @@ class SourceBuilder {
                      with_.position("KEY_FORMAT"));
     }
     HW_TRY(choose_format(RecordPart::value, &input.value_format));
-    if (!keyless && !with_.has("KEY_FORMAT") && plan.rules.generates_keys &&
+    if (!keyless && !with_.has("KEY_FORMAT") && !plan.rules.keeps_record_keys &&
         (source_.is_view || !check_format(source_, RecordPart::key)))
-      choose_generated_key_format(plan);
+      choose_generated_key_format(replaced);
     if (plan.analysis.drops_key()) source_.key_format = {FormatKind::none};
     return {};
   }
 
   // A sink usually has one converter for keys and values.
-  void choose_generated_key_format(const Plan& plan) {
+  void choose_generated_key_format(const Source* replaced) {
     const FormatKind of_value = source_.value_format.kind;
     source_.key_format = {of_value};
-    if (!plan.rules.keys_like_values || !has_optional_wrapping(of_value) || !check_format(source_, RecordPart::key))
+    if (!source_.is_view || (replaced != nullptr && replaced->key_format.kind == FormatKind::json) ||
+        !has_optional_wrapping(of_value) || !check_format(source_, RecordPart::key))
       source_.key_format = {FormatKind::json};
   }
 

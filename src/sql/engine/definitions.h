@@ -17,7 +17,7 @@ struct DefinitionContext {
   const Properties& properties;
   Environment& environment;
   Effects effects;
-  PlanVersion version;
+  StateLayout layout;
 };
 
 // Only reads from the environment.

@@ -52,37 +52,11 @@ SqlResult<void> check_query_limit(std::size_t count, const Properties& propertie
       "At most {} persistent queries may run. Terminate one, or raise ksql.query.persistent.active.limit.", *limit));
 }
 
-// The formats that select a plan version other than the original one.
-struct VersionFormat {
-  PlanVersion version;
-  Command::Format format;
-};
-constexpr VersionFormat version_formats[] = {
-    {PlanVersion::ordered, Command::Format::with_relations},  {PlanVersion::standard, Command::Format::standard_sql},
-    {PlanVersion::postgres, Command::Format::postgres_sql},   {PlanVersion::typed, Command::Format::postgres_types},
-    {PlanVersion::captured, Command::Format::captured_types}, {PlanVersion::quoted, Command::Format::quoted_values}};
-
-// The topic of an earlier release's view has that release's types, so its replacements keep its rules.
-Command::Format view_format(const SourcePtr& replaced) {
-  if (replaced && !replaced->has_postgres_types) return Command::Format::postgres_sql;
-  const PlanVersion version = replaced ? PlanVersion{replaced->plan_version} : PlanVersion::current;
-  return std::ranges::find(version_formats, version, &VersionFormat::version)->format;
-}
-
-// Whether a release before Format::postgres_sql would refuse or misread the definition.
-bool needs_new_format(const SourcePtr& existing, const Source& source) {
-  if (source.has_envelope) return true;
-  return existing && (existing->read_only ||
-                      !(schema_text(source.columns) + ",").starts_with(schema_text(existing->columns) + ","));
-}
-
 // Lets `query` go on with the state of `running`. `number` is that of the command.
-SqlResult<void> take_over(const PersistentQuery& running, Command::Format format, std::uint64_t number,
-                          PersistentQuery& query) {
+SqlResult<void> take_over(const PersistentQuery& running, std::uint64_t number, PersistentQuery& query) {
   const std::set<std::string> redefined = redefined_functions(running.functions, query.functions);
   HW_TRY(check_upgrade(*running.plan, *query.plan, redefined));
-  const bool is_revised =
-      format >= Command::Format::standard_sql && changes_stored_results(*running.plan, *query.plan, redefined);
+  const bool is_revised = changes_stored_results(*running.plan, *query.plan, redefined);
   const auto revised = std::make_shared<Plan>(*query.plan);
   revised->revision = is_revised ? number : running.plan->revision;
   query.plan = revised;
@@ -116,13 +90,19 @@ SqlResult<T> located(SqlResult<T> result, Position position) {
 
 }  // namespace
 
+Json layout_to_json(const StateLayout& layout) {
+  Json names = Json::array();
+  for (const auto& [name, fact] : layout_facts)
+    if (layout.*fact) names.push(name);
+  return names;
+}
+
 Json Command::to_json() const {
-  Json json = Json::object({{"format", static_cast<int>(format)}, {"statement", statement}, {"queryId", query_id}});
+  Json json = Json::object({{"format", format}, {"statement", statement}, {"queryId", query_id}});
   Json& stored = json.add("properties", Json::object());
   for (const auto& [name, value] : properties) stored.add(name, value);
   if (source) json.add("source", source_to_json(*source));
   if (!user.empty()) json.add("user", user);
-  // Earlier releases would take "grants" with an empty list for an owner without rights.
   if (!grants.is_null()) json.add(grants["grants"].size() > 0 ? "grants" : "ownerAccount", grants);
   if (!partitions.empty()) {
     Json& counts = json.add("partitions", Json::object());
@@ -152,6 +132,9 @@ Json Command::to_json() const {
     Json& topics = json.add("expiredTopics", Json::array());
     for (const std::string& topic : expired) topics.push(topic);
   }
+  if (layout != StateLayout()) json.add("layout", layout_to_json(layout));
+  if (keeps_layout) json.add("keepsLayout", true);
+  if (changes_owner) json.add("changesOwner", true);
   if (rebuilds) json.add("rebuilds", true);
   if (renews) json.add("renews", true);
   if (stage) json.add("stage", stage == QueryStage::live ? "live" : "publishing");
@@ -159,19 +142,19 @@ Json Command::to_json() const {
 }
 
 SqlResult<Command> Command::from_json(const Json& json) {
-  const auto has_format = [&](Format known) { return json["format"].as_int() == static_cast<int>(known); };
-  if (!has_format(Format::original) && !has_format(Format::with_functions) && !has_format(Format::with_relations) &&
-      !has_format(Format::changes_owner) && !has_format(Format::standard_sql) && !has_format(Format::postgres_sql) &&
-      !has_format(Format::postgres_types) && !has_format(Format::captured_types) && !has_format(Format::quoted_values))
+  if (json["format"].as_int() != format)
     return invalid("The command was written by a newer release or another product.");
   Command command{.statement = json["statement"].text(),
                   .query_id = json["queryId"].text(),
                   .user = json["user"].text(),
                   .grants = json[json.contains("grants") ? "grants" : "ownerAccount"],
                   .replaces = json["replaces"] == Json(true),
-                  .format = static_cast<Format>(json["format"].as_int().value_or(0)),
+                  .keeps_layout = json["keepsLayout"] == Json(true),
+                  .changes_owner = json["changesOwner"] == Json(true),
                   .rebuilds = json["rebuilds"] == Json(true),
                   .renews = json["renews"] == Json(true)};
+  for (const auto& [name, fact] : layout_facts)
+    command.layout.*fact = std::ranges::count(json["layout"].items(), Json(name)) > 0;
   if (json.contains("stage"))
     command.stage = json["stage"].text() == "live" ? QueryStage::live : QueryStage::publishing;
   for (const auto& [topic, id] : json["topicIds"].members()) command.topic_ids[topic] = id.text();
@@ -277,21 +260,16 @@ SqlResult<PartitionCounts> Engine::choose_partitions(const Statement& statement,
 
 SqlResult<Command> Engine::prepare(const Statement& statement, const Properties& properties, Environment& environment,
                                    Effects effects) const {
-  Command command{.statement = statement.text, .properties = properties};
-  if (changes_function(statement.kind)) command.format = Command::Format::with_functions;
-  return choose_replacement(std::move(command), statement, environment, effects);
+  return choose_replacement({.statement = statement.text, .properties = properties}, statement, environment, effects);
 }
 
 SqlResult<Command> Engine::prepare_replacement(Statement statement, const std::string& query_id,
                                                const Properties& properties, Environment& environment,
                                                Effects effects) const {
   make_replacing(statement);
-  return choose_replacement({.statement = statement.text,
-                             .properties = properties,
-                             .query_id = query_id,
-                             .replaces = true,
-                             .format = Command::Format::with_functions},
-                            statement, environment, effects);
+  return choose_replacement(
+      {.statement = statement.text, .properties = properties, .query_id = query_id, .replaces = true}, statement,
+      environment, effects);
 }
 
 SqlResult<void> Engine::check_new_name(const Statement& statement) const {
@@ -312,17 +290,6 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
                                     Effects effects) const {
   HW_TRY(check_new_name(statement));
   const Properties& properties = command.properties;
-  // An earlier release might skip such a statement for its syntax or functions, or plan it differently.
-  if (starts_query(statement) || statement.body) command.format = Command::Format::postgres_sql;
-  if (statement.is_view && statement.query && !command.renews)
-    command.format = view_format(latest_source(statement.name));
-  if (statement.has_new_syntax) {
-    if (statement.is_view && !command.renews && command.format < Command::Format::captured_types)
-      return unsupported(
-          "This statement has syntax that a view of an earlier release cannot use. Drop the view, and create it again.",
-          statement.position);
-    command.format = std::max(command.format, Command::Format::captured_types);
-  }
   std::optional<Definition> definition;
   if (statement.or_replace && property_or(properties, "ksql.create.or.replace.enabled", "") == "false")
     return invalid("ksql.create.or.replace.enabled is false.", statement.position);
@@ -340,13 +307,9 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
     command.source = source;
   } else if (defines_source(statement)) {
     const Catalog current = catalog_for(command);
-    const DefinitionContext context{current, properties, environment, effects, plan_version(command)};
+    const DefinitionContext context{current, properties, environment, effects, layout_for(command)};
     HW_ASSIGN(definition, located(define(statement, context), statement.position));
     command.source = std::make_shared<Source>(definition->source);
-    if (needs_new_format(catalog_.find_source(statement.name), *command.source))
-      command.format = std::max(command.format, Command::Format::postgres_sql);
-    if (command.source->has_envelope && std::ranges::any_of(command.source->columns, is_precise_time, &Column::type))
-      command.format = std::max(command.format, Command::Format::captured_types);
   }
   // Nothing is created for a command that could not be read back and applied.
   HW_ASSIGN(const Command stored, Command::from_json(command.to_json()));
@@ -409,15 +372,17 @@ std::vector<std::string> Engine::topics_named_by(const Statement& statement) con
 }
 
 SqlResult<Applied> Engine::apply(const Command& command) {
-  if (command.format == Command::Format::changes_owner) return change_owner(command);
+  if (command.changes_owner) return change_owner(command);
   if (command.stage) return advance(command);
   if (!command.routes.empty()) return add_routes(command);
   if (command.statement.empty() && command.source) return take_labels(*command.source);
   HW_ASSIGN(Statement statement, parse_statement({command.statement}));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
-  HW_ASSIGN(Applied applied, dispatch(statement, command));
+  SqlResult<Applied> result = dispatch(statement, command);
+  // The numbers of commands name the state of later queries, so one that fails must not shift them.
   ++applied_;
+  HW_ASSIGN(Applied applied, std::move(result));
   if (command.source) topics = {command.source->topic};
   if (const auto started = queries_.find(command.query_id); started != queries_.end())
     topics = started->second.latest().topics();
@@ -479,13 +444,6 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     source->disorder = std::max(source->disorder, timing.disorder);
     source->order = std::max(source->order, timing.order);
     source->is_final = has_final_rows(plan);
-    source->has_postgres_types = plan.rules.expressions.postgres_types;
-    source->plan_version = std::to_underlying(plan.rules.version);
-    if (existing && source->is_view && !source->has_postgres_types)
-      applied.warnings.push_back(
-          fmt::format("{} keeps the SQL semantics of the release that created it. For PostgreSQL's types and "
-                      "functions, drop it with DELETE TOPIC and create it again.",
-                      quote_identifier(source->name)));
     source->time_columns = plan.time_columns;
     if (existing)
       std::erase_if(source->time_columns,
@@ -503,16 +461,11 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
   return applied;
 }
 
-// The command that created a query's state decides about its stores and topics. A renewal must not change results.
-PlanVersion Engine::plan_version(const Command& command) const {
-  if (const auto found = queries_.find(command.query_id); found != queries_.end()) {
-    const PersistentQuery& running = found->second;
-    if (!command.rebuilds) return running.plan->rules.version;
-    if (command.renews && running.kind != PersistentQuery::Kind::source_table)
-      return running.latest().plan->rules.version;
-  }
-  const auto* selected = std::ranges::find(version_formats, command.format, &VersionFormat::format);
-  return selected != std::end(version_formats) ? selected->version : PlanVersion::original;
+// The command that created a query's state decides about its layout.
+StateLayout Engine::layout_for(const Command& command) const {
+  const auto found = queries_.find(command.query_id);
+  if (found == queries_.end() || (command.rebuilds && !command.keeps_layout)) return command.layout;
+  return (command.rebuilds ? found->second.latest() : found->second).plan->rules.layout;
 }
 
 SqlResult<Applied> Engine::start_query(const Statement& statement, const Command& command, const SourcePtr& target) {
@@ -529,14 +482,14 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
   if (statement.query) {
     const Catalog current = catalog_for(command);
     HW_ASSIGN(query.plan, plan_query(*statement.query, current, command.properties, QueryUse::persistent, target.get(),
-                                     plan_version(command)));
+                                     layout_for(command)));
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
     HW_TRY(check_sink(*query.plan, *target));
     query.functions = functions_called_by(*statement.query, current);
     query.types = types_named_in(statement.text, current);
   } else {
     query.kind = PersistentQuery::Kind::source_table;
-    HW_ASSIGN(query.plan, plan_source_table(target, command.properties, plan_version(command)));
+    HW_ASSIGN(query.plan, plan_source_table(target, command.properties, layout_for(command)));
     HW_ASSIGN(query.plan, with_lookups(*query.plan, command));
   }
   Applied applied{.message = "Created query with ID " + command.query_id, .warnings = query.plan->warnings()};
@@ -549,7 +502,7 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));
-    HW_TRY(take_over(running->second, command.format, applied_, query));
+    HW_TRY(take_over(running->second, applied_, query));
     if (std::string warning = earlier_rows_warning(running->second, query); !warning.empty())
       applied.warnings.push_back(std::move(warning));
   }

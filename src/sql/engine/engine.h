@@ -42,18 +42,8 @@ enum class RenewalCause : std::uint8_t { wider_column, added_partitions };
 
 struct Command {
   // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.
-  // The even numbers are the signed forms. `changes_owner` has no statement, only `query_id`, `user` and `grants`.
-  enum class Format : std::uint8_t {
-    original = 1,
-    with_functions = 3,
-    with_relations = 5,
-    changes_owner = 7,
-    standard_sql = 9,
-    postgres_sql = 11,
-    postgres_types = 13,
-    captured_types = 15,
-    quoted_values = 17,
-  };
+  // The next number is the signed form. sql/migration reads the lower ones.
+  static constexpr int format = 19;
 
   std::string statement;
   Properties properties;
@@ -63,7 +53,9 @@ struct Command {
   Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
   PartitionCounts partitions;  // of the query's sources, where they differ from the catalog
   bool replaces = false;       // as OR REPLACE, whatever the statement says
-  Format format = Format::original;
+  StateLayout layout;          // of new state
+  bool keeps_layout = false;   // instead, that of the query which it rebuilds
+  bool changes_owner = false;  // it has no statement, only `query_id`, `user` and `grants`
   LookupModes lookups;
   std::set<std::string> java_partitioned;  // see Plan
   std::vector<ReadStart> starts;
@@ -75,11 +67,13 @@ struct Command {
   std::set<std::string> expired;    // topics that no longer have all records that a table's new state needs
 
   static Command advancing(std::string query_id, QueryStage stage) {
-    return {.query_id = std::move(query_id), .format = Format::postgres_sql, .stage = stage};
+    return {.query_id = std::move(query_id), .stage = stage};
   }
   Json to_json() const;
   static SqlResult<Command> from_json(const Json& json);
 };
+
+Json layout_to_json(const StateLayout& layout);
 
 struct PersistentQuery {
   enum class Kind : std::uint8_t { create_as_select, insert, source_table };
@@ -150,7 +144,7 @@ class Engine {
   // The query's own statement again, for a source that has changed. The query must exist.
   SqlResult<Command> prepare_renewal(const std::string& query_id, RenewalCause cause, Environment& environment,
                                      Effects effects) const;
-  // Changes nothing if it fails.
+  // If it fails, it only counts the command.
   SqlResult<Applied> apply(const Command& command);
 
   // The query that EXPLAIN describes. One that is not running has an empty id, and a SELECT has no target.
@@ -198,7 +192,7 @@ class Engine {
   SqlResult<Applied> dispatch(const Statement& statement, const Command& command);
   SqlResult<Applied> define_source(const Statement& statement, const Command& command);
   SqlResult<Applied> start_query(const Statement& statement, const Command& command, const SourcePtr& target);
-  PlanVersion plan_version(const Command& command) const;
+  StateLayout layout_for(const Command& command) const;
   // These two are in lookups.cc.
   SqlResult<PlanPtr> with_lookups(const Plan& planned, const Command& command) const;
   void ask_for_versions(const Plan& reader, const LookupModes& modes);

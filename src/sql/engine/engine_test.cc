@@ -57,60 +57,37 @@ TEST_CASE("the catalog has maxima, but a longer log replays") {
   CHECK(fixture.run("CREATE OR REPLACE FUNCTION f0() RETURNS INT RETURN 2;") == "ok");
 }
 
-TEST_CASE("a view of an earlier release keeps its types, also when it is replaced") {
+TEST_CASE("a replacement in place keeps the layout of a view's state, and a rebuild ends it") {
   EngineFixture fixture;
   REQUIRE(fixture.run(stream_named("s")) == "ok");
-  const auto view = [](const char* name, const char* more) {
-    return fmt::format(
-        "CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT k, MAX(v) AS n, LOG(MAX(v)) AS m{} FROM s "
-        "GROUP BY k;",
-        name, more);
+  const auto view = [](const char* more) {
+    return fmt::format("CREATE OR REPLACE MATERIALIZED VIEW a AS SELECT k, MAX(v) AS n{} FROM s GROUP BY k;", more);
   };
-  Command earlier = fixture.prepare(view("a", "")).value();
-  CHECK(earlier.format == Command::Format::quoted_values);
-  earlier.format = Command::Format::postgres_sql;
+  Command earlier = fixture.prepare(view("")).value();
+  earlier.layout.has_ksql_types = true;
   REQUIRE(fixture.engine.apply(earlier));
-  REQUIRE(fixture.run(view("b", "")) == "ok");
-  for (const char* name : {"a", "b"}) REQUIRE(fixture.run(view(name, ", AVG(v) AS mean")) == "ok");
-  const auto mean_of = [&](const char* name) {
-    return fixture.engine.query_of(name)->latest().target->find("MEAN")->type;
-  };
-  CHECK(mean_of("A").is(TypeKind::float64));
-  CHECK(mean_of("B").is(TypeKind::decimal));
+  REQUIRE(fixture.run(view(", ROUND(MAX(v)) AS m")) == "ok");
+  CHECK(fixture.engine.query_of("A")->latest().target->find("M")->type.is(TypeKind::integer));
+  REQUIRE(fixture.run(view(", AVG(v) AS mean")) == "ok");
+  CHECK(fixture.engine.query_of("A")->latest().plan->rules.layout == StateLayout());
+  CHECK(fixture.engine.query_of("A")->latest().target->find("MEAN")->type.is(TypeKind::decimal));
 }
 
-TEST_CASE("a statement that 1.3.0 would skip for its syntax is stored in a format at which it stops") {
+TEST_CASE("a view has the columns that it selects, with PostgreSQL's names") {
   EngineFixture fixture;
   REQUIRE(fixture.run(stream_named("s")) == "ok");
-  const auto is_new = [&](const std::string& text) {
-    return fixture.prepare(text).value().format == Command::Format::captured_types;
+  const auto columns = [&](const char* name, const char* select) {
+    REQUIRE(fixture.run(fmt::format("CREATE MATERIALIZED VIEW {} AS {};", name, select)) == "ok");
+    std::string names;
+    for (const Column& column : fixture.engine.catalog().find_source(name)->star_columns()) names += column.name + " ";
+    return names;
   };
-  for (const char* type :
-       {"NUMERIC(9, 2)", "DECIMAL(9)", "VARCHAR(20)", "DOUBLE PRECISION", "INT[]", "ARRAY<NUMERIC(9, 2)>"})
-    CHECK_MESSAGE(is_new(fmt::format("CREATE TYPE t AS {};", type)), type);
-  for (const char* type : {"DECIMAL(9, 2)", "VARCHAR", "VARCHAR(STRING)", "MAP<STRING, DECIMAL(9, 2)>"})
-    CHECK_MESSAGE(!is_new(fmt::format("CREATE TYPE t AS {};", type)), type);
-  for (const char* value : {"v ^ 2", "v = 1 IS NULL", "(v > 1) IS UNKNOWN"})
-    CHECK_MESSAGE(is_new(fmt::format("CREATE STREAM o AS SELECT k, {} AS x FROM s;", value)), value);
-  for (const char* value : {"(v = 1) IS NULL", "v::NUMERIC(9, 2)", "v IN (1, 2) AND v > 0"})
-    CHECK_MESSAGE(!is_new(fmt::format("CREATE STREAM o AS SELECT k, {} AS x FROM s;", value)), value);
-}
-
-TEST_CASE("a view of 1.3.0 is replaced by a command that 1.3.0 can apply") {
-  EngineFixture fixture;
-  REQUIRE(fixture.run(stream_named("s")) == "ok");
-  const auto view = [](const char* name, const char* more) {
-    return fmt::format("CREATE OR REPLACE MATERIALIZED VIEW {} AS SELECT k, MAX(v) AS n{} FROM s GROUP BY k;", name,
-                       more);
-  };
-  Command earlier = fixture.prepare(view("a", "")).value();
-  earlier.format = Command::Format::postgres_types;
-  REQUIRE(fixture.engine.apply(earlier));
-  REQUIRE(fixture.run(view("b", "")) == "ok");
-  CHECK(fixture.prepare(view("a", ", MIN(v) AS m")).value().format == Command::Format::postgres_types);
-  for (const char* name : {"a", "b"}) REQUIRE(fixture.run(view(name, ", MIN(v) AS m")) == "ok");
-  CHECK(fixture.engine.query_of("A")->latest().plan->rules.version == PlanVersion::typed);
-  CHECK(fixture.engine.query_of("B")->latest().plan->rules.version == PlanVersion::current);
+  CHECK(columns("A", "SELECT COUNT(*), v, COUNT(k), MAX(k) + 1 FROM s GROUP BY v") == "COUNT V KSQL_COL_0 ?COLUMN? ");
+  CHECK(columns("B", "SELECT SUM(v)::TEXT FROM s") == "SUM ");
+  CHECK(columns("C", "SELECT * FROM b") == "SUM ");
+  CHECK(columns("D", "SELECT * FROM (SELECT MAX(v) AS x FROM s) l FULL JOIN (SELECT MIN(v) AS y FROM s) r ON x = y") ==
+        "X Y ");
+  CHECK(fixture.engine.query_of("D")->plan->text().contains("IDENTITY"));
 }
 
 TEST_CASE("a query with a subquery depends on its functions") {
@@ -196,18 +173,18 @@ TEST_CASE("a redefined function cannot change the meaning of stored state") {
   CHECK(fixture.run(shown) == "ok");
 }
 
-TEST_CASE("a replacement keeps the rules of the command that created its query") {
+TEST_CASE("a replacement keeps the layout of the command that created its query") {
   EngineFixture fixture;
   REQUIRE(fixture.run(stream_named("s")) == "ok");
   const std::string text = "CREATE OR REPLACE STREAM o AS SELECT * FROM (SELECT k, v FROM s WHERE v > ";
   Command stored = fixture.prepare(text + "0);").value();
-  stored.format = Command::Format::with_relations;
+  stored.layout.lacks_null_groups = true;
   REQUIRE(fixture.engine.apply(stored));
   REQUIRE(fixture.run(text + "1);") == "ok");
-  CHECK(fixture.engine.query_of("O")->plan->rules.version == PlanVersion::ordered);
+  CHECK_FALSE(fixture.engine.query_of("O")->plan->rules.null_is_group());
   REQUIRE(fixture.run("DROP STREAM o;") == "ok");
   REQUIRE(fixture.run(text + "1);") == "ok");
-  CHECK(fixture.engine.query_of("O")->plan->rules.null_is_group);
+  CHECK(fixture.engine.query_of("O")->plan->rules.null_is_group());
 }
 
 TEST_CASE("a table repeats its rows only after a replacement that changes their results") {
@@ -251,17 +228,6 @@ TEST_CASE("an ORDER BY that has no effect has a warning") {
   CHECK(warns("SELECT k, COUNT(*) AS n FROM s GROUP BY k ORDER BY n"));
   CHECK(warns("SELECT COUNT(*) AS n FROM (SELECT k FROM s ORDER BY k)"));
   CHECK_FALSE(warns("SELECT * FROM s ORDER BY k LIMIT 3"));
-}
-
-TEST_CASE("earlier releases stop only at the commands that they cannot apply") {
-  EngineFixture fixture;
-  const auto format = [&](const char* text) { return fixture.prepare(text).value().to_json()["format"].as_int(); };
-  CHECK(format("CREATE TYPE t AS INT;") == 1);
-  CHECK(format("CREATE FUNCTION f() RETURNS INT RETURN 1;") == 11);
-  CHECK(format("DROP FUNCTION IF EXISTS f;") == 3);
-  CHECK(format(stream_named("a").c_str()) == 1);
-  REQUIRE(fixture.run(stream_named("a")) == "ok");
-  CHECK(format("CREATE STREAM c AS SELECT * FROM a;") == 11);
 }
 
 }  // namespace highwater::sql

@@ -176,9 +176,9 @@ class LookupChooser {
     const std::string name = quote_identifier(table->name);
     if (writer == nullptr || writer->kind != PersistentQuery::Kind::create_as_select)
       return invalid(fmt::format("no running query defines {}.", name));
-    if (writer->is_replaced || writer->successor || !writer->plan->rules.waits_for_delayed_rows)
-      return invalid(fmt::format(
-          "the query that writes {} has been replaced, or was created by an older Highwater release.", name));
+    if (writer->is_replaced || writer->successor || writer->plan->rules.layout.lacks_delay_stores)
+      return invalid(
+          fmt::format("the query that writes {} has been replaced, or has no stores for delayed rows.", name));
     if (!is_reproducible(*writer))
       return invalid(fmt::format("{} depends on the wall clock or on random values.", name));
     modes[table->name] = LookupMode::recomputed;
@@ -284,8 +284,8 @@ SqlResult<PlanPtr> Engine::with_lookups(const Plan& planned, const Command& comm
     plan->java_partitioned = command.java_partitioned;
     // No step repartitions such a table, but its topic has grown, so a key has rows in several partitions.
     for (const auto& [alias, source] : plan->analysis.sources)
-      if (command.format >= Command::Format::postgres_sql && source->kind == SourceKind::table &&
-          (source->derived || source->window) && command.partitions.contains(source->name))
+      if (!command.layout.lacks_routes && source->kind == SourceKind::table && (source->derived || source->window) &&
+          command.partitions.contains(source->name))
         plan->routes[source->topic] = "java";
     HW_TRY(add_recomputed_tables(*plan, command.lookups, *this));
   }

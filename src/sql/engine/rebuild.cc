@@ -43,7 +43,7 @@ bool may_lose_rows(const Source& source, const TopicSettings& settings) {
 
 // See widened_columns_property. A name that another input has as a BIGINT is left out, so that no sum gets narrower.
 void note_widened_columns(const Plan& plan, const Engine& engine, Properties& properties) {
-  if (!plan.rules.expressions.postgres_functions) return;
+  if (!plan.rules.expressions.is_postgres) return;
   std::set<std::string> widened, wide;
   for (const auto& [alias, source] : plan.analysis.sources) {
     const SourcePtr current = engine.latest_source(source->name);
@@ -119,9 +119,9 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
   if (query.target->kind != SourceKind::table)
     return invalid("The query writes a stream. A stream cannot retract its earlier results, so it cannot be rebuilt.");
-  if (query.kind != PersistentQuery::Kind::source_table && !query.plan->rules.allows_for_partitioners)
+  if (query.kind != PersistentQuery::Kind::source_table && query.plan->rules.layout.lacks_source_repartitions)
     return invalid(
-        "The query was created by an older Highwater release, and cannot be rebuilt after partitions are added.");
+        "The layout of the query's state lacks the repartitions that a rebuild after added partitions needs.");
   bool has_grown = false;
   for (const auto& [alias, source] : query.plan->analysis.sources) {
     HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
@@ -201,6 +201,7 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
                   .user = query.creator,
                   .grants = query.grants,
                   .replaces = true,
+                  .keeps_layout = query.kind != PersistentQuery::Kind::source_table,
                   .rebuilds = cause == RenewalCause::added_partitions,
                   .renews = true};
   note_widened_columns(*query.plan, *this, command.properties);

@@ -118,6 +118,12 @@ SqlResult<void> check_replacement(const Source& existing, const Source& replacem
 SqlResult<void> check_upgrade(const Plan& running, const Plan& replacement, const std::set<std::string>& redefined) {
   const Analysis& before = running.analysis;
   const Analysis& after = replacement.analysis;
+  if (running.rules.expressions.is_postgres && !running.is_stateless() &&
+      running.rules.expressions.zone.id() != replacement.rules.expressions.zone.id())
+    return invalid(
+        fmt::format("The running query cannot be changed in place, because it computes in the time zone {}. Use that "
+                    "zone, or drop the query and create it again.",
+                    running.rules.expressions.zone.id()));
   const bool has_other_types = std::ranges::any_of(
       after.sources, [&](const AliasedSource& read) { return reads_changed_type(running, *read.source); });
   if (redefined.empty() && !has_other_types && to_sql(before.query) == to_sql(after.query) &&

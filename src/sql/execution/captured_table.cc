@@ -19,7 +19,7 @@ using streams::TaskContext;
 
 // What the copy needs of a record (docs/formats/sql.md).
 struct CapturedChange {
-  static std::size_t width(const CapturedTable& table) { return table.follows_rows ? 8 : 6; }
+  static constexpr std::size_t width = 8;
 
   cdc::Operation operation = cdc::Operation::remove;
   Value data;  // the row, or a truncate's offset for each partition
@@ -27,12 +27,11 @@ struct CapturedChange {
   std::int64_t partition = 0;
   std::int64_t offset = 0;
   Value key_change;  // as in ChangeFacts
-  // Only with CapturedTable::follows_rows.
-  Value problem;  // why a column is NULL; in the store, only an empty string
-  Value reread;   // the id of the one that a truncate begins, or that another change ends
+  Value problem;     // why a column is NULL; in the store, only an empty string
+  Value reread;      // the id of the one that a truncate begins, or that another change ends
 
-  Row to_row(const CapturedTable& table) const {
-    Row row{Value::int32(std::to_underlying(operation)),
+  Row to_row() const {
+    return {Value::int32(std::to_underlying(operation)),
             data,
             topic_id,
             Value::int64(partition),
@@ -40,19 +39,16 @@ struct CapturedChange {
             key_change,
             problem,
             reread};
-    row.resize(width(table));
-    return row;
   }
   static CapturedChange of(const Row& row) {
-    const auto optional = [&](std::size_t index) { return index < row.size() ? row[index] : Value(); };
     return {static_cast<cdc::Operation>(row[0].as_int()),
             row[1],
             row[2],
             row[3].as_int(),
             row[4].as_int(),
             row[5],
-            optional(6),
-            optional(7)};
+            row[6],
+            row[7]};
   }
   // Of a truncate: whether the other record is known to precede it.
   bool covers(const CapturedChange& other) const {
@@ -80,7 +76,6 @@ class ChangeReader {
                           .key_change = facts.key_change,
                           .problem = facts.problem,
                           .reread = reread_of(event, facts.operation)};
-    if (!facts.problem.is_null() && !table_.follows_rows) report(facts.problem.as_string(), *event.origin);
     if (change.operation == cdc::Operation::truncate) {
       change.data = boundary_of(event, change.topic_id.as_string());
     } else if (event.key == nullptr) {
@@ -88,7 +83,7 @@ class ChangeReader {
     } else if (change.operation == cdc::Operation::upsert) {
       change.data = Value::structure(row_at(table_.reader(event)));
     }
-    const Row row = change.to_row(table_);
+    const Row row = change.to_row();
     context_.forward({.key = event.key, .value = &row, .timestamp = event.timestamp, .origin = event.origin});
   }
 
@@ -178,7 +173,6 @@ class TableCopy {
     if (!change.key_change.is_null()) take_moved_row(name, change);
     if (const auto stored = has_unavailable(change.data) ? load(name) : std::nullopt)
       change.data = with_earlier_values(change.data, stored->data);
-    if (!table_.follows_rows && has_unavailable(change.data)) report(change, ProcessingError::Span::lasting);
     write(name, &change, event.timestamp);
   }
 
@@ -215,17 +209,17 @@ class TableCopy {
 
   std::optional<CapturedChange> decode(std::string_view bytes) {
     if (bytes.empty()) return std::nullopt;
-    return CapturedChange::of(state_.decode(bytes, CapturedChange::width(table_), stored_));
+    return CapturedChange::of(state_.decode(bytes, CapturedChange::width, stored_));
   }
   std::optional<CapturedChange> load(std::string_view name) { return decode(state_.get(name)); }
   void save(std::string_view name, const CapturedChange* change) {
     bytes_.clear();
-    if (change != nullptr) encode_internal(change->to_row(table_), bytes_);
+    if (change != nullptr) encode_internal(change->to_row(), bytes_);
     state_.put(name, bytes_);
   }
 
   void write(std::string_view name, CapturedChange* change, std::int64_t timestamp) {
-    if (table_.follows_rows) count_errors(name, change);
+    count_errors(name, change);
     save(name, change);
     name.remove_prefix(1);
     Event event{.key = take_row(name, key_width_, key_, context_), .timestamp = timestamp};
@@ -279,7 +273,7 @@ class TableCopy {
   }
 
   void truncate(const CapturedChange& change, std::int64_t timestamp) {
-    if (table_.follows_rows) save("p", nullptr);
+    save("p", nullptr);
     save("t", &truncate_.emplace(change));
     save_sweep(timestamp, "r");
     if (!sweep()) defer();
@@ -335,7 +329,7 @@ streams::NodeId add_captured_table(const CapturedTable& table, streams::NodeId e
   // Also from a single partition, since the topic may get more.
   node = graph.repartition(
       node, table.name + "-events",
-      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width(table))}, 1);
+      {internal_codec(source.columns_of(RecordPart::key).size()), internal_codec(CapturedChange::width)}, 1);
   graph.require_order(node);
   node = add_operator<TableCopy>(graph, node, table.name, table, context.log);
   return source.partitions == 1 ? node : graph.repartition(node, table.name + "-rows", table.format, source.partitions);

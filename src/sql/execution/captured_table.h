@@ -10,11 +10,10 @@ namespace highwater::sql {
 
 struct CapturedTable {
   SourcePtr source;
-  std::string name;           // of its store, and the start of those of its topics
-  streams::Mapper reader;     // from a decoded event to the row
-  std::size_t width = 0;      // of that row
-  streams::Format format;     // of the updates, on their way back to the source's number of partitions
-  bool follows_rows = false;  // see Rules::follows_captured_rows
+  std::string name;        // of its store, and the start of those of its topics
+  streams::Mapper reader;  // from a decoded event to the row
+  std::size_t width = 0;   // of that row
+  streams::Format format;  // of the updates, on their way back to the source's number of partitions
 };
 
 // `events` is a source with change_event_format().

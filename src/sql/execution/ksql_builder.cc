@@ -150,8 +150,8 @@ class KsqlBuilder final : public StepBuilder {
     }
     if (join.strategy == JoinStrategy::table_table) return graph_.join_tables(left, right, kind, joiner);
     if (join.strategy == JoinStrategy::foreign_key) {
-      const auto join_by_key = plan_.rules.waits_for_delayed_rows ? &streams::Graph::join_foreign_key_ordered
-                                                                  : &streams::Graph::join_foreign_key;
+      const auto join_by_key = !plan_.rules.layout.lacks_delay_stores ? &streams::Graph::join_foreign_key_ordered
+                                                                      : &streams::Graph::join_foreign_key;
       return (graph_.*join_by_key)(left, right, kind, key_selector({{operation.foreign_key}}, part_.log), joiner,
                                    left_format, right_format, {"", part_.stored_format(step)});
     }
@@ -160,7 +160,7 @@ class KsqlBuilder final : public StepBuilder {
   }
 
   NodeId sorted_input(const Step& step) const {
-    if (!plan_.rules.waits_for_delayed_rows || !part_.needs_time_order()) return input(step);
+    if (plan_.rules.layout.lacks_delay_stores || !part_.needs_time_order()) return input(step);
     return graph_.sort_by_time(input(step), {"aggregate-sorted", part_.stored_format(plan_.steps[step.inputs[0]])});
   }
 

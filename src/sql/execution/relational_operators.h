@@ -25,8 +25,6 @@ struct OperatorContext {
   streams::Graph& graph;
   const ProcessingLog& log;
   bool may_combine = false;  // see find_combining_steps()
-  // Whether work may span commits. A server of an earlier release that took the task over would not finish it.
-  bool may_defer = false;
 };
 
 // Applies the function to the old and the new row; null removes one. A change that changes nothing is dropped.

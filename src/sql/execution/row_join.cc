@@ -50,12 +50,11 @@ struct SidedChange : RowChange {
 class JoinOperator {
  public:
   JoinOperator(streams::ProcessorContext& context, const RowJoinStep& step, const StepInput& left,
-               const StepInput& right, const ProcessingLog& log, bool may_defer)
+               const StepInput& right, const ProcessingLog& log)
       : context_(streams::TaskContext::of(context)),
         task_(context_.task()),
         state_(context, step.name, step.expiry),
         deferred_(*context.store(step.name), 'j'),
-        may_defer_(may_defer),
         key_width_(left.key_width),
         timers_(context, step.name, step.ttl, left.key_width),
         old_pair_(step, left, right, log),
@@ -129,8 +128,8 @@ class JoinOperator {
     } else {
       current_.timestamp = stored_time;
     }
-    const bool is_done = match(change.old_row, change.new_row, progress,
-                               changes_ && may_defer_ ? Deferral::allowed : Deferral::forbidden);
+    const bool is_done =
+        match(change.old_row, change.new_row, progress, changes_ ? Deferral::allowed : Deferral::forbidden);
     if (is_done && change.new_row != nullptr) add(change.new_row, progress.new_partners);
     save_sizes(current_.timestamp);
     emit_held();
@@ -370,7 +369,6 @@ class JoinOperator {
   streams::Task& task_;
   KeyedState state_;
   StoredQueue deferred_;
-  bool may_defer_;
   std::size_t key_width_;
   KeyTimers timers_;
   RowPair old_pair_, new_pair_;
@@ -470,8 +468,7 @@ NodeId add_row_join(const RowJoinStep& step, const StepInput& left, const StepIn
     const NodeId both = graph.merge(first, add_side(graph, right, true));
     if (step.is_current)
       return add_operator<CurrentLookupOperator>(graph, both, step.name, step, left, right, context.log);
-    return add_operator<JoinOperator>(graph, both, step.name, with_delay(step, graph, both), left, right, context.log,
-                                      context.may_defer);
+    return add_operator<JoinOperator>(graph, both, step.name, with_delay(step, graph, both), left, right, context.log);
   }
   const bool exchanged = step.kind == JoinKind::right;
   const auto joiner = [pair = RowPair(step, left, right, context.log), exchanged, kind = step.kind](

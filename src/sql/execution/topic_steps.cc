@@ -74,7 +74,7 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   const bool is_captured = reads_change_events(plan, source);
   if (is_captured) timestamp = for_change_events(std::move(timestamp));
   if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
-  const ExtraDigits digits = plan.rules.rounds_extra_digits ? ExtraDigits::rounded : ExtraDigits::refused;
+  const ExtraDigits digits = plan.is_relational ? ExtraDigits::rounded : ExtraDigits::refused;
   const streams::Format format =
       is_captured
           ? change_event_format(source, registry, decoded, part.shared.context.on_rounded_time)
@@ -83,13 +83,12 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
                              [log = part.log](std::string_view text) { log({.text = text, .is_of_value = true}); }),
                 part.passed);
   NodeId node = part.graph.source(source.topic, format, std::move(timestamp));
-  if (source.disorder > 0 && plan.rules.waits_for_delayed_rows && !read.ignores_time)
+  if (source.disorder > 0 && !plan.rules.layout.lacks_delay_stores && !read.ignores_time)
     part.graph.declare_disorder(node, Milliseconds(source.disorder));
   if (!part.shared.query.recomputed.empty()) part.graph.start_at(node, start_positions(plan, source.topic));
   if (is_captured) {
-    const CapturedTable table{
-        read.source,         captured_table_name(part, step), row_reader(source, decoded, read.columns),
-        read.columns.size(), part.stored_format(step),        plan.rules.follows_captured_rows};
+    const CapturedTable table{read.source, captured_table_name(part, step), row_reader(source, decoded, read.columns),
+                              read.columns.size(), part.stored_format(step)};
     return StepOutput{add_captured_table(table, node, part.operators())};
   }
   streams::Mapper reader;
@@ -114,7 +113,7 @@ SqlResult<StepOutput> add_read(const PlanGraph& part, const ReadStep& read, cons
   HW_ASSIGN(StepOutput output, read_rows(part, read, step));
   // A recomputed table may share a topic with any other step, and a task cannot wait for itself.
   if (part.shared.query.recomputed.empty() &&
-      (!plan.rules.waits_for_delayed_rows || !meets_own_repartition(plan, *read.source)) &&
+      (plan.rules.layout.lacks_delay_stores || !meets_own_repartition(plan, *read.source)) &&
       !closes_union_cycle(plan, part.index()))
     return output;
   const streams::StoreSpec rows{fmt::format("source-{}", part.index()), part.stored_format(step)};

@@ -13,7 +13,7 @@ namespace highwater::sql {
 
 // Whether the read at `index` needs a repartition of its own to prevent that.
 inline bool closes_union_cycle(const Plan& plan, std::size_t index) {
-  if (!plan.rules.breaks_union_cycles) return false;
+  if (plan.rules.layout.lacks_source_repartitions) return false;
   const Source& source = *source_of(plan.steps[index]);
   struct Inputs {
     bool has_read = false;   // without an exchange since

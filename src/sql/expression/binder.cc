@@ -59,7 +59,7 @@ SqlResult<ResolvedFunction> resolve_system_call(const Expr& call, Nodes& nodes, 
 
 SqlResult<ResolvedFunction> resolve_and_coerce(const Expr& call, Nodes& nodes, const ExpressionRules& rules,
                                                const SystemFunctions* system = nullptr) {
-  const auto resolve = rules.postgres_functions ? resolve_postgres_function : resolve_function;
+  const auto resolve = rules.is_postgres ? resolve_postgres_function : resolve_function;
   HW_ASSIGN(ResolvedFunction function, is_system_call(call, system) ? resolve_system_call(call, nodes, *system)
                                                                     : resolve(call, describe_arguments(call, nodes)));
   function.match.zone = rules.zone;
@@ -206,7 +206,7 @@ class Binder {
 
   SqlResult<NodePtr> bind(const Expr& expr) {
     ++own_terms_;
-    if (expr.type && rules_.captured_types) HW_TRY(check_postgres_reading(expr));
+    if (expr.type && rules_.has_captured_types()) HW_TRY(check_postgres_reading(expr));
     if (expr.kind == ExprKind::outer_value)
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
@@ -216,7 +216,7 @@ class Binder {
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
-    if (!node || (rules_.postgres_types && (*node)->type().database_type().is_computable())) return node;
+    if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
     return is_enum((*node)->type()) ? *node : without_database_type(*node);
   }
 
@@ -229,7 +229,7 @@ class Binder {
   }
 
   SqlResult<NodePtr> bind_function(const Expr& call) {
-    if (rules_.standard_scalars && (call.text == "LPAD" || call.text == "RPAD") && call.args.size() == 2)
+    if (rules_.is_standard && (call.text == "LPAD" || call.text == "RPAD") && call.args.size() == 2)
       return bind_function(*make_call(
           call.text, {call.args[0], call.args[1], make_literal(ExprKind::string_literal, " ")}, call.position));
     HW_ASSIGN(Nodes operands, bind_all(call.args));
@@ -242,8 +242,7 @@ class Binder {
 
   SqlResult<NodePtr> apply_function(const Expr& call, Nodes operands) {
     const auto is_array = [](const NodePtr& it) { return it->type().is(TypeKind::array); };
-    if (rules_.postgres_types && call.text == "CONCAT" && !call.names.empty() &&
-        std::ranges::any_of(operands, is_array))
+    if (rules_.is_postgres && call.text == "CONCAT" && !call.names.empty() && std::ranges::any_of(operands, is_array))
       return concatenate_arrays(call, operands);
     constexpr std::string_view writing_text[] = {"ARRAY_TO_STRING", "CONCAT", "CONCAT_WS", "FORMAT",
                                                  "JSON_BUILD_OBJECT"};
@@ -256,24 +255,23 @@ class Binder {
     const NodePtr first = operands.empty() ? nullptr : operands[0];
     HW_ASSIGN(const DatabaseType inherited, adapt_to_postgres(call, operands));
     if (NodePtr node = bind_interval_choice(call.text, operands)) return fold(node, operands);
-    if (rules_.standard_scalars && (call.text == "CONCAT" || call.text == "CONCAT_WS"))
-      convert_concatenated(operands, call);
+    if (rules_.is_standard && (call.text == "CONCAT" || call.text == "CONCAT_WS")) convert_concatenated(operands, call);
     if (call.text == "DATE_PART" && operands.size() == 2 &&
-        !(rules_.postgres_types && is_interval_type(operands[1]->type())))
+        !(rules_.is_postgres && is_interval_type(operands[1]->type())))
       HW_TRY(check_interval_part(call, operands));
     HW_ASSIGN(ResolvedFunction resolved, resolve_and_coerce(call, operands, rules_, scope_.system));
     if (function_kind(call.text) == FunctionKind::table) resolved.match.result = Type::array(resolved.match.result);
-    if (rules_.coalesces_lazily && call.text == "COALESCE")
+    if (rules_.postgres_literals && call.text == "COALESCE")
       return inheriting(fold(coalesce_node(resolved.match.result, operands), operands), inherited);
     const ScalarFunction& found =
         rules_.postgres_literals ? with_back_references(*resolved.overload.scalar) : *resolved.overload.scalar;
-    const PreparedScalar function(rules_.standard_scalars ? standard_scalar(found) : found, std::move(resolved.match),
+    const PreparedScalar function(rules_.is_standard ? standard_scalar(found) : found, std::move(resolved.match),
                                   describe_arguments(call, operands));
-    const bool is_operator = rules_.null_is_unknown && !call.names.empty();
+    const bool is_operator = rules_.is_standard && !call.names.empty();
     NodePtr node = call_node(function, operands, is_operator ? NullArgument::gives_null : NullArgument::as_defined);
     is_deterministic_ = is_deterministic_ && function.is_deterministic();
     if (function.is_deterministic()) node = fold(node, operands);
-    const bool is_nullif = rules_.postgres_types && call.text == "NULLIF";
+    const bool is_nullif = rules_.is_postgres && call.text == "NULLIF";
     return with_captured_result(is_nullif ? with_nullif_type(node, first, rules_.zone) : inheriting(node, inherited),
                                 adapted);
   }
@@ -403,7 +401,7 @@ class Binder {
     if (has_subject) variables_.emplace_back();
     HW_ASSIGN(Nodes operands, bind_all(expr.args));
     if (has_subject) variables_.pop_back();
-    if (rules_.subscripts_are_paths && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
+    if (rules_.is_postgres && expr.kind == ExprKind::subscript && is_json_text(operands[0]->type())) {
       operands[1] = postgres_conversion(operands[1], TypeKind::string, rules_.zone);
       return call_json_function("JSON_EXTRACT_PATH", expr, operands);
     }
@@ -431,15 +429,15 @@ class Binder {
   }
 
   Logic logic() const {
-    if (rules_.postgres_types) return Logic::postgres;
-    return rules_.null_is_unknown ? Logic::standard : Logic::ksql;
+    if (rules_.is_postgres) return Logic::postgres;
+    return rules_.is_standard ? Logic::standard : Logic::ksql;
   }
-  Overflow overflow() const { return rules_.fails_on_overflow ? Overflow::fail : Overflow::wrap; }
+  Overflow overflow() const { return rules_.is_standard ? Overflow::fail : Overflow::wrap; }
 
   SqlResult<DatabaseType> adapt_to_postgres(const Expr& expr, Nodes& operands) const {
     adapt_precise_operands(expr, operands, rules_);
     HW_TRY(adapt_interval_operands(expr, operands, rules_));
-    if (!rules_.postgres_types) return DatabaseType();
+    if (!rules_.is_postgres) return DatabaseType();
     return adapt_postgres_operands(expr, operands, rules_.zone);
   }
 
@@ -448,8 +446,8 @@ class Binder {
   }
 
   NodePtr time_arithmetic(const Expr& expr, const Nodes& args) const {
-    return rules_.postgres_types ? bind_postgres_time_arithmetic(expr, args[0], args[1], rules_.zone)
-                                 : bind_time_arithmetic(expr, args[0], args[1]);
+    return rules_.is_postgres ? bind_postgres_time_arithmetic(expr, args[0], args[1], rules_.zone)
+                              : bind_time_arithmetic(expr, args[0], args[1]);
   }
 
   SqlResult<NodePtr> build(const Expr& expr, const Nodes& args) {
@@ -465,7 +463,7 @@ class Binder {
         if (NodePtr number = number_literal(expr.text)) return number;
         return invalid("The number has too many digits.");
       case ExprKind::double_literal:
-        if (NodePtr number = rules_.postgres_types ? exponent_literal(expr.text) : nullptr) return number;
+        if (NodePtr number = rules_.is_postgres ? exponent_literal(expr.text) : nullptr) return number;
         return make_constant(TypeKind::float64, Value::float64(serde::parse_double(expr.text).value_or(0)));
       case ExprKind::string_literal:
         return make_constant(TypeKind::string, Value::string(expr.text));
@@ -473,23 +471,22 @@ class Binder {
         return make_constant(TypeKind::bigint, Value::int64(parse_duration("1 " + expr.text).value_or(0)));
       case ExprKind::interval_literal:
         if (const auto length = fixed_interval(expr))
-          return make_constant(rules_.postgres_types ? duration_type() : TypeKind::bigint, Value::int64(*length));
+          return make_constant(rules_.is_postgres ? duration_type() : TypeKind::bigint, Value::int64(*length));
         return invalid(misplaced_months);
       case ExprKind::field:
         return bind_field(args[0], expr.text);
       case ExprKind::subscript:
-        return bind_subscript(args[0], args[1],
-                              rules_.postgres_types ? NegativeIndex::missing : NegativeIndex::from_end);
+        return bind_subscript(args[0], args[1], rules_.is_postgres ? NegativeIndex::missing : NegativeIndex::from_end);
       case ExprKind::sign:
         return bind_sign(expr.text[0], args[0], overflow());
       case ExprKind::arithmetic:
         if (NodePtr time = time_arithmetic(expr, args)) return time;
-        if (rules_.postgres_types) return bind_postgres_arithmetic(expr.text[0], args[0], args[1]);
+        if (rules_.is_postgres) return bind_postgres_arithmetic(expr.text[0], args[0], args[1]);
         return bind_arithmetic(expr.text[0], args[0], args[1], overflow());
       case ExprKind::comparison:
         return bind_comparison(expr.text, args[0], args[1], logic());
       case ExprKind::is_distinct:
-        if (rules_.captured_types && expr.args[1]->kind == ExprKind::null_literal)
+        if (rules_.is_postgres && expr.args[1]->kind == ExprKind::null_literal)
           return make_node(TypeKind::boolean, [operand = args[0]](EvalFrame& frame) {
             return Value::boolean(!operand->evaluate(frame).is_null());
           });
@@ -512,7 +509,7 @@ class Binder {
       case ExprKind::searched_case:
         return bind_case(args);
       case ExprKind::cast:
-        if (rules_.postgres_types) return bind_postgres_cast(expr, args[0], scope_);
+        if (rules_.is_postgres) return bind_postgres_cast(expr, args[0], scope_);
         return bind_cast(expr, args[0], scope_.types, overflow(),
                          rules_.postgres_literals ? CastRules::postgres : CastRules::java);
       case ExprKind::make_array:
@@ -565,10 +562,7 @@ class Binder {
     });
   }
 
-  bool is_postgres_call(std::string_view name) const {
-    return rules_.postgres_functions && has_postgres_override(name) &&
-           (rules_.captured_types || !name.contains("JSON"));
-  }
+  bool is_postgres_call(std::string_view name) const { return rules_.is_postgres && has_postgres_override(name); }
 
   SqlResult<NodePtr> bind_scalar_call(const Expr& call) {
     // These come first, so that a new built-in function changes no stored query.
@@ -625,9 +619,9 @@ class Binder {
 
 // Null unless the rules have another function than the built-in one.
 AggregatePtr replaced_aggregate(std::string_view name, std::span<const Type> inputs, const ExpressionRules& rules) {
-  if (rules.postgres_functions) return postgres_aggregate(name, inputs);
+  if (rules.is_postgres) return postgres_aggregate(name, inputs);
   const bool is_decimal_mean = name == "AVG" && inputs.size() == 1 && inputs[0].is(TypeKind::decimal);
-  return rules.exact_decimal_means && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
+  return rules.postgres_literals && is_decimal_mean ? decimal_mean(inputs[0]) : nullptr;
 }
 
 // Returns the type of the values among which the aggregate chooses by their order, if it does.
@@ -742,7 +736,7 @@ void BoundAggregate::retract_exactly(std::string_view name) {
 
 SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   Expr full = call;
-  const bool is_standard = scope.rules.standard_aggregates;
+  const bool is_standard = scope.rules.is_standard;
   if (is_standard) full.text = standard_aggregate_name(call.text);
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
   HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
@@ -762,9 +756,9 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   }
   HW_ASSIGN(const ResolvedFunction resolved, resolve_and_coerce(full, operands, {}));
   AggregateSetup setup{
-      .result = resolved.match.result, .properties = scope.properties, .wraps_around = !scope.rules.fails_on_overflow};
+      .result = resolved.match.result, .properties = scope.properties, .wraps_around = !scope.rules.is_standard};
   if (is_standard) setup.result = standard_aggregate_type(full.text, setup.result);
-  if (scope.rules.postgres_functions && full.text == "SUM" && !was_integer(*full.args[0], scope))
+  if (scope.rules.is_postgres && full.text == "SUM" && !was_integer(*full.args[0], scope))
     setup.result = postgres_sum_type(inputs[0], setup.result);
   for (std::size_t i = 0; i < operands.size(); ++i) {
     const std::string_view parameter = resolved.match.parameters[i];
@@ -788,7 +782,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   }
   setup.inputs = std::span(resolved.match.types).first(bound.arguments.size());
   bound.function = null_below(is_standard ? values_needed(full.text) : 0, resolved.overload.aggregate->create(setup));
-  if (scope.rules.postgres_functions && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
+  if (scope.rules.is_postgres && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
     bound.function = with_duration_result(bound.function);
   if (has_sort_key(chosen)) bound.function = with_keyless_result(bound.function, chosen);
   return bound;

@@ -129,7 +129,7 @@ class CapturedAdapter {
 }  // namespace
 
 Type type_under_rules(const Type& type, const ExpressionRules& rules) {
-  if (rules.captured_types || (rules.orders_enums && is_enum(type))) return type;
+  if (rules.has_captured_types() || (!rules.has_text_types && is_enum(type))) return type;
   return without_captured_type(type);
 }
 

@@ -261,7 +261,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (const std::optional<Type> system = scope.system != nullptr ? find_system_type(name) : std::nullopt;
       system && !resolve_type(*cast.type, scope.types))
     return bind_system_cast(operand, *system, scope);
-  if (scope.rules.captured_types) {
+  if (scope.rules.has_captured_types()) {
     if (SqlResult<NodePtr> node = bind_captured_cast(cast, operand, scope); !node || *node) return node;
   }
   if (name == "JSON" && is_postgres_json(from) && !resolve_type(*cast.type, scope.types)) return operand;

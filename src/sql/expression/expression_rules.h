@@ -13,35 +13,28 @@ namespace highwater::sql {
 inline constexpr const char* widened_columns_property = "ksql.highwater.widened.columns";
 
 struct ExpressionRules {
-  // Standard SQL.
-  bool null_is_unknown = false;      // a comparison or `||` with NULL is NULL
-  bool fails_on_overflow = false;    // integers do not wrap around
-  bool standard_aggregates = false;  // sums are wider, no values give NULL, and STDDEV_SAMP is no variance
-  bool standard_scalars = false;     // ROUND takes halves away from zero, and CONCAT takes numbers
+  // NULL is unknown, an overflow fails, sums are wider and NULL for no values, and ROUND takes halves away from zero.
+  // The WHERE of a pull query has this in ksqlDB's dialect too.
+  bool is_standard = false;
+  // Booleans, quoted numbers, escapes in LIKE and replacements, ::TEXT, a lazy COALESCE and exact means of decimals.
+  bool postgres_literals = false;
+  bool is_postgres = false;  // its types, operators, casts and functions
 
-  // PostgreSQL's spellings.
-  bool postgres_literals = false;    // booleans, quoted numbers, escapes in LIKE and replacements, and ::TEXT
-  bool coalesces_lazily = false;     // an operand after the first value cannot fail
-  bool exact_decimal_means = false;  // AVG sums decimals exactly
-
-  // PostgreSQL's results.
+  // See StateLayout.
+  bool has_text_types = false;
   bool calendar_intervals = false;  // an interval keeps its months, days and time apart
-  bool postgres_types = false;      // instants, intervals and reals, and its operators and casts
-  bool postgres_functions = false;  // its scalar functions and aggregates
 
-  // The types of captured columns. See is_captured_type().
-  bool captured_types = false;        // json, jsonb, uuid and smallint
-  bool subscripts_are_paths = false;  // doc[7] finds the member "7" too, and doc['7'] an element
-  bool orders_enums = false;
   // Set by the binder, for all copies of one query's rules, once a result depends on the order of an enum. May be null.
   std::shared_ptr<std::atomic<bool>> has_ordered_enum;
 
   TimeZone zone;  // in which instants have dates and hours
 
-  // The same with the first group of flags.
+  // Whether json, jsonb, uuid and smallint are types of their own.
+  bool has_captured_types() const { return is_postgres && !has_text_types; }
+
   ExpressionRules standard() const {
     ExpressionRules rules = *this;
-    rules.null_is_unknown = rules.fails_on_overflow = rules.standard_aggregates = rules.standard_scalars = true;
+    rules.is_standard = true;
     return rules;
   }
 };

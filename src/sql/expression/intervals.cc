@@ -231,7 +231,7 @@ class IntervalAdapter {
 NodePtr read_interval_column(const NodePtr& column, const ExpressionRules& rules) {
   if (!rules.calendar_intervals && yields_calendar_interval(column)) return without_calendar(column);
   if (rules.calendar_intervals && is_interval_text(column->type())) return to_calendar_interval(column);
-  return rules.postgres_types ? in_one_interval_unit(column) : column;
+  return rules.is_postgres ? in_one_interval_unit(column) : column;
 }
 
 NodePtr without_calendar(const NodePtr& node) {

@@ -33,8 +33,8 @@ NodePtr as_precise_time(const Expr& expr, const NodePtr& node, const Type& preci
   if (is_instant(from) && !is_precise_instant(precise) && (rules.zone.id() != "UTC" || !is_constant)) return nullptr;
   if (!(from.is(TypeKind::string) && is_constant) && !from.is(TypeKind::date) && !from.is(TypeKind::timestamp))
     return nullptr;
-  const NodePtr time = rules.postgres_types ? postgres_conversion(node, timestamp_type_of(precise), rules.zone)
-                                            : coerce(node, TypeKind::timestamp).value_or(nullptr);
+  const NodePtr time = rules.is_postgres ? postgres_conversion(node, timestamp_type_of(precise), rules.zone)
+                                         : coerce(node, TypeKind::timestamp).value_or(nullptr);
   if (!time) return nullptr;
   const NodePtr result = map_values(
       time, precise, [precise, microseconds = written_microseconds(expr)](EvalFrame& frame, const Value& it) {
@@ -98,18 +98,18 @@ void adapt_precise_operands(const Expr& expr, Nodes& operands, const ExpressionR
   const OperandGroups groups = operand_groups(expr, operands.size());
   unify_precision(expr, operands, groups.compared, compares_microseconds(expr, operands, groups.compared), rules);
   // Under other rules, a result has no database type.
-  unify_precision(expr, operands, groups.chosen, rules.postgres_types, rules);
+  unify_precision(expr, operands, groups.chosen, rules.is_postgres, rules);
   // The ORDER BY of an aggregate is a STRUCT.
   const bool passes_on = expr.kind == is_null || expr.kind == single_value || expr.kind == make_struct ||
                          (expr.kind == cast && is_planner_cast(expr.type->name)) ||
-                         (expr.kind == call && rules.captured_types &&
+                         (expr.kind == call && rules.has_captured_types() &&
                           (expr.text.starts_with("TO_JSON") || expr.text.contains("_BUILD_")));
   if (passes_on || !groups.compared.empty() || !groups.chosen.empty()) return;
   const bool takes_text = expr.kind == cast ? expr.type->name == "TEXT" || expr.type->name == "VARCHAR"
                                             : expr.kind == call && writes_as_text(expr.text);
   for (NodePtr& operand : operands)
     if (is_precise_time(operand->type()))
-      operand = takes_text && rules.postgres_types ? precise_text(operand, rules.zone) : without_microseconds(operand);
+      operand = takes_text && rules.is_postgres ? precise_text(operand, rules.zone) : without_microseconds(operand);
 }
 
 SqlResult<NodePtr> bind_precise_cast(const Expr& expr, const Nodes& operands, const ExpressionRules& rules) {

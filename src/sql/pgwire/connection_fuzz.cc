@@ -33,7 +33,7 @@ static void try_as_statement(std::string_view text) {
   const auto translated = tokens ? translate_with_placeholders(*tokens, types) : std::unexpected(tokens.error());
   if (!translated) return;
   if (const auto parsed = sql::parse_statement({translated->text}))
-    infer_parameter_types(*parsed, {}, {.postgres_types = true}, types);
+    infer_parameter_types(*parsed, {}, {.is_postgres = true}, types);
   // Casts and the arrays of ANY and ALL are spelled anew.
   for (std::size_t i = 0; tokens->peek(i).kind != PgToken::Kind::end; ++i)
     if (tokens->peek(i).is("::") || tokens->peek(i).value.contains('{')) return;

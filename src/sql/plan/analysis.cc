@@ -15,11 +15,6 @@ std::unexpected<Error> reserved_name(const std::string& name, Position at) {
   return invalid(fmt::format("{} is a reserved column name. Give the column another name with AS.", name), at);
 }
 
-std::unexpected<Error> needs_new_query(std::string_view construct, Position at) {
-  return unsupported(
-      fmt::format("{} cannot replace a query of an earlier release. Drop it, and create it again.", construct), at);
-}
-
 SqlResult<void> check_window(const WindowClause& window) {
   if (window.advance <= 0 || window.advance > window.size) {
     return invalid("A window's size and advance must be positive, and the advance at most the size.", window.position);

@@ -53,8 +53,6 @@ struct Analysis {
 };
 
 std::unexpected<Error> reserved_name(const std::string& name, Position at);
-// For a construct that the plan version of a persistent query lacks.
-std::unexpected<Error> needs_new_query(std::string_view construct, Position at);
 SqlResult<void> check_window(const WindowClause& window);
 // LIMIT, ORDER BY and EMIT.
 SqlResult<void> check_result_clauses(const Query& query, QueryUse use);

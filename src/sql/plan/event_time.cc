@@ -195,7 +195,7 @@ void keep_windows_of_view(Plan& plan, const TimeToLive& ttl) {
     const auto* group = std::get_if<GroupStep>(&step.operation);
     return step.partitioning.window || (group != nullptr && (group->window || group->closing));
   };
-  if (!plan.rules.keeps_windows || std::ranges::any_of(plan.steps, closes)) return;
+  if (!plan.rules.is_view || plan.rules.layout.has_expiring_windows || std::ranges::any_of(plan.steps, closes)) return;
   const auto extend = [&](auto& operation) {
     if constexpr (requires { operation.expiry; }) {
       if (!ttl) operation.expiry.reset();

@@ -75,18 +75,13 @@ bool writes_stream(const RelationContext& context) {
 }
 
 SqlResult<void> FromClause::add_inputs() {
-  if (query_.is_union && !context_.rules.has_postgres_clauses)
-    return unsupported(
-        "UNION without ALL needs a newly created materialized view or PostgreSQL's protocol. Write SELECT DISTINCT * "
-        "FROM (... UNION ALL ...).",
-        query_.from.position);
-  if (context_.rules.has_postgres_clauses) HW_TRY(check_joins_after_comma(query_));
+  if (context_.rules.expressions.is_postgres) HW_TRY(check_joins_after_comma(query_));
   HW_TRY(add_input(query_.from));
   for (Join& join : query_.joins) HW_TRY(add_input(join.right));
   for (std::size_t i = 1; i < inputs_.size(); ++i) HW_TRY(merge_columns(i));
   for (const Merged& merged : merged_) names_.add_outer(*make_column("", merged.name), merged.value);
-  if (context_.rules.aggregates_in_order) order_aggregates_as_subquery(query_, context_.catalog);
-  if (context_.rules.expressions.captured_types) add_row_names(query_, inputs_, names_);
+  if (context_.rules.aggregates_in_order()) order_aggregates_as_subquery(query_, context_.catalog);
+  if (context_.rules.expressions.is_postgres) add_row_names(query_, inputs_, names_);
   respell(query_, names_, context_);
   return {};
 }
@@ -96,11 +91,9 @@ SqlResult<void> FromClause::merge_columns(std::size_t index) {
   Join& join = query_.joins[index - 1];
   const Position at = join.right.position;
   if (join.using_columns.empty()) return {};
-  if (!context_.rules.has_postgres_clauses)
-    return unsupported(
-        "JOIN ... USING is supported only in materialized views (except those that were first created by an older "
-        "release) and in queries that are sent over PostgreSQL's protocol. Write ON a.x = b.x.",
-        at);
+  if (context_.rules.keeps_record_keys)
+    return unsupported("ksqlDB's dialect has no JOIN ... USING. Write ON a.x = b.x, or create a materialized view.",
+                       at);
   if (join.using_columns.size() > max_key_terms)
     return invalid(fmt::format("USING takes at most {} columns.", max_key_terms), at);
   Exprs terms;
@@ -164,11 +157,14 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
     node->keys[0].columns.resize(source->columns_of(RecordPart::key).size());
     node->window.reset();
   }
-  if (context_.rules.keeps_record_keys) return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
-  for (const bool keys : {true, false}) {
-    for (const Column& column : source->columns)
-      if ((column.role == ColumnRole::key) == keys) input.star.push_back(column.name);
-  }
+  if (context_.rules.keeps_record_keys && !source->has_own_star())
+    return Input{relation.alias, node, ksql_star(*source, query_, context_.use)};
+  for (const Column& column : source->star_columns()) input.star.push_back(column.name);
+  // Without a view's generated key, the reader of its changes could not tell which row each one replaces.
+  for (const Column& key : source->columns_of(RecordPart::key))
+    if (!is_pull() && !context_.has_postgres_columns() && std::ranges::count(input.star, key.name) == 0)
+      input.star.push_back(key.name);
+  if (context_.rules.keeps_record_keys) return input;
   if (source->is_system) std::erase(input.star, "TABLEOID");
   if (!is_pull()) return input;
   node->changes = false;
@@ -180,7 +176,7 @@ SqlResult<FromClause::Input> FromClause::read_source(const Relation& relation) c
 // Like a source, a subquery has window bounds and a ROWTIME that `*` does not select.
 SqlResult<FromClause::Input> FromClause::read_subquery(const Relation& relation, RelationContext context) const {
   if (relation.as_of) context.needs_stream = false;
-  if (inputs_.empty() && context.rules.knows_event_time && closes_windows(query_)) context.needs_stream = true;
+  if (inputs_.empty() && context.rules.knows_event_time() && closes_windows(query_)) context.needs_stream = true;
   Enclosing enclosing{.bounds = relation.column_names.empty() ? upper_bounds(relation.alias) : UpperBounds(),
                       .is_shared = context.needs_stream == writes_stream(context) && !relation.is_lateral};
   Input input{relation.alias};
@@ -302,7 +298,7 @@ SqlResult<void> FromClause::add_input(Relation& relation) {
     return invalid("Two sources have the same alias.", relation.position);
   HW_ASSIGN(Input input, read(relation));
   names_.add_alias(relation.alias);
-  if (context_.rules.has_ksql_names) names_.add_synonym(relation.name, relation.alias);
+  if (context_.rules.keeps_record_keys) names_.add_synonym(relation.name, relation.alias);
   if (relation.unnest) {
     for (const std::string& name : input.star) names_.add(relation.alias, name);
   } else {
@@ -378,10 +374,6 @@ SqlResult<ExprPtr> FromClause::join_condition_subquery(const ExprPtr& subquery, 
 // For an outer join, which cannot test them afterwards.
 SqlResult<RelationPtr> FromClause::join_condition_subqueries(RelationPtr right, const Join& join, Exprs& terms) {
   if (std::ranges::none_of(terms, contains_subquery)) return right;
-  if (!context_.rules.has_postgres_clauses || !context_.rules.has_further_clauses)
-    return unsupported(
-        "A subquery in the ON of an outer join needs a newly created materialized view or PostgreSQL's protocol.",
-        join.right.position);
   // A term that reads only the right side of a LEFT JOIN filters that side.
   const Exprs columns = right->row.expressions();
   for (ExprPtr& term : terms) {
@@ -499,7 +491,7 @@ SqlResult<void> FromClause::join_inputs() {
   const std::vector<Join> written_joins = query_.joins;
   if (outer_ != nullptr && outer_->domain) add_domain();
   HW_ASSIGN(query_.where, resolve_scalar(query_.where, "WHERE"));
-  if (!context_.properties.contains(written_join_order_property)) HW_TRY(order_joins());
+  HW_TRY(order_joins());
   std::vector<Exprs> terms(inputs_.size() + 1);  // by input, then after all joins
   for (const ExprPtr& term : and_terms(query_.where))
     terms[moves_into_join(term) ? last_input_of(term) : inputs_.size()].push_back(term);

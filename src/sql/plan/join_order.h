@@ -9,9 +9,6 @@
 
 namespace highwater::sql {
 
-// If this internal property is present, the joins keep their written order, as in earlier releases.
-inline constexpr const char* written_join_order_property = "highwater.written.join.order";
-
 // For each term that is an OR: the equalities that all of its branches require.
 Exprs equalities_under_or(const Exprs& terms);
 

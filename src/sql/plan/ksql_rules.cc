@@ -125,7 +125,7 @@ bool is_ordered_without_limit(const Query& query) {
 
 bool reads_unused_order(const Query& query, const Rules& rules) {
   const Query* used =
-      rules.aggregates_in_order && aggregates_ordered_subquery(query) ? query.from.query.get() : nullptr;
+      rules.aggregates_in_order() && aggregates_ordered_subquery(query) ? query.from.query.get() : nullptr;
   return std::ranges::any_of(inputs_of(query), [&](const Query* input) {
     return (input != used && is_ordered_without_limit(*input)) || reads_unused_order(*input, rules);
   });

@@ -236,7 +236,7 @@ class KsqlStepBuilder {
                       written->text),
           written->position);
     }
-    if (flow.kind == SourceKind::table && plan_.rules.retracts_exactly) bound.retract_exactly(written->text);
+    if (flow.kind == SourceKind::table && !plan_.rules.layout.has_rounded_sums) bound.retract_exactly(written->text);
     if (!parts.filter) return bound;
     HW_ASSIGN(const BoundExpr gate, bind_predicate(*parts.filter, scope(flow.row), "FILTER"));
     return gate_aggregate(bound, gate);

@@ -43,7 +43,7 @@ struct RepartitionStep {
 
 // Whether the plan must allow for producers that differ in how they partition keys. Queries use Java's partitioner.
 inline bool has_unknown_placement(const Source& source, const Rules& rules) {
-  return rules.allows_for_partitioners && !source.derived && source.partitions > 1;
+  return !rules.layout.lacks_source_repartitions && !source.derived && source.partitions > 1;
 }
 
 struct TableStep {
@@ -136,6 +136,7 @@ struct Plan {
   // A persistent query has its keys first, and its last step yields the value columns. A push query has the order of
   // SELECT, and its last step yields all columns.
   Columns columns;
+  std::vector<std::string> selected;  // the names of the columns, as SELECT has them
   std::optional<SourceWindow> window;
   std::set<std::string> time_columns;  // see Source
   // No window changes once the result has one that is this much later; none if that is unknown.
@@ -181,11 +182,11 @@ Catalog with_partitions(Catalog catalog, const PartitionCounts& counts);
 
 // With a `sink`, numbers are widened to its DECIMAL columns.
 SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
-                              const Source* sink = nullptr, PlanVersion version = PlanVersion::current);
+                              const Source* sink = nullptr, const StateLayout& layout = {});
 SqlResult<void> read_error_settings(const Properties& properties, Plan& plan);
 
 // Materializes a table for pull queries.
-SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties, PlanVersion version);
+SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties, const StateLayout& layout);
 
 // Without GRACE PERIOD, a window accepts records until a day after its start, as in ksqlDB.
 std::int64_t default_grace(std::int64_t size);

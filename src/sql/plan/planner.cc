@@ -29,14 +29,17 @@ SqlResult<BoundQuery> bind_in(const Query& query, const RelationContext& context
     return invalid(fmt::format("A query may have at most {} joins.", max_joins), query.from.position);
   HW_ASSIGN(BoundQuery bound, resolve_select(query, context));
   list_inputs(*bound.input, bound.analysis);
+  for (const ResultColumn& column : bound.analysis.columns) bound.selected.push_back(column.name);
   HW_TRY(choose_result_key(bound, context));
   return bound;
 }
 
 SqlResult<PlanPtr> plan_in(const Query& query, const RelationContext& context) {
   HW_ASSIGN(const BoundQuery bound, bind_in(query, context));
-  const auto plan = std::make_shared<Plan>(
-      Plan{.analysis = bound.analysis, .rules = context.rules, .is_relational = !context.rules.keeps_record_keys});
+  const auto plan = std::make_shared<Plan>(Plan{.analysis = bound.analysis,
+                                                .rules = context.rules,
+                                                .is_relational = !context.rules.keeps_record_keys,
+                                                .selected = bound.selected});
   for (const ResultColumn& column : bound.analysis.columns)
     if (context.sink != nullptr && bound.analysis.kind == SourceKind::stream &&
         is_event_time(*bound.input, *column.expr))
@@ -55,8 +58,12 @@ SqlResult<BoundQuery> bind_query(const Query& query, const Catalog& catalog, con
 }
 
 SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
-                              const Source* sink, PlanVersion version) {
-  RelationContext context{catalog, properties, use, sink, choose_rules(query, catalog, properties, use, sink, version)};
+                              const Source* sink, const StateLayout& layout) {
+  RelationContext context{catalog, properties, use, sink, choose_rules(query, catalog, properties, use, sink, layout)};
+  if (const std::string zone = property_or(properties, time_zone_property, "UTC"); !find_session_zone(zone))
+    return invalid(fmt::format(
+        "The time zone '{}' is unknown. Name a region such as Europe/Berlin, and install tzdata on every server.",
+        zone));
   if (context.rules.is_view) {
     // It is a table if it can be. A replay must choose as its creation did, when the kind was unknown.
     Source table = *sink;
@@ -71,9 +78,9 @@ SqlResult<PlanPtr> plan_query(const Query& query, const Catalog& catalog, const 
   return plan_in(query, context);
 }
 
-SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties, PlanVersion version) {
+SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& properties, const StateLayout& layout) {
   const auto plan = std::make_shared<Plan>(Plan{.analysis = {.sources = {{table->name, table}}, .kind = table->kind},
-                                                .rules = source_table_rules(PlanVersion::ordered),
+                                                .rules = source_table_rules(layout),
                                                 .columns = table->columns,
                                                 .window = table->window});
   Columns stored = table->columns;
@@ -86,7 +93,7 @@ SqlResult<PlanPtr> plan_source_table(const SourcePtr& table, const Properties& p
                          .key_width = table->columns.size() - stored.size(),
                          .width = stored.size(),
                          .schema = row.text()});
-  if (has_unknown_placement(*table, source_table_rules(version)) && !table->window) {
+  if (has_unknown_placement(*table, plan->rules) && !table->window) {
     Step moved = plan->steps.back();
     moved.operation = RepartitionStep{moved.detail = "source", table->partitions, table};
     moved.inputs = {0};

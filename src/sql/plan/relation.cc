@@ -60,7 +60,7 @@ RowWindow window_of(const std::string& alias, SourceWindow shape, std::optional<
 SqlResult<Type> check_aggregate(const ExprPtr& written, const RelationNode& input, const Query& query,
                                 const RelationContext& context) {
   const auto [call, is_distinct, filter] =
-      split_aggregate(context.rules.has_ksql_groups ? with_rowtime(written, query) : written);
+      split_aggregate(context.rules.keeps_record_keys ? with_rowtime(written, query) : written);
   if (call->args.empty() && (is_distinct || call->text != "COUNT"))
     return invalid(call->text + " needs an argument here.", call->position);
   HW_ASSIGN(const BoundAggregate bound, bind_aggregate(*call, context.scope(input.row)));
@@ -71,7 +71,7 @@ SqlResult<Type> check_aggregate(const ExprPtr& written, const RelationNode& inpu
     if (query.window && query.window->kind == WindowKind::session)
       return invalid("DISTINCT is not available in session windows. See COLLECT_SET.", call->position);
   }
-  const bool keeps_values = !context.rules.has_ksql_groups && (call->text == "MIN" || call->text == "MAX");
+  const bool keeps_values = !context.rules.keeps_record_keys && (call->text == "MIN" || call->text == "MAX");
   if (input.changes && !bound.function->can_undo() && !keeps_values) {
     return invalid(fmt::format("{} cannot aggregate a table, because it cannot retract a changed row.", call->text),
                    call->position);
@@ -94,7 +94,7 @@ std::optional<ClosingWindow> closing_window(const Exprs& key, const RelationNode
 // Each group shows the least of its equal values. Null if equality_key() changes no part of the key.
 SqlResult<RelationPtr> group_by_equality(const RelationPtr& input, const Query& query, const Exprs& calls,
                                          const RelationContext& context) {
-  if (!context.rules.expressions.captured_types || context.rules.keeps_record_keys || query.window) return nullptr;
+  if (!context.rules.expressions.is_postgres || context.rules.keeps_record_keys || query.window) return nullptr;
   Query by_keys = query;
   Exprs columns = query.group_by, aggregates = calls;
   for (std::size_t i = 0; i < columns.size(); ++i) {
@@ -188,7 +188,7 @@ Layout with_union_types(const Layout& branch, const RelationNode& all) {
 }
 
 ExprPtr equality_key(const ExprPtr& expr, const RelationNode& input, const RelationContext& context) {
-  if (!context.rules.expressions.captured_types) return expr;
+  if (!context.rules.expressions.is_postgres) return expr;
   const Scope scope = context.scope(input.row);
   const SqlResult<BoundExpr> bound = bind_expression(*expr, scope);
   if (!bound || (!is_json_text(bound->type()) && !is_calendar_interval(bound->type()))) return expr;
@@ -282,7 +282,7 @@ RelationPtr read_relation(const AliasedSource& from) {
 SqlResult<RelationPtr> filter_relation(RelationPtr input, const Exprs& terms, std::string_view clause,
                                        const RelationContext& context) {
   Exprs rest = terms;
-  if (context.rules.has_time_filters) {
+  if (!context.rules.keeps_record_keys) {
     HW_ASSIGN(input, time_filter_relation(input, rest, context));
   }
   const ExprPtr condition = conjunction(rest);
@@ -313,7 +313,7 @@ SqlResult<RelationPtr> project_relation(const RelationPtr& input, const Exprs& c
 }
 
 SqlResult<RelationPtr> explode_relation(const RelationPtr& input, const Exprs& calls, const RelationContext& context) {
-  if (input->changes && !context.rules.explodes_tables)
+  if (input->changes && context.rules.keeps_record_keys)
     return invalid("Table functions apply only to a stream without GROUP BY.", calls[0]->position);
   RelationNode node = above(input, RelationNode::Explode{calls});
   for (const ExprPtr& call : calls) {
@@ -332,7 +332,7 @@ SqlResult<RelationPtr> group_relation(const RelationPtr& input, const Query& que
   if (SqlResult<RelationPtr> groups = group_by_equality(input, query, calls, context); !groups || *groups)
     return groups;
   RelationNode::Group group{query.group_by, calls, query.window, query.emit == Emit::final, {}, written};
-  group.drops_null_keys = !context.rules.null_is_group;
+  group.drops_null_keys = !context.rules.null_is_group();
   if (!query.window && context.use != QueryUse::pull) {
     if (group.is_final || context.needs_stream) group.closing = closing_window(group.key, *input);
     if (group.is_final && !group.closing) {
@@ -387,7 +387,7 @@ SqlResult<RelationPtr> rank_relation(const RelationPtr& input, const ExprPtr& ca
   HW_TRY(check_sortable(rank.order, *input, context));
   const auto is_time = [&](const Expr& expr) {
     return (expr.kind == ExprKind::column && expr.text == "ROWTIME" && input->row.count_columns("ROWTIME") == 1) ||
-           (context.rules.knows_event_time && is_event_time(*input, expr));
+           (context.rules.knows_event_time() && is_event_time(*input, expr));
   };
   const bool by_time = order.empty() || (order.size() == 1 && !order[0].descends && is_time(*order[0].expr));
   rank.keeps_first = by_time && limit == 1 && !input->changes && context.needs_stream;

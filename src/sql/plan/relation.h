@@ -179,6 +179,8 @@ struct RelationContext {
   const RecursiveName* recursion = nullptr;         // the innermost one
   const Query* outermost = nullptr;                 // set by resolve_select()
 
+  // Whether the result has the columns that PostgreSQL gives a view. See Source::shown.
+  bool has_postgres_columns() const { return sink != nullptr && sink->is_view && sink->shown; }
   Scope scope(const Layout& row) const;
   // Also refuses functions such as RANDOM on rows that change.
   SqlResult<BoundExpr> bind(const ExprPtr& expr, const RelationNode& input) const;
@@ -196,6 +198,7 @@ struct BoundQuery {
   Analysis analysis;
   Rules rules;
   ResultKey key;
+  std::vector<std::string> selected = {};  // see Plan
 };
 
 SqlResult<BoundQuery> bind_query(const Query& query, const Catalog& catalog, const Properties& properties,

@@ -47,6 +47,20 @@ RelationPtr without_times(const RelationPtr& table) {
   return node.inputs[0] ? share(std::move(node)) : nullptr;
 }
 
+// As far as the key of a table shows it.
+bool excludes_null(const RelationNode& node, const Expr& expr) {
+  const std::optional<Slot> slot = node.row.find(expr);
+  if (!slot) return false;
+  if (const auto* project = std::get_if<RelationNode::Project>(&node.operation))
+    return project->columns[slot->index] && excludes_null(*node.inputs[0], *project->columns[slot->index]);
+  const auto* read = std::get_if<RelationNode::Read>(&node.operation);
+  if (read == nullptr) return node.inputs.size() == 1 && excludes_null(*node.inputs[0], expr);
+  const Source& source = *read->from.source;
+  const Columns key = source.columns_of(RecordPart::key);
+  return source.kind == SourceKind::table && std::ranges::count(key, expr.text, &Column::name) > 0 &&
+         (source.has_envelope || (key.size() == 1 && !source.holds_null_key()));
+}
+
 class JoinBuilder {
  public:
   JoinBuilder(RelationPtr left, RelationPtr right, const Join& written, const RelationContext& context)
@@ -122,9 +136,8 @@ class JoinBuilder {
   // Between two growing inputs, the work would be quadratic.
   SqlResult<void> join_in_one_task() {
     const bool has_single_row = left_->key_within({}) != nullptr || right_->key_within({}) != nullptr;
-    const bool joins_table = context_.rules.has_postgres_clauses && (left_->changes || right_->changes);
-    if (!context_.rules.joins_any_inputs || join_.kind == JoinKind::outer ||
-        !(has_single_row || joins_table || context_.allows_cross_join)) {
+    const bool joins_table = context_.rules.expressions.is_postgres && (left_->changes || right_->changes);
+    if (join_.kind == JoinKind::outer || !(has_single_row || joins_table || context_.allows_cross_join)) {
       return refuse(fmt::format("A join needs an equality between {} and a source before it.",
                                 quote_identifier(written_.right.alias)));
     }
@@ -215,24 +228,24 @@ class JoinBuilder {
 
   // Where a lookup is not possible or not meant, the result changes with the table.
   bool follows_table() const {
-    if (!context_.rules.joins_any_inputs || context_.needs_stream || written_.right.as_of) return false;
+    if (context_.rules.layout.has_lookup_joins || context_.needs_stream || written_.right.as_of) return false;
     return context_.rules.is_view || written_.right.is_lateral || keeps_right() ||
            right_->key_within(join_.right) == nullptr;
   }
 
   SqlResult<void> choose_kind() {
     if (written_.right.as_of) HW_TRY(choose_version());
-    if (!join_.within && context_.rules.knows_event_time) apply_time_bounds();
+    if (!join_.within && context_.rules.knows_event_time()) apply_time_bounds();
     if (join_.within) {
       if (left_->changes || right_->changes) return refuse("WITHIN applies only to a join of two streams.");
       if (join_.condition && join_.kind != JoinKind::inner)
         return refuse("The condition of an outer join with WITHIN may compare the two sides only for equality.");
       // Without a grace period, it would emit each row that has no partner yet.
-      if (join_.kind != JoinKind::inner && !join_.within->grace && context_.rules.joins_any_inputs)
+      if (join_.kind != JoinKind::inner && !join_.within->grace && !context_.rules.layout.has_lookup_joins)
         join_.within->grace = 0;
       return {};
     }
-    if (left_->changes && !is_table(*right_) && (!context_.rules.joins_any_inputs || context_.needs_stream))
+    if (left_->changes && !is_table(*right_) && context_.needs_stream)
       return refuse("A table cannot be joined to a stream. Name the stream first.");
     const bool joins_windows = is_table(*left_) && left_->window && right_->window && !written_.right.as_of;
     join_.is_lookup = !left_->changes && right_->changes && !joins_windows && !follows_table();
@@ -280,12 +293,25 @@ class JoinBuilder {
     return key;
   }
 
+  // A left and a right row without partners have the same key if all their key columns are NULL, or they have none.
+  // Outside views, the key is the author's choice, which only the second case overrules.
+  bool tells_sides_apart(const RowKey& left, const RowKey& right) const {
+    const auto has_value = [](const RowKey& key, const RelationNode& side) {
+      return std::ranges::any_of(key.columns, [&](const Exprs& it) { return excludes_null(side, *it[0]); });
+    };
+    if (context_.rules.layout.has_shared_outer_keys || has_value(left, *left_) || has_value(right, *right_))
+      return true;
+    return !context_.has_postgres_columns() && !(left.columns.empty() && right.columns.empty());
+  }
+
   // Tables that are joined on nothing but their keys have one row for each value.
   void add_coalesced_key() {
     const ExprPtr either =
         make_expr({.kind = ExprKind::call, .text = "COALESCE", .args = {join_.left[0], join_.right[0]}});
-    const bool is_unique = !join_.within && !join_.condition && join_.left.size() == 1 &&
-                           left_->key_within(join_.left) != nullptr && right_->key_within(join_.right) != nullptr;
+    const RowKey* left = left_->key_within(join_.left);
+    const RowKey* right = right_->key_within(join_.right);
+    const bool is_unique = !join_.within && !join_.condition && join_.left.size() == 1 && left != nullptr &&
+                           right != nullptr && tells_sides_apart({{join_.left}}, {{join_.right}});
     node_.keys.push_back({{Exprs{either}}, is_unique, false});
   }
 
@@ -308,7 +334,7 @@ class JoinBuilder {
         if (!left.is_unique || !right.is_unique) continue;
         if (!keeps_right()) add(combined(left, {}, right, join_.right));
         if (!keeps_left()) add(combined(left, join_.left, right, {}));
-        if (join_.kind == JoinKind::outer) add(combined(left, {}, right, {}));
+        if (join_.kind == JoinKind::outer && tells_sides_apart(left, right)) add(combined(left, {}, right, {}));
       }
     }
     for (const auto& [width, key] : unique)

@@ -35,7 +35,7 @@ SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Typ
   if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
     return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
   const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
-  if (!rules.expressions.postgres_types || !is_marked) return own == type ? expr : cast_to(expr, type);
+  if (!rules.expressions.is_postgres || !is_marked) return own == type ? expr : cast_to(expr, type);
   if (own == type && own.database_type() == type.database_type()) return expr;
   const char* name = is_instant(type)    ? "TIMESTAMPTZ"
                      : is_duration(type) ? "INTERVAL"
@@ -88,7 +88,7 @@ SqlResult<std::vector<Type>> union_types(const std::vector<BoundQuery>& branches
                                    bound.type().text()),
                        columns[i].expr->position);
       }
-      types[i] = context.rules.expressions.postgres_types ? with_common_database_type(*common, types[i], own) : *common;
+      types[i] = context.rules.expressions.is_postgres ? with_common_database_type(*common, types[i], own) : *common;
     }
   }
   for (Type& type : types)
@@ -120,7 +120,7 @@ SqlResult<ExprPtr> quoted_value_as(const ExprPtr& quoted, const Type& type) {
 // As in PostgreSQL, a quoted value takes the type of the other branches.
 SqlResult<std::vector<BoundQuery>> with_typed_quoted_values(std::vector<BoundQuery> branches,
                                                             const RelationContext& context) {
-  if (!context.rules.types_quoted_branches) return branches;
+  if (!context.rules.expressions.is_postgres) return branches;
   std::vector<BoundQuery> others = branches;
   for (BoundQuery& branch : others)
     for (ResultColumn& column : branch.analysis.columns)
@@ -215,7 +215,7 @@ SqlResult<BoundQuery> unite(const std::vector<BoundQuery>& written, const Relati
     for (std::size_t i = 0; i < names.size(); ++i) node.row.add(names[i], types[i]);
   }
   // So does a captured one.
-  if (context.rules.expressions.orders_enums) {
+  if (!context.rules.expressions.has_text_types) {
     const Layout first = std::exchange(node.row, {});
     for (std::size_t i = 0; i < names.size(); ++i)
       node.row.add(names[i], is_captured_type(types[i]) || is_captured_type(first.type(i)) ? types[i] : first.type(i));
@@ -278,7 +278,7 @@ SqlResult<Membership> test_membership(const RelationPtr& input, const ExprPtr& v
 SqlResult<RelationPtr> one_row_relation(Position at, const RelationContext& context) {
   if (context.use == QueryUse::pull) return share({.operation = RelationNode::OneRow{}});
   const std::vector<Relation> sources = named_sources(*context.outermost);
-  if (!context.rules.has_further_clauses || sources.empty()) return needs_new_query("A SELECT without FROM", at);
+  if (sources.empty()) return unsupported("A query that runs continuously must read a stream or a table.", at);
   HW_ASSIGN(const SourcePtr source, context.catalog.require_source(sources[0].name, sources[0].position));
   RelationContext of_table = context;
   of_table.needs_stream = false;
@@ -292,7 +292,6 @@ SqlResult<RelationPtr> unnest_relation(const RelationPtr& input, const Relation&
                                        const RelationContext& context) {
   const Position at = unnest.unnest->position;
   const Exprs arrays = unnest.unnested_arrays();
-  if (arrays.size() > 1 && !context.rules.has_further_clauses) return needs_new_query("UNNEST of several arrays", at);
   Exprs columns = input->row.expressions();
   Exprs names = columns;
   Exprs calls, lengths;

@@ -84,7 +84,7 @@ class StepBuilder {
 
   // The rows of a table stay until they are deleted, and those of a window have an end of their own.
   TimeToLive ttl_for(const RelationNode& input, const std::optional<Expiry>& expiry) const {
-    return input.changes || expiry || !context_.rules.has_state_ttl ? std::nullopt : state_ttl(context_.properties);
+    return input.changes || expiry ? std::nullopt : state_ttl(context_.properties);
   }
 
   SqlResult<BoundExprs> bind_all(const Exprs& expressions, const Layout& row) const {
@@ -240,8 +240,8 @@ class StepBuilder {
     GroupStep step{
         next_name("aggregate"), {}, group.window, group.is_final ? Emit::final : Emit::changes, group.expiry};
     step.closing = group.closing;
-    step.keeps_empty = group.key.empty() && context_.rules.empty_aggregate_keeps_row;
-    step.starts_with_row = step.keeps_empty && !group.window && context_.rules.empty_aggregate_has_row;
+    step.keeps_empty = group.key.empty();
+    step.starts_with_row = step.keeps_empty && !group.window && !context_.rules.layout.lacks_initial_rows;
     if (!group.window) step.ttl = ttl_for(input, group.expiry);
     Exprs arguments;
     for (const ExprPtr& call : group.calls) arguments.insert(arguments.end(), call->args.begin(), call->args.end());

@@ -30,7 +30,7 @@ class SelectResolver {
         query_(query),
         context_(context),
         outer_(outer) {
-    if (query_.offset == 0 && context.rules.has_further_clauses && !is_pull()) query_.offset.reset();
+    if (query_.offset == 0 && !is_pull()) query_.offset.reset();
   }
 
   SqlResult<OuterReferences> outer_references() {
@@ -113,7 +113,7 @@ class SelectResolver {
       return unsupported("In this subquery, LIMIT needs ORDER BY, and OFFSET is not supported. Use ROW_NUMBER().", at);
     if (is_persistent() && outer_ == nullptr && context_.needs_stream && !query_.order_by.empty())
       return invalid("A stream cannot have ORDER BY, because it never ends.", query_.order_by[0].expr->position);
-    if (query_.emit == Emit::final && !query_.window && (context_.rules.has_ksql_groups || is_pull()))
+    if (query_.emit == Emit::final && !query_.window && (context_.rules.keeps_record_keys || is_pull()))
       return invalid("EMIT FINAL needs a windowed aggregation.", at);
     HW_TRY(check_result_clauses(query_, context_.use));
     return query_.window ? check_window(*query_.window) : SqlResult<void>();
@@ -152,9 +152,9 @@ class SelectResolver {
   SqlResult<void> resolve_groups() {
     const Exprs results = selected();
     for (ExprPtr& key : query_.group_by) {
-      const ExprPtr named = context_.rules.groups_by_position ? selected_as(*key) : nullptr;
+      const ExprPtr named = selected_as(*key);
       const bool is_written = !named || (key->kind == ExprKind::column && names_.count(key->text) == 1);
-      if (context_.rules.expressions.captured_types) HW_TRY(check_single_value(is_written ? key : named, "GROUP BY"));
+      if (context_.rules.expressions.is_postgres) HW_TRY(check_single_value(is_written ? key : named, "GROUP BY"));
       if (is_written) continue;
       const auto is_named = [&](const ExprPtr& other) {
         return same_expr(*names_.resolve(other, "").value_or(other), *named);
@@ -251,11 +251,11 @@ class SelectResolver {
     HW_TRY(join_grouped_subqueries(uses));
     HW_ASSIGN(result_, lower_group_window(result_, query_, uses, context_));
     for (ExprPtr* expr : uses)
-      if (*expr && context_.rules.expressions.captured_types) *expr = with_counted_keys(*expr);
+      if (*expr && context_.rules.expressions.is_postgres) *expr = with_counted_keys(*expr);
     Exprs results = selected();
     if (query_.having) results.push_back(query_.having);
     aggregates_ = calls_in(results, FunctionKind::aggregate);
-    if (query_.group_by.empty() && (aggregates_.empty() || context_.rules.has_ksql_groups)) {
+    if (query_.group_by.empty() && (aggregates_.empty() || context_.rules.keeps_record_keys)) {
       if (query_.having) return invalid("HAVING needs a GROUP BY clause.", query_.having->position);
       if (query_.window) return invalid("WINDOW needs a GROUP BY clause or an aggregate.", query_.window->position);
     }
@@ -265,13 +265,13 @@ class SelectResolver {
       if (has_outer_value(call) && columns_in({call}).empty())
         return invalid("An aggregate in a subquery cannot refer only to columns of the outer query.", call->position);
     }
-    if (context_.rules.has_ksql_groups) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
+    if (context_.rules.keeps_record_keys) HW_TRY(check_ksql_groups(query_, results, *result_, context_));
     if (query_.group_by.empty() && aggregates_.empty()) return {};
     for (const ExprPtr& column : columns_in(query_.group_by)) {
       if (query_.window && is_window_bound(column->text))
         return invalid(fmt::format("A query with WINDOW cannot group by {}.", column->text), column->position);
     }
-    if (context_.rules.has_postgres_clauses) group_by_determined_columns(results);
+    if (context_.rules.expressions.is_postgres) group_by_determined_columns(results);
     HW_ASSIGN(result_, group_rows());
     for (const ExprPtr& expr : results) HW_TRY(check_grouped(expr));
     return subqueries_.filter(and_terms(query_.having), "HAVING");
@@ -330,7 +330,7 @@ class SelectResolver {
   }
 
   SqlResult<void> over() {
-    if (is_expression() || context_.rules.expressions.captured_types) complete_partitions();
+    if (is_expression() || context_.rules.expressions.is_postgres) complete_partitions();
     const ResultColumn* limited = limited_rank();
     std::map<std::string, Exprs> by_window;
     for (const ExprPtr& call : find_all(selected(), is_over)) {
@@ -415,7 +415,6 @@ class SelectResolver {
   SqlResult<void> resolve_distinct_keys() {
     if (query_.distinct_on.empty()) return {};
     const Position at = query_.distinct_on[0]->position;
-    if (!context_.rules.has_further_clauses) return needs_new_query("DISTINCT ON", at);
     HW_TRY(check_key_terms(query_.distinct_on, "DISTINCT ON"));
     for (const ExprPtr& written : query_.distinct_on) {
       HW_ASSIGN(const ExprPtr key, resolve_sort_key(written, "DISTINCT ON"));

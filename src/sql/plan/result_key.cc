@@ -87,8 +87,7 @@ class ResultKeyChooser {
       }
       // A record needs a value.
       const auto is_key = [&](const ResultColumn& column) { return contains_expr(chosen->columns, *column.expr); };
-      if (is_persistent() && context_.rules.generates_keys && chosen->columns.size() == columns_.size() &&
-          std::ranges::all_of(columns_, is_key))
+      if (is_persistent() && chosen->columns.size() == columns_.size() && std::ranges::all_of(columns_, is_key))
         continue;
       key_ = std::move(*chosen);
       for (std::size_t i = 0; i < key_.columns.size(); ++i) {
@@ -101,8 +100,7 @@ class ResultKeyChooser {
     }
     if (!is_table_) return {};
     const bool writes_stream = context_.sink != nullptr && context_.sink->kind == SourceKind::stream;
-    if (context_.rules.generates_keys && input_->changes && !writes_stream && (!first_error || context_.rules.is_view))
-      return generate_key();
+    if (input_->changes && !writes_stream && (!first_error || context_.rules.is_view)) return generate_key();
     if (context_.rules.is_view) {
       is_table_ = false;
       bound_.analysis.kind = SourceKind::stream;
@@ -219,7 +217,7 @@ SqlResult<void> add_result_steps(const BoundQuery& bound, const RelationContext&
     column.expr = tombstone_source(*column.expr, window);
   }
   const bool is_table = plan.analysis.kind == SourceKind::table;
-  const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.null_is_group;
+  const bool keeps_null_key = context.sink != nullptr ? context.sink->holds_null_key() : context.rules.null_is_group();
   plan.steps.push_back({.operation = ResultStep{is_table && is_persistent, is_table && keeps_null_key},
                         .inputs = {plan.steps.size() - 1},
                         .kind = plan.analysis.kind,

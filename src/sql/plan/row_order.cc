@@ -34,7 +34,7 @@ class OrderAnalysis {
   }
 
  private:
-  // A legacy plan does not declare the delay of its sources.
+  // A plan without delay stores does not declare the delay of its sources.
   bool is_delayed(std::size_t index) const { return delays_[index] > 0 || reaches(plan_, index, reads_delayed); }
 
   RowOrder order_of(const Step& step, std::size_t index) const {
@@ -52,7 +52,7 @@ class OrderAnalysis {
     // Only the deletions of merged sessions are delayed.
     if (!std::ranges::any_of(step.inputs, [this](std::size_t each) { return is_delayed(each); }))
       return RowOrder::scattered;
-    if (!plan_.rules.waits_for_delayed_rows || !keeps_order) return RowOrder::merged;
+    if (plan_.rules.layout.lacks_delay_stores || !keeps_order) return RowOrder::merged;
     if (aggregate != nullptr && aggregate->table_key.empty() && !aggregate->window) return RowOrder::by_time;
     const bool has_order = input == RowOrder::by_time && (step.inputs.size() == 1 || aligns_sides(index));
     return has_order ? RowOrder::by_time : RowOrder::merged;

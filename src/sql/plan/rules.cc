@@ -11,93 +11,22 @@
 namespace highwater::sql {
 namespace {
 
-// What a query is. Several may hold.
-struct Dialect {
-  bool any = true;
-  bool ksql = false;      // ksqlDB's operators run it
-  bool extended = false;  // the others do
-  bool view = false;
-  bool standard = false;  // it is extended, or its expressions are as if it were
-  bool postgres = false;  // it is a view, or comes from a client of PostgreSQL
-};
+enum class Steps : std::uint8_t { ksql, relational };
 
-template <class Flags>
-struct Rule {
-  bool Flags::* flag;
-  bool Dialect::* applies;
-  PlanVersion since;
-};
+Rules ksql_rules(std::string_view cause, const StateLayout& layout) {
+  Rules rules{.cause = cause, .keeps_record_keys = true, .layout = layout};
+  rules.expressions.has_text_types = layout.has_text_types;
+  if (!layout.has_text_types) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
+  return rules;
+}
 
-// A released row never changes. For another result, add a flag and a version.
-constexpr Rule<Rules> query_rules[] = {{&Rules::is_view, &Dialect::view, PlanVersion::original},
-                                       {&Rules::keeps_record_keys, &Dialect::ksql, PlanVersion::original},
-                                       {&Rules::has_ksql_names, &Dialect::ksql, PlanVersion::original},
-                                       {&Rules::has_ksql_groups, &Dialect::ksql, PlanVersion::original},
-
-                                       {&Rules::waits_for_delayed_rows, &Dialect::any, PlanVersion::ordered},
-                                       {&Rules::retracts_exactly, &Dialect::any, PlanVersion::ordered},
-
-                                       {&Rules::orders_on_demand, &Dialect::any, PlanVersion::standard},
-                                       {&Rules::allows_for_partitioners, &Dialect::any, PlanVersion::standard},
-                                       {&Rules::breaks_union_cycles, &Dialect::any, PlanVersion::standard},
-                                       {&Rules::takes_other_spellings, &Dialect::any, PlanVersion::standard},
-                                       {&Rules::groups_by_position, &Dialect::any, PlanVersion::standard},
-                                       {&Rules::has_state_ttl, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::prefers_exactly_once, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::has_subqueries_as_values, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::explodes_tables, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::knows_event_time, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::has_time_filters, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::null_is_group, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::empty_aggregate_keeps_row, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::joins_any_inputs, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::generates_keys, &Dialect::extended, PlanVersion::standard},
-                                       {&Rules::fails_pull_on_error, &Dialect::standard, PlanVersion::standard},
-
-                                       {&Rules::defers_work, &Dialect::any, PlanVersion::postgres},
-                                       {&Rules::filters_by_current_date, &Dialect::any, PlanVersion::postgres},
-                                       {&Rules::empty_aggregate_has_row, &Dialect::extended, PlanVersion::postgres},
-                                       {&Rules::rounds_extra_digits, &Dialect::extended, PlanVersion::postgres},
-                                       {&Rules::keeps_windows, &Dialect::view, PlanVersion::postgres},
-                                       {&Rules::applies_change_events, &Dialect::view, PlanVersion::postgres},
-                                       {&Rules::follows_captured_rows, &Dialect::view, PlanVersion::captured},
-
-                                       {&Rules::has_postgres_clauses, &Dialect::postgres, PlanVersion::typed},
-                                       {&Rules::finds_mixed_case, &Dialect::postgres, PlanVersion::typed},
-                                       {&Rules::keys_like_values, &Dialect::view, PlanVersion::typed},
-
-                                       {&Rules::aggregates_in_order, &Dialect::postgres, PlanVersion::captured},
-                                       {&Rules::has_further_clauses, &Dialect::any, PlanVersion::captured},
-
-                                       {&Rules::types_quoted_branches, &Dialect::postgres, PlanVersion::quoted}};
-
-constexpr Rule<ExpressionRules> expression_rules[] = {
-    {&ExpressionRules::null_is_unknown, &Dialect::standard, PlanVersion::standard},
-    {&ExpressionRules::fails_on_overflow, &Dialect::standard, PlanVersion::standard},
-    {&ExpressionRules::standard_aggregates, &Dialect::standard, PlanVersion::standard},
-    {&ExpressionRules::standard_scalars, &Dialect::standard, PlanVersion::standard},
-
-    {&ExpressionRules::postgres_literals, &Dialect::standard, PlanVersion::postgres},
-    {&ExpressionRules::coalesces_lazily, &Dialect::standard, PlanVersion::postgres},
-    {&ExpressionRules::exact_decimal_means, &Dialect::standard, PlanVersion::postgres},
-
-    {&ExpressionRules::calendar_intervals, &Dialect::postgres, PlanVersion::captured},
-    {&ExpressionRules::postgres_types, &Dialect::postgres, PlanVersion::typed},
-    {&ExpressionRules::postgres_functions, &Dialect::postgres, PlanVersion::typed},
-
-    {&ExpressionRules::captured_types, &Dialect::postgres, PlanVersion::captured},
-    {&ExpressionRules::orders_enums, &Dialect::any, PlanVersion::captured},
-
-    {&ExpressionRules::subscripts_are_paths, &Dialect::postgres, PlanVersion::quoted}};
-
-Rules rules_of(const Dialect& dialect, PlanVersion version, std::string_view cause) {
-  Rules rules{.version = version, .cause = cause};
-  for (const auto& [flag, applies, since] : query_rules) rules.*flag = dialect.*applies && version >= since;
-  for (const auto& [flag, applies, since] : expression_rules)
-    rules.expressions.*flag = dialect.*applies && version >= since;
-  if (rules.expressions.orders_enums) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
-  rules.name = rules.expressions.postgres_types ? "PostgreSQL's" : dialect.standard ? "extended" : "ksqlDB's";
-  if (dialect.view && !rules.expressions.postgres_types) rules.cause = "it is a view that an earlier release created";
+Rules postgres_rules(std::string_view cause, Steps steps, const StateLayout& layout) {
+  Rules rules = ksql_rules(cause, layout);
+  rules.keeps_record_keys = steps == Steps::ksql;
+  rules.expressions.is_standard = !layout.has_ksql_expressions;
+  rules.expressions.postgres_literals = !layout.has_ksql_literals;
+  rules.expressions.is_postgres = !layout.has_ksql_types;
+  rules.expressions.calendar_intervals = !layout.has_ksql_types && !layout.has_millisecond_intervals;
   return rules;
 }
 
@@ -154,11 +83,11 @@ std::string_view standard_clause(const Query& query, const Catalog& catalog, Que
   return {};
 }
 
-std::string_view standard_syntax(const Query& query, const Catalog& catalog, PlanVersion version) {
+std::string_view standard_syntax(const Query& query, const Catalog& catalog, const StateLayout& layout) {
   const Exprs expressions = expressions_of(query);
   const auto is_standard_call = [&](const ExprPtr& expr) {
     // ksqlDB writes FILTER as a CASE in the argument.
-    if (is_filtered_call(expr)) return version < PlanVersion::standard;
+    if (is_filtered_call(expr)) return layout.has_ksql_expressions;
     return expr->kind == ExprKind::aggregate_call;
   };
   if (has_subquery(query)) return "it has a subquery or a union";
@@ -189,7 +118,7 @@ bool combines_rows(const Query& query) {
 
 // Why ksqlDB's operators cannot run the query.
 std::string_view extension_in(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
-                              PlanVersion version) {
+                              const StateLayout& layout) {
   if ((use == QueryUse::pull || !query.session_zone.empty()) && combines_rows(query)) return "it combines rows";
   if (use == QueryUse::pull && expands_table_rows(query, catalog)) return "it calls a function that returns rows";
   const auto is_system = [&](const Relation& relation) {
@@ -199,10 +128,9 @@ std::string_view extension_in(const Query& query, const Catalog& catalog, const 
   if (catalog.system != nullptr && std::ranges::any_of(named_sources(query), is_system)) return "it reads the catalog";
   // A view may have a NULL key, which ksqlDB's operators lack.
   if (use != QueryUse::pull && reads_view(query, catalog)) return "it reads a view";
-  if (const std::string_view cause = standard_syntax(query, catalog, version); !cause.empty()) return cause;
+  if (const std::string_view cause = standard_syntax(query, catalog, layout); !cause.empty()) return cause;
   // The groups of ksqlDB's operators cannot expire.
-  if (version >= PlanVersion::standard && state_ttl(properties) && !query.group_by.empty() && !query.window &&
-      is_stream(query.from, catalog))
+  if (state_ttl(properties) && !query.group_by.empty() && !query.window && is_stream(query.from, catalog))
     return "it uses GROUP BY with a state TTL, which ksqlDB does not support";
   return standard_clause(query, catalog, use);
 }
@@ -220,25 +148,29 @@ bool expands_table_rows(const Query& query, const Catalog& catalog) {
 }
 
 std::string Rules::text() const {
-  return fmt::format("{}, because {} (plan version {})", name, cause, std::to_underlying(version));
+  std::string facts;
+  for (const auto& [name, fact] : layout_facts)
+    if (layout.*fact) facts.append(facts.empty() ? ". Its stored state has the layout " : ", ").append(name);
+  const bool is_ksql = keeps_record_keys && !expressions.is_postgres;
+  return fmt::format("{}, because {}{}", is_ksql ? "ksqlDB's" : "PostgreSQL's", cause, facts);
 }
 
 Rules choose_rules(const Query& query, const Catalog& catalog, const Properties& properties, QueryUse use,
-                   const Source* sink, PlanVersion version) {
-  if (sink != nullptr && sink->is_view)
-    return rules_of({.extended = true, .view = true, .standard = true, .postgres = true}, version,
-                    "it is a materialized view");
-  std::string_view cause = extension_in(query, catalog, properties, use, version);
-  Dialect dialect{.ksql = cause.empty(), .extended = !cause.empty(), .postgres = !query.session_zone.empty()};
+                   const Source* sink, const StateLayout& layout) {
+  const bool is_view = sink != nullptr && sink->is_view;
+  std::string_view cause =
+      is_view ? "it is a materialized view" : extension_in(query, catalog, properties, use, layout);
+  const Steps steps = cause.empty() ? Steps::ksql : Steps::relational;
   if (query.had_subquery && cause.empty()) cause = "it has a subquery";
   if (use == QueryUse::pull && cause.empty() && reads_view(query, catalog)) cause = "it reads a view";
-  if (dialect.postgres) cause = "it was sent over PostgreSQL's protocol";
-  dialect.standard = !cause.empty();
-  Rules rules = rules_of(dialect, version, cause.empty() ? "ksqlDB can run it" : cause);
+  if (!query.session_zone.empty()) cause = "it was sent over PostgreSQL's protocol";
+  Rules rules = cause.empty() ? ksql_rules("ksqlDB can run it", layout) : postgres_rules(cause, steps, layout);
+  rules.is_view = is_view;
   rules.session_zone = query.session_zone;
-  // Like a view, a push query computes in UTC.
-  if (dialect.postgres && query.emit == Emit::none)
-    rules.expressions.zone = find_session_zone(query.session_zone).value_or(TimeZone());
+  const std::string zone = query.session_zone.empty() && use != QueryUse::pull
+                               ? property_or(properties, time_zone_property, "UTC")
+                               : query.session_zone;
+  if (!zone.empty()) rules.expressions.zone = find_session_zone(zone).value_or(TimeZone());
   return rules;
 }
 
@@ -250,23 +182,21 @@ std::optional<Rules> second_choice(const Rules& first, const Query& query, const
   const bool has_filter = has_term(expressions_of(query), is_filtered_call);
   if (!first.keeps_record_keys || (!has_filter && std::ranges::none_of(named_sources(query), is_windowed_result)))
     return std::nullopt;
-  const bool is_postgres = !first.session_zone.empty();
   const std::string_view cause =
       has_filter ? "it has an aggregate with a FILTER clause, and planning it under ksqlDB's rules failed"
                  : "it reads a windowed table in a way that ksqlDB refuses";
-  Rules rules = rules_of({.extended = true, .standard = true, .postgres = is_postgres}, first.version,
-                         is_postgres ? first.cause : cause);
+  Rules rules = postgres_rules(first.session_zone.empty() ? cause : first.cause, Steps::relational, first.layout);
   rules.session_zone = first.session_zone;
   rules.expressions.zone = first.expressions.zone;
   return rules;
 }
 
-Rules source_table_rules(PlanVersion version) {
-  return rules_of({.ksql = true}, version, "the query only loads the topic of a SOURCE TABLE into a state store");
+Rules source_table_rules(const StateLayout& layout) {
+  return {.cause = "the query only loads the topic of a SOURCE TABLE into a state store",
+          .keeps_record_keys = true,
+          .layout = layout};
 }
 
-ExpressionRules postgres_expression_rules() {
-  return rules_of({.standard = true, .postgres = true}, PlanVersion::current, {}).expressions;
-}
+ExpressionRules postgres_expression_rules() { return postgres_rules({}, Steps::relational, {}).expressions; }
 
 }  // namespace highwater::sql

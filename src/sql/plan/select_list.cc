@@ -90,8 +90,9 @@ class SelectList {
     }
     Exprs keys;
     if (only.empty() || from_.inputs().size() == 1) {
-      if (context_.rules.has_ksql_names) keys = partition_key(query_);
-      if (from_.synthetic_key() && !contains_expr(keys, *from_.synthetic_key())) keys.push_back(from_.synthetic_key());
+      if (context_.rules.keeps_record_keys) keys = partition_key(query_);
+      if (from_.synthetic_key() && !context_.has_postgres_columns() && !contains_expr(keys, *from_.synthetic_key()))
+        keys.push_back(from_.synthetic_key());
     }
     for (const FromClause::Merged& merged : from_.merged())
       if (only.empty()) HW_TRY(add_column(merged.name, merged.value, item.position));
@@ -113,7 +114,7 @@ class SelectList {
   SqlResult<void> add_fields(const ExprPtr& expr, Position at) {
     HW_ASSIGN(const Type type, struct_type(expr, row_, context_));
     for (const Type::Field& field : type.fields()) {
-      if (is_system_column(field.name) && !context_.rules.has_ksql_names) return reserved_name(field.name, at);
+      if (is_system_column(field.name) && !context_.rules.keeps_record_keys) return reserved_name(field.name, at);
       const Expr read{.kind = ExprKind::field, .text = field.name, .args = {expr}, .position = at};
       HW_TRY(add_column(field.name, make_expr(read), at));
     }
@@ -134,7 +135,7 @@ class SelectList {
     const std::string name = !item.alias.empty() ? item.alias : name_of(is_merged ? *item.expr : *expr);
     const bool has_own_name = expr->kind == ExprKind::column && expr->text == name;
     if (!is_system_column(name) ||
-        (has_own_name && !(context_.rules.has_ksql_names && context_.use == QueryUse::persistent)))
+        (has_own_name && !(context_.rules.keeps_record_keys && context_.use == QueryUse::persistent)))
       return add_column(name, expr, item.position);
     // The bounds of an aggregate's window are columns of its result anyway.
     if (has_own_name && is_window_bound(name) && query_.window) return {};

@@ -51,9 +51,10 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
   if (column->qualifier.empty() && column->text == "CURRENT_TIMESTAMP") return make_call("NOW", {}, column->position);
   if (column->qualifier.empty() && column->text == "CURRENT_DATE" && names.count("current_date") == 0)
     return cast_to(make_call("NOW", {}, column->position), TypeKind::date).value_or(column);
-  if (const std::string upper = upper_case(column->text); context.rules.finds_mixed_case && names.count(upper) > 0)
+  if (const std::string upper = upper_case(column->text);
+      context.rules.expressions.is_postgres && names.count(upper) > 0)
     return make_column(column->qualifier, upper, column->position);
-  if (context.rules.has_ksql_names) return column;
+  if (context.rules.keeps_record_keys) return column;
   // PostgreSQL folds unquoted names to lower case, so there x and "x" are the same.
   std::string lower = column->text;
   for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -64,7 +65,7 @@ ExprPtr respelled_column(const ExprPtr& column, const NameScope& names, const Re
 // Equal expressions are computed once, but `a || b` is not CONCAT(a, b), and a day is not always 24 hours. The result
 // is the qualifier that tells them apart, or nothing.
 std::string distinction_of(const Expr& expr, const ExpressionRules& rules) {
-  if (!rules.postgres_types || !expr.qualifier.empty()) return {};
+  if (!rules.is_postgres || !expr.qualifier.empty()) return {};
   if (rules.calendar_intervals && fixed_interval(expr)) {
     const std::optional<Interval> interval = read_interval_text(expr.interval_text);
     std::string text;
@@ -85,24 +86,6 @@ ExprPtr as_interval_literal(const Expr& expr) {
   if (!expr.type->field_names.empty()) interval.type = expr.type;
   interval.position = expr.position;
   return make_expr(std::move(interval));
-}
-
-// The text of INTERVAL '1.5' DAY is that of PostgreSQL's one day, while the literal has 36 hours. Null if the two
-// agree.
-ExprPtr with_length_of_text(const Expr& expr) {
-  if (expr.kind != ExprKind::interval_literal || !expr.interval_text.contains('.')) return nullptr;
-  const ExprPtr parsed = parse_expression("INTERVAL " + quote_string(expr.interval_text)).value_or(nullptr);
-  return parsed && parsed->kind == expr.kind && parsed->text != expr.text ? parsed : nullptr;
-}
-
-// `doc -> 0::int` casts the key. See json_member() in the parser. Null for other expressions.
-ExprPtr with_cast_of_key(const Expr& expr) {
-  if (expr.kind != ExprKind::cast || expr.args[0]->kind != ExprKind::call || expr.args[0]->type != expr.type)
-    return nullptr;
-  const Expr& member = *expr.args[0];
-  Expr key = expr;
-  key.args = {member.args[1]};
-  return make_call(member.text, {member.args[0], make_expr(std::move(key))}, member.position);
 }
 
 // `x = ANY (array)`, and the functions that return rows. Null for other expressions.
@@ -157,21 +140,6 @@ ExprPtr with_matches_as_rows(const ExprPtr& expr, const Catalog& catalog) {
   });
 }
 
-// In `time + '1 day'`, the day follows summer time like that of any literal. Null for other expressions.
-ExprPtr with_quoted_days(const Expr& expr, const ExpressionRules& rules) {
-  if (expr.kind != ExprKind::arithmetic || expr.text != "+" || rules.zone.id() == "UTC" || rules.calendar_intervals)
-    return nullptr;
-  for (std::size_t i = 0; rules.postgres_types && i < expr.args.size(); ++i) {
-    if (expr.args[i]->kind != ExprKind::string_literal) continue;
-    const SqlResult<ExprPtr> interval = parse_expression("INTERVAL " + quote_string(expr.args[i]->text));
-    if (!interval || (*interval)->calendar_days == 0) continue;
-    Expr sum = expr;
-    sum.args[i] = *interval;
-    return make_expr(std::move(sum));
-  }
-  return nullptr;
-}
-
 // Without calendar intervals, no value has months. So a part of AGE(a, b) is computed from the two times, and a series
 // gets its step as months and days. Null for other expressions.
 ExprPtr without_calendar_interval(const Expr& expr, const Catalog& catalog) {
@@ -212,36 +180,36 @@ ExprPtr with_distinct_order(const ExprPtr& expr, const Catalog& catalog) {
   return make_aggregate(parts);
 }
 
+// The names of a view's columns must differ, so a second COUNT keeps a generated one.
+bool is_unused_name(const std::string& name, const Query& query, const NameScope& names) {
+  return std::ranges::none_of(query.select, [&](const SelectItem& item) {
+    if (item.kind != SelectItem::Kind::expression) return names.count(name) > 0;
+    return item.alias.empty() ? item.expr->kind == ExprKind::column && item.expr->text == name : item.alias == name;
+  });
+}
+
 ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationContext& context) {
   return rewrite(expr, [&](const ExprPtr& node) -> ExprPtr {
     if (node->kind == ExprKind::call && !node->args.empty() && node->args[0]->kind == ExprKind::interval_unit &&
         !node->args[0]->names.empty() && context.catalog.functions.contains(node->text))
       return respelled(without_time_unit(*node), names, context);
-    if (!context.rules.takes_other_spellings) return nullptr;
     if (node->kind == ExprKind::column) return respelled_column(node, names, context);
-    if (const ExprPtr member = context.rules.expressions.captured_types ? with_cast_of_key(*node) : nullptr)
-      return respelled(member, names, context);
-    if (const ExprPtr interval = context.rules.expressions.calendar_intervals ? with_length_of_text(*node) : nullptr)
-      return respelled(interval, names, context);
-    if (const ExprPtr interval = context.rules.expressions.postgres_types ? as_interval_literal(*node) : nullptr)
+    if (const ExprPtr interval = context.rules.expressions.is_postgres ? as_interval_literal(*node) : nullptr)
       return respelled(interval, names, context);
     if (const ExprPtr operation =
-            context.rules.expressions.postgres_functions ? as_array_operation(*node, context.catalog) : nullptr)
+            context.rules.expressions.is_postgres ? as_array_operation(*node, context.catalog) : nullptr)
       return respelled(operation, names, context);
-    if (const ExprPtr call =
-            context.rules.expressions.postgres_functions && !context.rules.expressions.calendar_intervals
-                ? without_calendar_interval(*node, context.catalog)
-                : nullptr)
+    if (const ExprPtr call = context.rules.expressions.is_postgres && !context.rules.expressions.calendar_intervals
+                                 ? without_calendar_interval(*node, context.catalog)
+                                 : nullptr)
       return respelled(call, names, context);
     if (const ExprPtr call =
             context.rules.expressions.calendar_intervals ? as_time_call(*node, context.catalog) : nullptr)
       return respelled(call, names, context);
-    if (const ExprPtr call =
-            context.rules.expressions.captured_types ? without_json_call(node, context.catalog) : nullptr)
+    if (const ExprPtr call = context.rules.expressions.is_postgres ? without_json_call(node, context.catalog) : nullptr)
       return respelled(call, names, context);
-    if (const ExprPtr call = context.rules.aggregates_in_order ? with_distinct_order(node, context.catalog) : nullptr)
+    if (const ExprPtr call = context.rules.aggregates_in_order() ? with_distinct_order(node, context.catalog) : nullptr)
       return respelled(call, names, context);
-    if (const ExprPtr sum = with_quoted_days(*node, context.rules.expressions)) return respelled(sum, names, context);
     if (std::string distinction = distinction_of(*node, context.rules.expressions); !distinction.empty()) {
       Expr marked = *node;
       marked.qualifier = std::move(distinction);
@@ -262,7 +230,7 @@ ExprPtr respelled(const ExprPtr& expr, const NameScope& names, const RelationCon
     }
     for (ExprPtr& arg : call.args) arg = respelled(arg, names, context);
     const ExprPtr own = make_expr(std::move(call));
-    const bool may_be_null = name == "COLLECT_LIST" && context.rules.expressions.postgres_functions &&
+    const bool may_be_null = name == "COLLECT_LIST" && context.rules.expressions.is_postgres &&
                              !context.catalog.functions.contains("NULL_IF_EMPTY");
     return may_be_null ? make_call("NULL_IF_EMPTY", {own}, own->position) : own;
   });
@@ -281,7 +249,7 @@ ExprPtr respell(const ExprPtr& expr, const NameScope& names, const RelationConte
 void respell(Query& query, const NameScope& names, const RelationContext& context) {
   const auto replace = [&](ExprPtr& expr) { expr = respelled(expr, names, context); };
   const auto with_rows = [&](const ExprPtr& expr) {
-    if (!context.rules.expressions.captured_types) return expr;
+    if (!context.rules.expressions.has_captured_types()) return expr;
     return with_matches_as_rows(with_series_as_rows(expr, context.catalog), context.catalog);
   };
   // These clauses may also use the names of SELECT.
@@ -294,9 +262,12 @@ void respell(Query& query, const NameScope& names, const RelationContext& contex
     const ExprPtr written = item.expr;
     item.expr = with_rows(written);
     replace(item.expr);
-    if (is_postgres_pull(context) && item.kind == SelectItem::Kind::expression && item.alias.empty() &&
-        item.expr->kind != ExprKind::column && !is_system_column(implicit_name(written)))
-      item.alias = implicit_name(written);
+    if (item.kind != SelectItem::Kind::expression || !item.alias.empty() || item.expr->kind == ExprKind::column)
+      continue;
+    const std::string name = implicit_name(written);
+    if (!is_system_column(name) &&
+        (is_postgres_pull(context) || (context.has_postgres_columns() && is_unused_name(name, query, names))))
+      item.alias = name;
   }
   replace(query.from.unnest);
   for (Join& join : query.joins)

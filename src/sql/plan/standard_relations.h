@@ -79,7 +79,7 @@ SqlResult<void> check_clock_terms(const RelationNode& node, const Catalog& catal
 // spellings.cc
 // Whether selected expressions get PostgreSQL's names, which may repeat, and subqueries have all its forms.
 inline bool is_postgres_pull(const RelationContext& context) {
-  return context.use == QueryUse::pull && context.rules.has_postgres_clauses;
+  return context.use == QueryUse::pull && !context.rules.session_zone.empty();
 }
 // Whether the call has a name from other dialects, for which respell() substitutes ours.
 bool is_function_synonym(const Expr& expr, const Catalog& catalog);

@@ -113,7 +113,7 @@ bool is_summary(const Plan& plan, const Step& step) {
 
 }  // namespace
 
-bool keeps_versions(const Plan& plan) { return !plan.rules.orders_on_demand || plan.versions == Versions::kept; }
+bool keeps_versions(const Plan& plan) { return plan.rules.layout.has_all_versions || plan.versions == Versions::kept; }
 
 const Source* source_of(const Step& step) {
   const auto* read = std::get_if<ReadStep>(&step.operation);

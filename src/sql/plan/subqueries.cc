@@ -13,7 +13,7 @@ namespace {
 // A subquery can tell equal values of these types apart, such as 1.0 and 1 in a jsonb, or one day and 24 hours. So it
 // runs once for each text. Returns the name of the type, or nothing for other types.
 std::string_view type_passed_as_text(const Type& type, const Rules& rules) {
-  if (!rules.expressions.captured_types) return {};
+  if (!rules.expressions.is_postgres) return {};
   if (is_json_text(type)) return is_jsonb(type) ? "JSONB" : "JSON";
   return is_calendar_interval(type) ? "INTERVAL" : "";
 }
@@ -215,10 +215,6 @@ SqlResult<Membership> SubqueryPlanner::decorrelate(const Expr& written, Membersh
       return test_membership(rows_, written.args[0], values, fmt::format("$IN{}", ++count_), use, context_);
     return join_subquery(rows_, written, {values}, fmt::format("$SUB{}", ++count_), use, context_);
   }
-  if (!context_.rules.has_subqueries_as_values)
-    return invalid(
-        "This query was created by a release that does not support such a subquery. Drop it and create it again.",
-        written.position);
   HW_ASSIGN(const KeyedSubquery subquery, resolve(written.kind, *references, outer_columns, inner));
   return join_subquery(rows_, written, subquery, fmt::format("$SUB{}", ++count_), use, context_);
 }

@@ -1,6 +1,6 @@
 // Finds the captured columns whose order or equality decides a query's result, where the database may compare them
 // differently, and those whose values reach the result. It follows names through the syntax tree, so it works for
-// queries of every dialect and plan version.
+// queries of both dialects.
 #pragma once
 
 #include <compare>

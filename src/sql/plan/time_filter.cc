@@ -3,6 +3,7 @@
 
 #include "sql/plan/standard_relations.h"
 #include "sql/syntax/interval_text.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -85,7 +86,10 @@ SqlResult<ExprPtr> in_milliseconds(const ExprPtr& time, const RelationNode& inpu
             call->text + ".",
         call->position);
   if (bound.type().is_numeric()) return time;
-  HW_ASSIGN(const ExprPtr timestamp, cast_to(time, TypeKind::timestamp));
+  HW_ASSIGN(const ExprPtr timestamp,
+            context.rules.expressions.is_postgres&& context.rules.expressions.zone.id() != "UTC"
+                ? cast_by_name(time, "TIMESTAMPTZ")
+                : cast_to(time, TypeKind::timestamp));
   HW_TRY(context.bind(timestamp, input));
   return make_call("UNIX_TIMESTAMP", {timestamp}, time->position);
 }
@@ -98,22 +102,22 @@ bool reads_clock(const ExprPtr& expr, const Catalog& catalog) {
 
 SqlResult<RelationPtr> time_filter_relation(const RelationPtr& input, Exprs& terms, const RelationContext& context) {
   const bool compares_once = context.use == QueryUse::pull || (context.needs_stream && !input->changes);
-  const bool takes_dates = !compares_once && context.rules.filters_by_current_date;
   RelationNode::TimeFilter filter;
   Exprs rest, taken;
   for (const ExprPtr& term : terms) {
     // Moving a term to the other side would lose the session's zone and the ends of months.
     if (!reads_clock(term, context.catalog) ||
-        (compares_once && context.rules.expressions.postgres_types && context.bind(term, *input))) {
+        (compares_once && context.rules.expressions.is_postgres && context.bind(term, *input))) {
       rest.push_back(term);
       continue;
     }
-    for (const Comparison& written : takes_dates ? clock_comparisons(term, context.catalog) : comparisons_in({term})) {
+    for (const Comparison& written :
+         compares_once ? comparisons_in({term}) : clock_comparisons(term, context.catalog)) {
       const auto compare = [&](std::string_view op, const ExprPtr& left, const ExprPtr& right) {
         return make_expr(
             {.kind = ExprKind::comparison, .text = std::string(op), .args = {left, right}, .position = term->position});
       };
-      const std::optional<Comparison> isolated = isolate_clock(written, takes_dates, context.catalog);
+      const std::optional<Comparison> isolated = isolate_clock(written, !compares_once, context.catalog);
       if (!isolated) {
         rest.push_back(written.op.empty() ? term : compare(written.op, written.left, written.right));
         continue;

@@ -35,7 +35,7 @@ Value as_key_value(const Expr& expr, const Type& key, const ExpressionRules& rul
   const Type& type = bound->type();
   // Equal intervals may have different parts.
   if (is_calendar_interval(key) || is_interval_text(key) || is_calendar_interval(type)) return {};
-  if (rules.postgres_types) {
+  if (rules.is_postgres) {
     if (key.is_temporal() && expr.kind == ExprKind::string_literal)
       return parse_postgres_time(expr.text, key, rules.zone).value_or(Value());
     // These are converted before they are compared.
@@ -281,7 +281,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
   Layout layout;
   layout.add(from.alias, plan.table->readable_columns());
   Scope scope = context.scope(layout);
-  plan.fails_on_error = context.rules.fails_pull_on_error;
+  plan.fails_on_error = context.rules.expressions.is_standard;
   HW_TRY(bind_columns(columns, scope, plan));
   bool is_range = false;
   if (where) {
@@ -291,9 +291,7 @@ SqlResult<PullPlan> plan_scan(const AliasedSource& from, const std::vector<Resul
     const KeyFinder finder(plan.table->columns_of(RecordPart::key), scope.rules);
     HW_ASSIGN(const KeyPatterns patterns, finder.patterns(*where));
     plan.keys = complete_keys(patterns);
-    // A server of an earlier release would scan where this one looks up keys, and repeat rows.
-    if (!plan.keys && policy.allows_table_scan && (scope.rules.postgres_types || plan.table->has_postgres_types))
-      plan.keys = complete_keys(finder.with_ranges(patterns, where));
+    if (!plan.keys && policy.allows_table_scan) plan.keys = complete_keys(finder.with_ranges(patterns, where));
     is_range = !plan.table->window && finder.is_one_string() && finder.count_ranges(*where) == 1;
     narrow_windows(*where, scope.rules, plan);
   }

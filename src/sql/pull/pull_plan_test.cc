@@ -52,16 +52,6 @@ TEST_CASE("a pull query looks up keys through subqueries that filter and project
   CHECK(plan_text("SELECT V FROM " + doubling).error().text.contains("at most 100000 terms"));
 }
 
-TEST_CASE("a sort key has another name than the value that release 1.3.0 would send") {
-  Source table{.name = "T", .kind = SourceKind::table, .columns = *parse_schema("K INT KEY, E STRING, S STRING")};
-  table.columns[1].type = table.columns[1].type.with_database_type(parse_database_type("enum of b,a"));
-  Catalog catalog;
-  catalog.sources["T"] = std::make_shared<Source>(table);
-  const SortPlan plan = plan_sort(*parse_statement({"SELECT K FROM T ORDER BY E, S"}).value().query, catalog).value();
-  CHECK(plan.query.select.at(1).alias == "ORDER BY 1 KEY");
-  CHECK(plan.query.select.at(2).alias == "ORDER BY 2");
-}
-
 TEST_CASE("a pull query scans if any key can match") {
   for (const char* where : {"A = 1", "A = 1 AND B = 'x' OR V = 1", "NOT (A = 1 AND B = 'x')", "A = V AND B = 'x'",
                             "A IN (1, V) AND B = 'x'", "A <> 1 AND B = 'x'"}) {

@@ -41,8 +41,6 @@ SqlResult<SortPlan> plan_sort(const Query& query, const Catalog& catalog) {
       if (key != resolved) value = key;
     }
     plan.keys.push_back({find_or_add_column(value, columns, plan.query, count), item.descends, item.nulls_first});
-    // A server of release 1.3.0 would send the value for its key. With another name, it refuses the forwarded query.
-    if (value != item.expr) plan.query.select.back().alias += " KEY";
   }
   return plan;
 }

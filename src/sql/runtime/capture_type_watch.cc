@@ -219,7 +219,7 @@ SqlResult<void> CaptureTypeWatch::add_labels(const SourcePtr& table, const Colum
     is_outdated = current.latest_source(table->name) != table;
     if (is_outdated) return unavailable("It was changed in the meantime.");
     return Submission{fmt::format("table/{}/labels", table->name),
-                      Command{.source = std::make_shared<Source>(*changed), .format = Command::Format::postgres_sql}};
+                      Command{.source = std::make_shared<Source>(*changed)}};
   });
   if (is_outdated) return {};
   HW_TRY(done);

@@ -9,6 +9,7 @@
 #include "common/foundation/crypto/base64.h"
 #include "common/foundation/crypto/secrets.h"
 #include "common/io/linux/wait.h"
+#include "sql/migration/commands.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/query_supervisor.h"
 
@@ -22,8 +23,7 @@ constexpr std::size_t max_command_bytes = 8 << 20;
 constexpr Milliseconds submit_limit{30'000};
 constexpr Milliseconds key_delay_limit{3000};  // until every broker knows a new key topic
 constexpr Milliseconds retry_interval{500};
-// Releases that know no signatures must stop at a signed command: they would apply stray records and write unsigned
-// ones.
+// A signed command has the next number as its format.
 constexpr int signed_format_step = 1;
 constexpr std::string_view seal_id = "seal";
 constexpr std::string_view upgrade_hint = " Upgrade this server, or choose another ksql.service.id.";
@@ -157,7 +157,7 @@ void CommandLog::read(const kafka::Received& record) {
   if (is_signed) earlier_signatures_.push_back(std::hash<std::string>()(previous));
   if (is_signed)
     json.set("format", std::max<std::int64_t>(json["format"].as_int().value_or(0), 0) - signed_format_step);
-  const SqlResult<Command> command = Command::from_json(json);
+  const SqlResult<Command> command = Command::from_json(migrated_command(json));
   if (!command) return halt(record, command.error().text + std::string(upgrade_hint));
   apply(record, *command, json, is_signed ? signature : "");
 }
@@ -281,7 +281,7 @@ SqlResult<void> CommandLog::note_rounded_columns(const RoundedColumns& columns) 
   return {};
 }
 
-// A note is no command, and earlier releases take it for a seal.
+// A note is no command, so it has the key of a seal.
 SqlResult<void> CommandLog::note_table(const std::string& topic, const std::string& group,
                                        const std::vector<std::int64_t>& ends) {
   Submission submission{.id = std::string(seal_id), .note = Json::object({{"topic", topic}, {"group", group}})};
@@ -393,7 +393,7 @@ SqlResult<CommandOutcome> CommandLog::submit(const std::function<SqlResult<Submi
     HW_ASSIGN(const Submission submission, prepare(state()->engine));
     Json json = to_json(submission, request);
     if (key) {
-      json.set("format", static_cast<int>(submission.command.format) + signed_format_step);
+      json.set("format", Command::format + signed_format_step);
       json.add("previous", previous);
     }
     const services::LogRecord record{submission.id, key ? key->sign(submission.id, json.dump()) : json.dump()};

@@ -16,7 +16,7 @@ namespace {
 constexpr const char* guarantee_key = "processing.guarantee";
 constexpr const char* exactly_once = "exactly_once_v2";
 
-bool prefers_exactly_once(const Plan& plan) { return plan.aggregates_table() || plan.rules.prefers_exactly_once; }
+bool prefers_exactly_once(const Plan& plan) { return plan.aggregates_table() || plan.is_relational; }
 
 // Begins as a worker does, so it also finds settings that contradict transactions.
 kafka::Result<void> try_transactions(const PersistentQuery& query, const ServerSettings& settings) {

@@ -230,12 +230,7 @@ class PullRun {
                                                    : response.error().text);
     }
     if (result && !response->ok()) {
-      std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
-      // Own text: earlier releases have no code for it, and it only chooses the advice in a message.
-      if (reason.starts_with("There is no command number"))
-        reason +=
-            " That server has not applied this command; its log says why. If it runs an earlier release, upgrade it "
-            "or stop it.";
+      const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
       // An expression has failed there, and would again.
       if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, result.error().text);

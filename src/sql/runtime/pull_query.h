@@ -20,7 +20,7 @@ using PartitionSet = std::set<std::int32_t>;
 
 // Where a lookup searches for a key: in the partition that Kafka's default partitioner gives it, or in the others.
 enum class Search : std::uint8_t { expected_partition, other_partitions };
-// The member of a forwarded request that lists the partitions. Earlier releases ignore the second, and find nothing.
+// The member of a forwarded request that lists the partitions.
 constexpr std::string_view partitions_member(Search search) {
   return search == Search::expected_partition ? "partitions" : "otherPartitions";
 }

@@ -100,7 +100,7 @@ class PushQuery final : public StreamedQuery {
                          : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
     ExecutionContext execution = context.execution;
-    if (plan_->analysis.query.emit == Emit::none && plan_->rules.fails_pull_on_error) {
+    if (plan_->analysis.query.emit == Emit::none && plan_->rules.expressions.is_standard) {
       execution.log = [this, log = execution.log](const ProcessingError& error) {
         if (error.kind != ProcessingError::Kind::processing) return log(error);
         if (std::exchange(continues_, false))

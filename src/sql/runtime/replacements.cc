@@ -121,8 +121,7 @@ SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
   if (routes.empty()) return query.latest().plan->routes.empty() ? rebuilt : SqlResult<void>();
   HW_TRY(commands_.submit([&](const Engine& engine) -> SqlResult<Submission> {
     HW_TRY(check_unchanged(query, engine));
-    return Submission{fmt::format("query/{}/route", query.id),
-                      Command{.query_id = query.id, .format = Command::Format::postgres_sql, .routes = routes}};
+    return Submission{fmt::format("query/{}/route", query.id), Command{.query_id = query.id, .routes = routes}};
   }));
   log_.info("Query {} keeps its state, and repartitions its source from now on", query.id);
   return {};
@@ -196,8 +195,7 @@ SqlResult<bool> Replacements::has_switched_everywhere(const PersistentQuery& que
 SqlResult<std::string> Replacements::publish(const PersistentQuery& query) {
   if (!queries_.report(query).hold_reason.empty()) return "The query is paused.";
   HW_ASSIGN(const bool has_switched, has_switched_everywhere(query));
-  if (!has_switched)
-    return "It is waiting for all servers to switch to the new query. Servers of an earlier release must be upgraded.";
+  if (!has_switched) return "It is waiting for all servers to switch to the new query. ";
   const std::string writing = "Its rows are being written to the topic.";
   if (!is_leader()) return writing;
   {

@@ -9,9 +9,6 @@ namespace {
 using Protocol = kafka::GroupProtocol;
 
 constexpr kafka::Milliseconds retry_delay{5'000};
-// The coordinator chooses one only if every member offers it.
-constexpr const char* typed_protocol = "urls-3";
-constexpr const char* join_order_protocol = "urls-2";
 
 // Every member gets all URLs, one per line.
 kafka::Result<Protocol::Assignments> share_urls(const std::string&, const std::vector<Protocol::Member>& members) {
@@ -50,20 +47,10 @@ std::set<std::string> ServerGroup::peers() const {
   return peers_;
 }
 
-bool ServerGroup::all_order_joins() const {
-  const std::lock_guard lock(mutex_);
-  return protocol_ == typed_protocol || protocol_ == join_order_protocol;
-}
-
-bool ServerGroup::has_untyped_server() const {
-  const std::lock_guard lock(mutex_);
-  return !protocol_.empty() && protocol_ != typed_protocol;
-}
-
 kafka::Result<kafka::GroupEvent> ServerGroup::poll() {
   if (!member_) {
     const Protocol protocol{.type = "highwater-sql",
-                            .names = {typed_protocol, join_order_protocol, "urls"},
+                            .names = {"urls-3"},
                             .metadata = [url = settings_.url](const std::string&) { return url; },
                             .assign = share_urls};
     HW_ASSIGN(kafka::GroupMember opened,
@@ -90,7 +77,6 @@ kafka::Milliseconds ServerGroup::step() {
   last_error_.clear();
   const std::lock_guard lock(mutex_);
   peers_ = std::move(urls);
-  protocol_ = event->protocol;
   return kafka::Task::at_once;
 }
 

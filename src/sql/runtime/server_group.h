@@ -21,10 +21,6 @@ class ServerGroup {
   void stop();
   // The URLs of the others, as of the last rebalance. One that has crashed stays until its session ends.
   std::set<std::string> peers() const;
-  // Whether no server is of a release that keeps the written order of joins. False until the first rebalance.
-  bool all_order_joins() const;
-  // Whether a server is of a release without PostgreSQL's types. False until the first rebalance.
-  bool has_untyped_server() const;
 
  private:
   kafka::Milliseconds step();
@@ -36,7 +32,6 @@ class ServerGroup {
   std::string last_error_;                    // the same
   mutable std::mutex mutex_;
   std::set<std::string> peers_;
-  std::string protocol_;  // of the last rebalance
   kafka::Task task_;
 };
 

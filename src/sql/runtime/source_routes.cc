@@ -78,8 +78,9 @@ SqlResult<std::string_view> partitioner_of_state(const PersistentQuery& query, c
   const std::string_view java = client::default_partitioners.front().name;
   const RepartitionStep* omitted = omitted_repartition(plan, source);
   // Either the plan relies on Java's partitioner already, or its state does not depend on the placement.
-  const bool takes_java =
-      omitted != nullptr ? !omitted->accepts_other_partitioners : plan.rules.allows_for_partitioners && !source.window;
+  const bool takes_java = omitted != nullptr ? !omitted->accepts_other_partitioners
+                                             : !plan.rules.layout.lacks_source_repartitions &&
+                                                   query.kind != PersistentQuery::Kind::source_table && !source.window;
   if (takes_java || source.derived || source.partitions == 1) return java;
   // Unlike the source, an aggregate's changelog has every key, so any partitioner that matches will do. Only this
   // format is sure to keep the producer's bytes.

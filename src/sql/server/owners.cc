@@ -56,10 +56,7 @@ std::unexpected<Error> refusal(std::string text) { return std::unexpected(Error{
 
 Submission owner_change(const std::string& query_id, std::string owner, Json grants) {
   return {fmt::format("owner/{}/alter", query_id),
-          {.query_id = query_id,
-           .user = std::move(owner),
-           .grants = std::move(grants),
-           .format = Command::Format::changes_owner}};
+          {.query_id = query_id, .user = std::move(owner), .grants = std::move(grants), .changes_owner = true}};
 }
 
 std::unexpected<Error> owner_error(const services::OwnerRefusal& error) {

@@ -15,8 +15,6 @@
 #include "sql/server/statements.h"
 #include "sql/server/system_tables.h"
 #include "sql/shell/entity_text.h"
-#include "sql/types/database_type.h"
-#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -35,7 +33,6 @@ struct PostgresReply final : ResultEncoder {
   std::vector<pg::PgColumn> columns;
   std::shared_ptr<const pg::SystemCatalog> system;  // may be null
   TimeZone zone;
-  std::string zone_warning;
   std::optional<pg::PgError> own_error;  // behind the Error that begin() or add() has returned
 
   bool only_describes() const override { return call.kind == pg::Call::Kind::describe; }
@@ -48,7 +45,6 @@ struct PostgresReply final : ResultEncoder {
     for (pg::PgColumn& column : columns) column.zone = zone;
     HW_TRY(remember(describe(out)));
     HW_TRY(remember(check_interval_style()));
-    append_zone_warning(out);
     for (const auto& [name, value] : headers) {
       if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
       if (name == "Highwater-Remark") pg::append_report(out, pg::Severity::notice, {pg::sqlstate::success, value});
@@ -107,11 +103,6 @@ struct PostgresReply final : ResultEncoder {
                         "'postgres', or select EXTRACT(EPOCH FROM ...).");
   }
 
-  void append_zone_warning(std::string& out) const {
-    if (!zone_warning.empty() && !only_describes())
-      pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, zone_warning});
-  }
-
   SqlResult<void> remember(const PgResult<void>& result) {
     if (result) return {};
     own_error = result.error();
@@ -141,35 +132,6 @@ std::string command_tag(const Statement& statement, const Catalog& catalog) {
   return action_of(statement);
 }
 
-// Whether the query continues without its session, and uses an instant without AT TIME ZONE.
-bool computes_instants_in_utc(const Statement& statement, const Catalog& catalog) {
-  if (!statement.query || (statement.kind == StatementKind::select && statement.query->emit == Emit::none))
-    return false;
-  const auto sources = named_sources(*statement.query);
-  const auto is_instant_column = [&](const Expr& expr) {
-    return expr.kind == ExprKind::column && std::ranges::any_of(sources, [&](const Relation& from) {
-             const SourcePtr source = catalog.find_source(from.name);
-             const Column* column = source ? source->find(upper_case(expr.text)) : nullptr;
-             if (column == nullptr && source) column = source->find(expr.text);
-             return column != nullptr && (is_instant(column->type) || is_precise_instant(column->type));
-           });
-  };
-  const auto names_its_zone = [&](const Expr& expr) {
-    return expr.kind == ExprKind::call && expr.text == "TIMEZONE" && expr.args.size() == 2 &&
-           is_instant_column(*expr.args[1]);
-  };
-  const auto makes_instant = [](const Expr& expr) {
-    if (expr.kind == ExprKind::cast) return expr.type->name.starts_with("TIMESTAMP") && expr.type->name != "TIMESTAMP";
-    constexpr std::string_view names[] = {"NOW", "CURRENT_DATE", "CURRENT_TIMESTAMP", "TIMESTAMPTZ", "TO_TIMESTAMP"};
-    return !is_literal(expr) && std::ranges::count(names, expr.text) > 0;
-  };
-  const auto needs_zone = [&](const Expr& expr) {
-    return names_its_zone(expr) || is_instant_column(expr) || makes_instant(expr);
-  };
-  return !std::ranges::all_of(find_all(expressions_of(*statement.query), needs_zone),
-                              [&](const ExprPtr& found) { return names_its_zone(*found); });
-}
-
 class PostgresCall {
  public:
   PostgresCall(Session session, std::shared_ptr<PostgresReply> reply)
@@ -194,13 +156,9 @@ class PostgresCall {
                                                        reply_->arguments.parameters, reply_->zone)));
     HW_TRY(checked(open_system_catalog(session_, statement, call_.settings)));
     reply_->system = session_.system;
-    // All servers that a pull query reads from must have the same rules.
-    if (session_.system || !session_.backend.servers.has_untyped_server()) set_session_zone(statement, zone);
-    if (zone != "UTC" && computes_instants_in_utc(statement, catalog()))
-      reply_->zone_warning = fmt::format(
-          "This query computes the dates and hours of timestamps in UTC. To use the session's time zone, write AT TIME "
-          "ZONE {}.",
-          quote_string(zone));
+    set_session_zone(statement, zone);
+    // A persistent query outlives its session.
+    if (zone != "UTC" && (statement.query || statement.inner)) session_.overrides.emplace(time_zone_property, zone);
     if (statement.kind != StatementKind::select) return run_other(statement);
     reply_->query = statement.query;
     return checked(run_select(session_, statement, {ResultFormat::Items::encoded, false, postgres_reply_type, reply_}));
@@ -276,7 +234,6 @@ class PostgresCall {
     }
     for (const Json& warning : result["warnings"].items())
       pg::append_report(out_, pg::Severity::warning, {pg::sqlstate::warning, warning["message"].text()});
-    reply_->append_zone_warning(out_);
     result.erase("warnings");
     if (!result.is_null()) HW_TRY(add_lines(entity_text(result)));
     return respond(command_tag(statement, catalog()));

@@ -10,7 +10,6 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/secrets.h"
 #include "sql/pgwire/catalog/system_catalog.h"
-#include "sql/plan/join_order.h"
 #include "sql/plan/rules.h"
 #include "sql/pull/merge_subqueries.h"
 #include "sql/runtime/pull_query.h"
@@ -337,12 +336,7 @@ class QueryRequest {
     // Drivers need the catalog to connect.
     if (!session_.system || !std::ranges::all_of(with_system_.sources, is_system))
       HW_TRY(check_pull(SourceKind::table));
-    // The order of joins decides the numbers, columns and filters of the scans, so all servers must use the same.
-    orders_joins_ =
-        is_forwarded() ? body_.contains("ordersJoins") : session_.system || backend_.servers.all_order_joins();
-    Properties planning = properties_;
-    if (!orders_joins_) planning[written_join_order_property] = "true";
-    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), planning, scan_policy()));
+    HW_ASSIGN(const PullTree tree, plan_pull_tree(query, catalog(), properties_, scan_policy()));
     std::vector<const PersistentQuery*> sources;
     std::vector<SourcePtr> topics;
     for (const PullPlan& scan : tree.scans) {
@@ -400,7 +394,6 @@ class QueryRequest {
     if (is_forwarded()) return pull_locally(query, sink);
     Forwarding forwarding{backend_.peers, forwarded_body(query), session_.forwarded_headers()};
     if (scan) forwarding.body.add("scan", static_cast<std::int64_t>(*scan));
-    if (orders_joins_) forwarding.body.add("ordersJoins", true);
     if (const std::string& zone = statement_.query->session_zone; !zone.empty())
       forwarding.body.add("sessionZone", zone);
     if (session_.system) {
@@ -408,13 +401,6 @@ class QueryRequest {
       for (const auto& [name, value] : session_.system->snapshot().settings()) settings.add(name, value);
     }
     return run_pull_query(query, backend_.queries, forwarding, backend_.settings.pull_timeout, sink);
-  }
-
-  // An earlier release that has only just joined would ignore "ordersJoins" and "sessionZone", but refuses these
-  // prefixes.
-  std::string forwarded_schema(const PullQuery& query) const {
-    return fmt::format("{}{}{}", statement_.query->session_zone.empty() ? "" : "typed ",
-                       orders_joins_ ? "ordered " : "", schema_text(query.plan.columns));
   }
 
   Json forwarded_body(const PullQuery& query) const {
@@ -426,12 +412,12 @@ class QueryRequest {
                          {"properties", properties},
                          {"commandSequenceNumber", session_.state->sequence},
                          {"application", application_id(backend_.settings, query.source)},
-                         {"schema", forwarded_schema(query)}});
+                         {"schema", schema_text(query.plan.columns)}});
   }
 
   SqlResult<void> pull_locally(const PullQuery& query, RowSink& sink) const {
     if (body_["application"].text() != application_id(backend_.settings, query.source) ||
-        body_["schema"].text() != forwarded_schema(query))
+        body_["schema"].text() != schema_text(query.plan.columns))
       return unavailable("The SQL server to which the pull query was forwarded has another definition of the table.");
     using enum Search;
     const Search search = body_.contains(partitions_member(other_partitions)) ? other_partitions : expected_partition;
@@ -450,8 +436,7 @@ class QueryRequest {
   Catalog with_system_;
   Query query_;  // if it is a pull query: from merge_subqueries()
   std::optional<SortPlan> sort_;
-  bool is_outdated_ = false;  // run_once() has sent nothing, and must be repeated
-  bool orders_joins_ = false;
+  bool is_outdated_ = false;         // run_once() has sent nothing, and must be repeated
   std::string condition_, remarks_;  // the two parts of the notice
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it

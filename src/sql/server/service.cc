@@ -143,7 +143,7 @@ class SqlService final : public services::Service {
     const auto query = [this](const ExchangePtr& it) { run_query(backend_, it); };
     for (const char* path : {"/query", "/query-stream"}) router.add_async("POST", path, query, on_thread(statement));
     router.add_async("POST", forwarded_pull_path, query,
-                     on_thread(statement + " application schema partitions otherPartitions scan ordersJoins "
+                     on_thread(statement + " application schema partitions otherPartitions scan "
                                            "sessionZone sessionSettings"));
     router.add_async("POST", "/inserts-stream", [this](const ExchangePtr& it) { run_inserts(backend_, it); },
                      {.run = http::Run::thread,

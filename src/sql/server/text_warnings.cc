@@ -98,7 +98,7 @@ std::vector<SourcePtr> declarations_behind(const Session& session, const std::ve
 bool has_unwatched_values(const Session& session, const Query& query, const std::vector<Relation>& named) {
   const auto has_older_plan = [&](const SourcePtr& source) {
     const PersistentQuery* writer = session.engine().query_of(source->name);
-    return writer != nullptr && !writer->plan->rules.follows_captured_rows;
+    return writer != nullptr && (!writer->plan->rules.is_view || writer->plan->rules.layout.has_text_types);
   };
   return query.emit != Emit::none || std::ranges::any_of(declarations_behind(session, named), has_older_plan);
 }
@@ -174,7 +174,7 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
   for (const Relation& from : named_sources(*statement->query)) {
     TextDependencePtr input = of_captured_table(state, from.name, writer->plan->rules.expressions);
     if (!input) input = of_source(state, from.name, depth + 1);
-    if (input) inputs[from.name] = writer->plan->rules.expressions.captured_types ? input : as_plain_text(*input);
+    if (input) inputs[from.name] = writer->plan->rules.expressions.has_captured_types() ? input : as_plain_text(*input);
   }
   if (inputs.empty()) return nullptr;
   // A view's rows have no order of their own.

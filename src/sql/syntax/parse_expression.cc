@@ -84,16 +84,13 @@ class ExpressionParser {
   }
 
   ExprPtr predicate() {
-    const std::size_t outer_tests = std::exchange(tests_, 0);
     ExprPtr left = compared(matched());
     for (Position at = in_.position(); in_.accept("IS"); at = in_.position()) {
-      ++tests_;
       const bool negated = in_.accept("NOT");
       const ExprPtr test = null_test(left, at);
       if (!test) in_.unexpected();
       if (test) left = compared(negated ? node(ExprKind::logical_not, at, {}, {test}) : test);
     }
-    if (std::exchange(tests_, outer_tests) > 1) in_.note_new_syntax();
     return left;
   }
 
@@ -101,7 +98,6 @@ class ExpressionParser {
     const Position at = in_.position();
     for (const std::string_view op : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
       if (!in_.accept(op)) continue;
-      tests_ += in_.peek().is("NOT") ? 2U : 1U;
       return comparison(left, op == "!=" ? "<>" : op, at);
     }
     return left;
@@ -115,7 +111,6 @@ class ExpressionParser {
     const ExprPtr test = is_regex ? regex_match(left, at) : range_test(left, at);
     if (negated && !test) in_.unexpected();
     if (!test) return left;
-    ++tests_;
     return negated ? node(ExprKind::logical_not, at, {}, {test}) : test;
   }
 
@@ -168,7 +163,6 @@ class ExpressionParser {
   ExprPtr null_test(const ExprPtr& left, Position at) {
     if (in_.peek().is("TRUE") || in_.peek().is("FALSE"))
       return node(ExprKind::logical_not, at, {}, {node(ExprKind::is_distinct, at, {}, {left, primary()})});
-    if (in_.peek().is("UNKNOWN")) in_.note_new_syntax();
     if (in_.accept("NULL") || in_.accept("UNKNOWN")) return node(ExprKind::is_null, at, {}, {left});
     if (in_.accept("DISTINCT", "FROM")) return node(ExprKind::is_distinct, at, {}, {left, concatenation()});
     return nullptr;
@@ -240,7 +234,6 @@ class ExpressionParser {
       const auto* found = std::ranges::find_if(json_operators, [&](const auto& it) { return in_.peek().is(it.first); });
       if (found == std::end(json_operators)) return left;
       const Position at = in_.take().position;
-      in_.note_new_syntax();
       left = concatenated(operator_call(found->first, found->second, {left, bitwise_and()}, at));
     }
   }
@@ -284,7 +277,6 @@ class ExpressionParser {
     ExprPtr left = unary();
     while (in_.peek().is("^")) {
       const Position at = in_.take().position;
-      in_.note_new_syntax();
       left = operator_call("^", "POWER", {left, unary()}, at);
     }
     return left;
@@ -324,7 +316,6 @@ class ExpressionParser {
 
   // A cast to VARCHAR(n)[].
   ExprPtr cut_elements(Expr cast, TypeName type) {
-    in_.note_new_syntax();
     const Position at = cast.position;
     const ExprPtr element = cut_text(node(ExprKind::lambda_variable, at, "X"), type.arguments[0].parameters[0]);
     type.arguments[0] = {.name = "TEXT", .position = type.position};
@@ -353,23 +344,25 @@ class ExpressionParser {
     return in_.peek().is("-") && is_number(in_.peek(1)) && in_.accept("-") ? number("-", at) : primary();
   }
 
-  // With the casts that follow. Those and arithmetic apply to the member, but in PostgreSQL to the key. Where that
-  // matters, the call gets a type: that of a single cast, which respell() moves to the key, or else one without a name,
-  // which the binder refuses under PostgreSQL's rules.
+  // With the casts that follow. As in PostgreSQL, one that the key can take applies to the key; any other applies to
+  // the member. Where PostgreSQL would compute more of the key, the call gets a type, for which the binder refuses it.
   ExprPtr json_member(const ExprPtr& document, Position at) {
     const bool as_text = in_.take().is("->>");
     const ExprPtr key = json_key();
     const ExprPtr member = node(ExprKind::call, at, as_text ? "JSON_GET_TEXT" : "JSON_GET", {document, key});
     ExprPtr result = casts(member);
     const bool is_cast = result != member && result->kind == ExprKind::cast;
-    const std::string type = is_cast ? result->type->name : "TEXT";
-    const bool is_same = as_text && key->kind == ExprKind::string_literal && (type == "TEXT" || type == "VARCHAR");
+    const bool casts_key = result != member && is_key_cast(*key, is_cast ? result->type->name : "TEXT");
+    const bool has_arithmetic =
+        in_.peek().text.size() == 1 && std::string_view("+-*/%").contains(in_.peek().text) && is_key_cast(*key, "INT");
+    if (in_.error() || (!casts_key && !has_arithmetic)) return result;
+    if (!has_arithmetic && is_cast && result->args[0] == member) {
+      Expr cast = *result;
+      cast.args = {key};
+      return node(ExprKind::call, at, member->text, {document, finish(std::move(cast))});
+    }
     Expr marked = *member;
-    if (in_.peek().text.size() == 1 && std::string_view("+-*/%").contains(in_.peek().text) && is_key_cast(*key, "INT"))
-      marked.type = std::make_shared<TypeName>();
-    else if (result != member && is_key_cast(*key, type) && !(is_same && is_cast && result->args[0] == member))
-      marked.type = is_cast && result->args[0] == member ? result->type : std::make_shared<TypeName>();
-    if (!marked.type || in_.error()) return result;
+    marked.type = std::make_shared<TypeName>();
     return rewrite(result, [&](const ExprPtr& it) { return it == member ? make_expr(marked) : nullptr; });
   }
 
@@ -380,13 +373,9 @@ class ExpressionParser {
       base = casts(base);
       const Position at = in_.position();
       if (at_json_member()) {
-        const Token& key = in_.peek(1);
-        if (key.is("-") || (in_.peek().is("->") && key.kind != TokenKind::string && key.kind != TokenKind::integer))
-          in_.note_new_syntax();
         base = json_member(base, at);
       } else if (in_.peek().is("#>") || in_.peek().is("#>>")) {
         const bool as_text = in_.take().is("#>>");
-        in_.note_new_syntax();
         base = operator_call(as_text ? "#>>" : "#>", as_text ? "JSON_GET_PATH_TEXT" : "JSON_GET_PATH",
                              {base, casts(primary())}, at);
       } else if (is_parenthesized && in_.accept(".")) {
@@ -460,7 +449,6 @@ class ExpressionParser {
       in_.unsupported("A row constructor, such as (a, b), is not supported. Compare the columns one by one.", at);
       return first_start;
     }
-    in_.note_new_syntax();
     for (const char* token : {")", "OVERLAPS", "("}) in_.expect(token);
     for (const char* after : {",", ")"}) {
       times.push_back(expression());
@@ -613,7 +601,6 @@ class ExpressionParser {
   bool named_interval_field(std::vector<ExprPtr>& args) {
     constexpr std::string_view fields[] = {"YEARS", "MONTHS", "WEEKS", "DAYS", "HOURS", "MINS", "SECS"};
     if (!in_.peek(1).is("=>") && !in_.peek(1).is(":=")) return false;
-    in_.note_new_syntax();
     static const ExprPtr omitted = make_literal(ExprKind::integer_literal, "0");
     const Position at = in_.position();
     const auto index = static_cast<std::size_t>(std::ranges::find(fields, upper_case(in_.take().text)) - fields);
@@ -665,7 +652,6 @@ class ExpressionParser {
   }
 
   ExprPtr over(const ExprPtr& call) {
-    if (call->text == "NTILE" || call->text == "PERCENT_RANK" || call->text == "CUME_DIST") in_.note_new_syntax();
     in_.take();
     if (in_.at_identifier()) {
       Expr named = *call;
@@ -703,7 +689,6 @@ class ExpressionParser {
   TokenCursor& in_;
   EnclosingQuery& query_;
   std::vector<std::string> lambda_variables_;
-  std::size_t tests_ = 0;               // the comparisons and other tests that the current predicate chains
   std::uint32_t position_nesting_ = 0;  // of the first argument of POSITION, while that is read
 };
 
@@ -736,7 +721,6 @@ TypeName read_type(TokenCursor& in, std::uint32_t nesting) {
     }
     in.expect(">");
   } else if (type.name == "DECIMAL" || (type.name == "NUMERIC" && in.peek().is("("))) {
-    if (type.name == "NUMERIC" || in.peek(2).is(")")) in.note_new_syntax();
     type.name = "DECIMAL";
     in.expect("(");
     type.parameters = {in.integer(), in.accept(",") ? in.integer() : 0};

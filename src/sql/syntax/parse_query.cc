@@ -151,7 +151,6 @@ void read_limit_and_offset(TokenCursor& in, EnclosingQuery& enclosing, Query& qu
   const auto at_rows = [&] { return in.peek().is("ROWS") || in.peek().is("ROW"); };
   const auto read_limit = [&] {
     if (!in.accept("LIMIT")) return false;
-    if (in.peek().is("ALL")) in.note_new_syntax();
     if (!in.accept("ALL")) query.limit = read_row_count(in, enclosing);
     return true;
   };
@@ -196,7 +195,6 @@ class QueryParser {
     if (constant_rows_ && !is_view)
       in_.unsupported("Only a pull query or a materialized view can have " + std::string(constant_rows_->first) + ".",
                       constant_rows_->second);
-    if (constant_rows_) in_.note_new_syntax();
     if (is_view && named_sources(result).empty())
       in_.unsupported("A view that reads no stream, table or other view is not supported.", at);
     return result;
@@ -286,7 +284,6 @@ class QueryParser {
     if (query.is_distinct && in_.peek().is("ON")) {
       in_.take();
       in_.expect("(");
-      in_.note_new_syntax();
       query.distinct_on = read_expressions();
       in_.expect(")");
     }
@@ -402,8 +399,7 @@ class QueryParser {
         in_.fail("WITH defines " + quote_identifier(named.name) + " twice.", named.position);
       if (in_.peek().is("(")) named.column_names = read_column_names(in_);
       in_.expect("AS");
-      if (in_.accept("NOT", "MATERIALIZED") || in_.accept("MATERIALIZED"))
-        in_.note_new_syntax();  // neither changes the rows
+      if (!in_.accept("NOT", "MATERIALIZED")) in_.accept("MATERIALIZED");  // neither changes the rows
       in_.expect("(");
       if (may_recurse) names_.push_back({{.name = named.name, .is_recursive = true}});
       named.query = subquery();
@@ -546,7 +542,6 @@ class QueryParser {
     if (accept_function("UNNEST")) {
       const std::vector<ExprPtr> arrays = read_expressions();
       in_.expect(")");
-      if (arrays.size() > 1) in_.note_new_syntax();
       if (arrays.size() > max_unnested_arrays)
         in_.unsupported("UNNEST takes at most " + std::to_string(max_unnested_arrays) + " arrays.", at);
       Relation relation{.position = at, .unnest = arrays[0]};

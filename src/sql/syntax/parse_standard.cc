@@ -129,7 +129,6 @@ TypeName read_element_type(TokenCursor& in) {
   type = read_type(in);
   if (type.name == "DOUBLE") in.accept("PRECISION");
   if ((type.name == "CHARACTER" || type.name == "CHAR") && in.peek().is("VARYING") && in.accept("VARYING")) {
-    if (type.name == "CHAR") in.note_new_syntax();
     type.name = "VARCHAR";
     if (in.peek().is("(")) type.parameters = {read_text_length(in)};
   }
@@ -161,14 +160,7 @@ TypeName read_cast_type(TokenCursor& in) {
 }
 
 TypeName read_declared_type(TokenCursor& in) {
-  const Token* first = &in.peek();
-  const Token& second = in.peek(1);
   TypeName type = read_cast_type(in);
-  // The forms that 1.3.0 has only in casts. It reads DECIMAL(p, s), ARRAY<...> and the like.
-  const std::ptrdiff_t tokens = &in.peek() - first;
-  const bool is_known =
-      first->is("DECIMAL") ? tokens == 6 : tokens == 1 || second.is("<") || second.is("<>") || first->is("VARCHAR");
-  if (!is_known || type.name == "[]") in.note_new_syntax();
   if (type.name == "[]") type.name = "ARRAY";
   TypeName& scalar = type.name == "ARRAY" && !type.arguments.empty() ? type.arguments[0] : type;
   if (scalar.name == "TIMESTAMP WITH TIME ZONE") scalar.name = "TIMESTAMPTZ";
@@ -177,7 +169,6 @@ TypeName read_declared_type(TokenCursor& in) {
 
 std::int64_t read_text_length(TokenCursor& in) {
   constexpr std::int64_t max_length = 10 << 20;  // PostgreSQL's
-  in.note_new_syntax();
   in.expect("(");
   const Position at = in.position();
   const std::int64_t length = in.integer();
@@ -199,7 +190,6 @@ bool at_interval_field(const TokenCursor& in) {
 ExprPtr read_interval(TokenCursor& in) {
   const Position at = in.take().position;
   std::string text = in.peek().kind == TokenKind::string ? in.string() : std::string(in.take().text);
-  std::string postgres_text = text;
   TypeName type{.name = "INTERVAL"};
   const bool has_field = at_interval_field(in);
   if (text.find_first_not_of(" +-.0123456789") == std::string::npos) {
@@ -210,8 +200,7 @@ ExprPtr read_interval(TokenCursor& in) {
       digits = in.integer();
       in.expect(")");
     }
-    postgres_text = has_field ? interval_of_field(text, unit, digits) : text + unit;
-    text += unit;
+    text = has_field ? interval_of_field(text, unit, digits) : text + unit;
   } else if (has_field) {
     type.field_names = {upper_case(in.peek().text)};
   }
@@ -221,12 +210,11 @@ ExprPtr read_interval(TokenCursor& in) {
   const bool is_mixed = sum && sum->months != 0 && (sum->milliseconds != 0 || sum->months != std::floor(sum->months));
   // Only PostgreSQL's rules compute with such an interval.
   if ((!sum || is_mixed) && read_interval_text(text)) {
-    in.note_new_syntax();
     return make_expr({.kind = ExprKind::cast,
-                      .args = {make_literal(ExprKind::string_literal, postgres_text)},
+                      .args = {make_literal(ExprKind::string_literal, text)},
                       .type = std::make_shared<TypeName>(type),
                       .position = at,
-                      .interval_text = postgres_text});
+                      .interval_text = text});
   }
   if (!sum || is_mixed) {
     in.unsupported(
@@ -238,7 +226,7 @@ ExprPtr read_interval(TokenCursor& in) {
   } else if (sum->months == 0) {
     Expr interval = *make_interval(std::llround(sum->milliseconds), at);
     if (fits(sum->days * 86'400'000)) interval.calendar_days = std::llround(sum->days);
-    interval.interval_text = postgres_text;
+    interval.interval_text = text;
     interval.type = restricted;
     return make_expr(std::move(interval));
   } else {
@@ -247,7 +235,7 @@ ExprPtr read_interval(TokenCursor& in) {
                       .names = {"MONTH"},
                       .type = restricted,
                       .position = at,
-                      .interval_text = postgres_text});
+                      .interval_text = text});
   }
   return make_interval(0, at);
 }

@@ -372,7 +372,6 @@ SqlResult<Statement> parse_statement(const StatementText& source, const Variable
   Statement statement{.text = text};
   StatementParser(in, statement).parse();
   in.accept(";");
-  statement.has_new_syntax = in.has_new_syntax();
   return complete(in, std::move(statement));
 }
 

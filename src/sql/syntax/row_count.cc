@@ -103,9 +103,7 @@ SqlResult<Count> count_of(const Expr& expr) {
 
 std::optional<std::int64_t> read_row_count(TokenCursor& in, EnclosingQuery& query) {
   const Position at = in.position();
-  const Token* first = &in.peek();
   const SqlResult<Count> count = count_of(*read_expression(in, &query));
-  if (first->kind != TokenKind::integer || &in.peek() != first + 1) in.note_new_syntax();
   if (!count) in.unsupported(count.error().text, count.error().position);
   const Count value = count.value_or(Count());
   if (value.value_or(0) < 0) in.fail("A number of rows cannot be negative.", at);

@@ -243,7 +243,6 @@ struct Statement {
   bool extended = false;
   bool from_beginning = false;
   bool negated = false;
-  bool has_new_syntax = false;  // 1.3.0 could not parse it, or lacks one of its window functions
 };
 
 // SQL text that parses to the same tree.

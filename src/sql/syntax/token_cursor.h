@@ -39,10 +39,6 @@ class TokenCursor {
   void unsupported(std::string text, Position where);
   const std::optional<Error>& error() const { return error_; }
 
-  // See Statement::has_new_syntax.
-  void note_new_syntax() { has_new_syntax_ = true; }
-  bool has_new_syntax() const { return has_new_syntax_; }
-
  private:
   std::string hint() const;
 
@@ -50,7 +46,6 @@ class TokenCursor {
   std::size_t next_ = 0;
   std::vector<std::string_view> tried_;
   std::optional<Error> error_;
-  bool has_new_syntax_ = false;
 };
 
 }  // namespace highwater::sql

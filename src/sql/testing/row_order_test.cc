@@ -11,6 +11,7 @@
 
 #include "sql/engine/engine.h"
 #include "sql/execution/topology.h"
+#include "sql/migration/test_commands.h"
 #include "sql/syntax/parser.h"
 #include "sql/testing/memory_cluster.h"
 
@@ -38,7 +39,7 @@ class OrderFixture {
   std::string run(const std::string& text, bool is_legacy = false) {
     SqlResult<Command> command = engine_.prepare(parse_statement({text}).value(), {}, cluster_);
     if (!command) return command.error().text;
-    if (is_legacy) command->format = Command::Format::original;
+    if (is_legacy) command = stored_in_format(*command, 1);
     REQUIRE(engine_.apply(*command));
     return "ok";
   }

@@ -10,6 +10,7 @@
 
 #include "sql/engine/engine.h"
 #include "sql/execution/topology.h"
+#include "sql/migration/test_commands.h"
 #include "sql/syntax/parser.h"
 #include "sql/testing/memory_cluster.h"
 
@@ -53,11 +54,10 @@ class DelayFixture {
 
   // The error, or "ok".
   std::string run(std::string_view text, const Properties& properties = {{"auto.offset.reset", "earliest"}},
-                  std::optional<Command::Format> format = {}) {
+                  int format = Command::format) {
     SqlResult<Command> command = engine_.prepare(parse_statement({std::string(text)}).value(), properties, cluster);
     if (!command) return command.error().text;
-    command->format = format.value_or(command->format);
-    REQUIRE(engine_.apply(Command::from_json(command->to_json()).value()));
+    REQUIRE(engine_.apply(stored_in_format(*command, format)));
     return "ok";
   }
   void create(std::string_view text) { REQUIRE(run(text) == "ok"); }
@@ -134,7 +134,7 @@ TEST_CASE("a count takes matched rows at once, unless it is of release 1.0.0 or 
     DelayFixture fixture;
     REQUIRE(fixture.run(counted_orders,
                         kind == "told" ? Properties{{"highwater.cache.skips.versions", "false"}} : Properties(),
-                        kind == "1.0.0" ? std::optional(Command::Format::with_relations) : std::nullopt) == "ok");
+                        kind == "1.0.0" ? 5 : Command::format) == "ok");
     streams::LocalExecutor executor = open_in_three_partitions(fixture.topology("N"));
     for (const std::string_view topic : {"o", "p"}) pipe_row(executor, topic, 1, 0, 5);
     pipe_row(executor, "o", 2, 0, 6);

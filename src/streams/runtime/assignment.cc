@@ -10,9 +10,7 @@
 namespace highwater::streams {
 namespace {
 
-constexpr std::int64_t assignment_format = 1;
-// In the thread number, which an earlier release as the leader passes on.
-constexpr std::int64_t states_progress_bit = std::int64_t{1} << 32;
+constexpr std::int64_t assignment_format = 2;
 
 Affinity affinity_of(const ThreadInfo& thread, TaskId task) {
   const auto found = thread.tasks.find(task);
@@ -72,29 +70,12 @@ std::vector<ThreadInfo> assign_tasks(const std::vector<ThreadInfo>& threads, con
   return result;
 }
 
-void keep_from_earlier_releases(const std::vector<ThreadInfo>& before, std::vector<ThreadInfo>& after,
-                                const std::set<std::int32_t>& subtopologies) {
-  for (std::size_t owner = 0; owner < before.size(); ++owner) {
-    for (const auto& [task, affinity] : before[owner].tasks) {
-      if (!before[owner].states_progress || affinity != Affinity::active || !subtopologies.contains(task.subtopology))
-        continue;
-      const auto has_it = [&](const ThreadInfo& thread) { return affinity_of(thread, task) == Affinity::active; };
-      const auto taker = std::ranges::find_if(after, has_it);
-      if (taker == after.end() || taker->states_progress) continue;
-      taker->tasks.erase(task);
-      for (ThreadInfo& thread : after)
-        if (thread.process == before[owner].process) thread.tasks.erase(task);
-      after[owner].tasks[task] = Affinity::active;
-    }
-  }
-}
-
 std::string encode_threads(const std::vector<ThreadInfo>& threads) {
   std::string out;
   append_int64(out, assignment_format);
   for (const ThreadInfo& thread : threads) {
     append_field(out, thread.process);
-    append_int64(out, thread.thread | (thread.states_progress ? states_progress_bit : 0));
+    append_int64(out, thread.thread);
     append_field(out, thread.server);
     append_int64(out, std::ssize(thread.tasks));
     for (const auto& [task, affinity] : thread.tasks)
@@ -111,8 +92,6 @@ std::optional<std::vector<ThreadInfo>> decode_threads(std::string_view bytes) {
   while (!reader.is_complete()) {
     ThreadInfo thread{std::string(reader.field().value_or("")), reader.number(),
                       std::string(reader.field().value_or(""))};
-    thread.states_progress = (thread.thread & states_progress_bit) != 0;
-    thread.thread &= ~states_progress_bit;
     const std::int64_t count = reader.number();
     if (count < 0) return std::nullopt;
     for (std::int64_t i = 0; i < count; ++i) {

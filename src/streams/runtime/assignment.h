@@ -27,7 +27,6 @@ struct ThreadInfo {
   std::int64_t thread = 0;
   std::string server;
   std::map<TaskId, Affinity> tasks;
-  bool states_progress = false;  // false for an earlier release
 
   bool operator==(const ThreadInfo&) const = default;
 };
@@ -36,11 +35,6 @@ struct ThreadInfo {
 // that, a task goes to the thread with the highest affinity. No process gets two copies of a task.
 std::vector<ThreadInfo> assign_tasks(const std::vector<ThreadInfo>& threads, const std::vector<TaskId>& stateful,
                                      const std::vector<TaskId>& stateless, std::int64_t standbys);
-
-// Returns the tasks of these subtopologies to the threads that state progress and had them. An earlier release would
-// repeat the records that were processed out of offset order.
-void keep_from_earlier_releases(const std::vector<ThreadInfo>& before, std::vector<ThreadInfo>& after,
-                                const std::set<std::int32_t>& subtopologies);
 
 // A subscription has one thread; an assignment has all.
 std::string encode_threads(const std::vector<ThreadInfo>& threads);

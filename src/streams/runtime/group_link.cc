@@ -21,7 +21,7 @@ kafka::Assignor GroupLink::assignor() {
 
 std::string GroupLink::subscription() {
   const std::lock_guard lock(mutex_);
-  ThreadInfo self{instance_.directory->process_id(), thread_, instance_.settings.server, tasks_, true};
+  ThreadInfo self{instance_.directory->process_id(), thread_, instance_.settings.server, tasks_};
   for (const TaskId task : instance_.directory->tasks()) self.tasks.emplace(task, Affinity::on_disk);
   return encode_threads({self});
 }
@@ -53,12 +53,7 @@ Result<kafka::Assignor::Assignments> GroupLink::assign(const std::vector<kafka::
   std::vector<TaskId> stateless;
   for (const auto& [task, partitions] : inputs)
     (instance_.plan.subtopologies.at(task.subtopology).stores.empty() ? stateless : stateful).push_back(task);
-  const std::vector<ThreadInfo> before = threads;
-  threads = assign_tasks(before, stateful, stateless, instance_.settings.standbys);
-  std::set<std::int32_t> ordering;
-  for (const auto& [index, part] : instance_.plan.subtopologies)
-    if (keeps_order(part)) ordering.insert(index);
-  keep_from_earlier_releases(before, threads, ordering);
+  threads = assign_tasks(threads, stateful, stateless, instance_.settings.standbys);
   const std::string encoded = encode_threads(threads);
   kafka::Assignor::Assignments assignments;
   for (std::size_t i = 0; i < members.size(); ++i) {
@@ -103,7 +98,6 @@ Result<GroupLink::Tasks> GroupLink::accept(const kafka::Assignor::Assignment& as
   }
   if (!unused.empty()) return other_topology;
   tasks_ = self.tasks;
-  has_earlier_release_ = !std::ranges::all_of(*threads, &ThreadInfo::states_progress);
   instance_.set_assignment(std::move(*threads));
   return tasks_;
 }

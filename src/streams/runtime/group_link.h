@@ -25,8 +25,6 @@ class GroupLink {
   std::optional<Result<Tasks>> take(const kafka::Partitions& owned);
   // Of the assignment that was taken last.
   std::int32_t generation() const { return generation_; }
-  // Whether a member of that generation knows only the offsets of a task that it takes over.
-  bool has_earlier_release() const { return has_earlier_release_; }
 
  private:
   std::string subscription();
@@ -42,7 +40,6 @@ class GroupLink {
   std::optional<kafka::Assignor::Assignment> pending_;
   std::int32_t pending_generation_ = -1;
   std::int32_t generation_ = -1;
-  bool has_earlier_release_ = false;
 };
 
 }  // namespace highwater::streams

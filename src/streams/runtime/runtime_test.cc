@@ -188,17 +188,6 @@ TEST_CASE("assignments are complete, balanced and stable, with standbys on other
   }
 }
 
-TEST_CASE("an earlier release gets no task that keeps order from a later one") {
-  const std::vector<ThreadInfo> before{
-      {"new", 0, "", {{{0, 0}, Affinity::active}, {{1, 0}, Affinity::active}, {{1, 1}, Affinity::active}}, true},
-      {"old"}};
-  std::vector<ThreadInfo> after = assign_tasks(before, {{1, 0}, {1, 1}}, {{0, 0}}, 0);
-  REQUIRE(after[1].tasks.contains({1, 1}));
-  keep_from_earlier_releases(before, after, {1});
-  CHECK((after[0].tasks.contains({1, 0}) && after[0].tasks.contains({1, 1}) && !after[1].tasks.contains({1, 1})));
-  CHECK(decode_threads(encode_threads(after)) == after);
-}
-
 TEST_CASE("a truncated subscription is refused") {
   const std::string bytes = encode_threads({{"process", 0, "host", {{{1, 2}, Affinity::active}}}});
   for (std::size_t size = 9; size < bytes.size(); ++size) CHECK(!decode_threads(bytes.substr(0, size)));

@@ -196,7 +196,6 @@ class Worker final : public Job {
   State state_ = State::rebalancing;
   bool is_paused_ = false;
   client::ReadTurn::State turn_state_ = client::ReadTurn::State::none;
-  bool has_had_assignment_ = false;
   bool has_uncommitted_work_ = false;
   bool has_uncommitted_input_ = false;  // implies has_uncommitted_work_
   Milliseconds delay_{0};               // until the next round

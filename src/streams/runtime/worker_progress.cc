@@ -90,9 +90,7 @@ void Worker::resume_progress(OwnedTask& owned) {
     // The records of tasks whose source is gone keep their lanes.
     const std::int32_t writers =
         std::max(task_count(plan.subtopologies.at(*writer), topics_), cursors.empty() ? 0 : cursors.rbegin()->first);
-    // An earlier release that has left cursors can also resume from them.
-    const bool in_offset_order = (group_.has_earlier_release() && (has_stated || cursors.empty())) ||
-                                 (part.stores.empty() && writers > max_stated_lanes);
+    const bool in_offset_order = part.stores.empty() && writers > max_stated_lanes;
     const std::int64_t horizon = input.checks_future() ? wall_clock_ms() + max_clock_skew_ms : max_time;
     input.set_merge(std::make_unique<RepartitionMerge>(RepartitionMerge::Options{writers, in_offset_order, horizon},
                                                        *start, cursors));
@@ -229,7 +227,7 @@ void Worker::observe_writers(std::int32_t subtopology) {
     const std::lock_guard lock(owned->shared->mutex);
     Task& task = *owned->shared->task;
     for (TaskInput& input : owned->inputs.partitions) {
-      if (!input.has_writers || group_.has_earlier_release()) continue;
+      if (!input.has_writers) continue;
       if (order_mixed_input(task, input, {})) ok(consumer_->seek_to(input.partition, {input.topic_id, input.fetched}));
     }
   }

@@ -130,10 +130,6 @@ void Worker::apply_assignment() {
     // A change of the sources rebalances the group. Looking them up first gives the more precise error.
     if (!ok(adopt_topics()) || !ok(*received) || !ok(check_missing_sources())) return;
     assigned_ = **received;
-    // A static member returns without a rebalance, so the others would not learn of its upgrade.
-    if (!std::exchange(has_had_assignment_, true) && settings_.consumer.contains("group.instance.id") &&
-        group_.has_earlier_release())
-      consumer_->request_rebalance();
   }
   if (!assigned_) return;
   const GroupLink::Tasks assigned = *assigned_;

@@ -41,6 +41,7 @@ constexpr std::pair<char, std::string_view> keywords_by_category[] = {
 }  // namespace
 
 Columns Snapshot::Entry::columns() const {
+  if (source->has_own_star()) return source->star_columns();
   Columns all = with_role(source->columns, ColumnRole::key);
   if (source->window)
     for (const char* bound : {"WINDOWSTART", "WINDOWEND"}) all.push_back({bound, TypeKind::bigint});
@@ -50,7 +51,7 @@ Columns Snapshot::Entry::columns() const {
 }
 
 std::size_t Snapshot::Entry::key_width() const {
-  if (source->kind != SourceKind::table) return 0;
+  if (source->kind != SourceKind::table || source->has_own_star()) return 0;
   return static_cast<std::size_t>(std::ranges::count(source->columns, ColumnRole::key, &Column::role)) +
          (source->window ? 2 : 0);
 }

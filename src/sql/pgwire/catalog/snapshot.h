@@ -32,7 +32,7 @@ class Snapshot {
     Oid oid = 0;
     Oid owner = 0;
 
-    // As SELECT * gives them. The first key_width() are the primary key, which a stream lacks.
+    // As SELECT * gives them. The first key_width() are the primary key, which a stream or a view lacks.
     Columns columns() const;
     std::size_t key_width() const;
     // The index and the constraint of the primary key.

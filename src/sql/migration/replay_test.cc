@@ -6,6 +6,8 @@
 
 #include "sql/engine/engine.h"
 #include "sql/execution/topology.h"
+#include "sql/migration/statements.h"
+#include "sql/migration/test_commands.h"
 
 namespace highwater::sql {
 namespace {
@@ -36,15 +38,15 @@ std::string state_layout_of(const std::string& topology) {
 }
 
 // Each line has a command that the release stored, and what its EXPLAIN showed for the query. Returns how many queries
-// have the standard rules. `typed` of them must have PostgreSQL's, and `captured` of them plan version 6.
-int replay_commands_of(const std::string& release, int typed = 0, int captured = 0) {
+// have PostgreSQL's types.
+int replay_commands_of(const std::string& release) {
   std::ifstream file(HIGHWATER_FIXTURES "/sql/commands-" + release + ".jsonl");
   Engine engine;
   int queries = 0;
-  int standard = 0;
+  int typed = 0;
   for (std::string line; std::getline(file, line);) {
     const Json stored = Json::parse(line).value();
-    const Command command = Command::from_json(stored["command"]).value();
+    const Command command = Command::from_json(migrated_command(stored["command"])).value();
     CAPTURE(command.statement);
     const SqlResult<Applied> applied = engine.apply(command);
     REQUIRE_MESSAGE(applied.has_value(), (applied ? "" : applied.error().text));
@@ -53,25 +55,36 @@ int replay_commands_of(const std::string& release, int typed = 0, int captured =
     CHECK(steps_of(query.plan->text()) == steps_of(stored["steps"].text()));
     const Topology topology = persistent_topology(*query.plan, *query.target, {}).value();
     CHECK(state_layout_of(topology.graph.describe().value().text()) == state_layout_of(stored["topology"].text()));
-    if (query.plan->rules.null_is_group) ++standard;
-    if (query.plan->rules.expressions.postgres_types) --typed;
-    if (query.plan->rules.version == PlanVersion::captured) --captured;
+    if (query.plan->rules.expressions.is_postgres) ++typed;
     ++queries;
   }
   CHECK(queries >= 40);
-  CHECK(typed == 0);
-  CHECK(captured == 0);
-  return standard;
+  return typed;
 }
 
 }  // namespace
 
 TEST_CASE("the commands of each release replay to the same steps, stores and topics") {
-  CHECK(replay_commands_of("1.0.0") == 0);
-  CHECK(replay_commands_of("1.1.0") > 0);
-  CHECK(replay_commands_of("1.2.0") > 0);
-  CHECK(replay_commands_of("1.3.0", 7) > 0);
-  CHECK(replay_commands_of("1.4.0", 12, 13) > 0);
+  for (const char* release : {"1.0.0", "1.1.0", "1.2.0"}) CHECK(replay_commands_of(release) == 0);
+  CHECK(replay_commands_of("1.3.0") == 7);
+  CHECK(replay_commands_of("1.4.0") == 12);
+}
+
+TEST_CASE("a stored statement keeps the meaning that its release gave it") {
+  CHECK(with_earlier_meaning("SELECT a, t.doc -> 'x' ->> 0::int + 1 FROM t WHERE (f(d, 1)[2]) -> '1'::INT > 0") ==
+        "SELECT a, (t.doc -> 'x' ->> 0)::int + 1 FROM t WHERE ((f(d, 1)[2]) -> '1')::INT > 0");
+  CHECK(with_earlier_meaning("t + INTERVAL '1.5' DAY, INTERVAL '.5' SECOND (1), INTERVAL '2' DAY, '1.5' day") ==
+        "t + INTERVAL '1.5 DAY', INTERVAL '.5 SECOND', INTERVAL '2' DAY, '1.5' day");
+}
+
+TEST_CASE("a command that no longer applies does not change the numbers of later queries") {
+  std::ifstream file(HIGHWATER_FIXTURES "/sql/commands-1.0.0.jsonl");
+  Engine engine;
+  CHECK_FALSE(engine.apply(stored_in_format({.statement = "DROP STREAM missing;"}, 1)));
+  std::uint64_t commands = 1;
+  for (std::string line; engine.queries().empty() && std::getline(file, line); ++commands)
+    REQUIRE(engine.apply(Command::from_json(migrated_command(Json::parse(line).value()["command"])).value()));
+  CHECK(engine.queries().begin()->second.sequence == commands - 1);
 }
 
 }  // namespace highwater::sql
