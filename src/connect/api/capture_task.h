@@ -12,6 +12,7 @@
 
 #include "connect/api/connector.h"
 #include "serde/cdc/capture_status.h"
+#include "serde/cdc/gap.h"
 
 namespace highwater::connect {
 
@@ -24,13 +25,6 @@ inline constexpr char any_table[] = "*";
 
 // Another pointer whenever the names change.
 using TableNames = std::shared_ptr<const std::set<std::string>>;
-
-struct CaptureGap {
-  TableGap gap;
-  std::string column = {};  // if all other columns, and the key, are right
-
-  bool operator==(const CaptureGap&) const = default;
-};
 
 // How far the polled events are from the database's rows.
 struct CaptureProgress {
@@ -48,7 +42,7 @@ class CaptureTask : public SourceTask {
 
   // These must not ask the database. While that is quiet, the task gets an answer from it every few seconds.
   virtual CaptureProgress progress() const = 0;
-  virtual std::vector<CaptureGap> gaps() const = 0;
+  virtual std::vector<cdc::Gap> gaps() const = 0;  // that affect readers of its topics
   virtual std::string topic_of(const std::string& table) const = 0;
   virtual cdc::Collations collations() const { return {}; }
 };

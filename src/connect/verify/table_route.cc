@@ -28,7 +28,7 @@ SinkGaps sink_gaps_of(const Feed& feed) { return {feed.sink->environment().offse
 
 std::vector<SinkGaps::Gap> read_sink_gaps(const Feed& feed) {
   std::vector<SinkGaps::Gap> gaps = sink_gaps_of(feed).read().value_or(std::vector<SinkGaps::Gap>());
-  std::erase_if(gaps, [&](const auto& gap) { return gap.shown.table != feed.copy && gap.shown.table != feed.topic; });
+  std::erase_if(gaps, [&](const auto& gap) { return gap.table != feed.copy && gap.table != feed.topic; });
   return gaps;
 }
 

@@ -258,13 +258,13 @@ void Verification::on_result(std::size_t table, const Outcome& compared) {
     if (closes_gaps && i < earlier_sink_gaps_.size() && !earlier_sink_gaps_[i].empty()) {
       const auto is_earlier = [&](const SinkGaps::Gap& gap) {
         return std::ranges::count(earlier_sink_gaps_[i], gap) > 0 && can_close(feed, gap) &&
-               (gap.shown.table == feed.copy || is_repaired(feed.topic));
+               (gap.table == feed.copy || is_repaired(feed.topic));
       };
       static_cast<void>(sink_gaps_of(feed).remove_if(is_earlier));  // otherwise the next note has it
     }
     for (const SinkGaps::Gap& gap : read_sink_gaps(feed)) {
       std::string note = fmt::format("the sink {} reports a gap (changes may be missing): {}",
-                                     feed.sink->connector_name(), printable(gap.shown.reason));
+                                     feed.sink->connector_name(), printable(gap.reason));
       if (std::ranges::count(notes, note) == 0) notes.push_back(std::move(note));
     }
     const std::set<std::string> gaps = gaps_of(feed);
@@ -321,7 +321,8 @@ TaskResult<> Verification::close_gaps(const TableRoute& route, const Feed& feed,
     const ConnectorConfig config = parse_connector_config(state->config, environment_.worker);
     if (!config.errors.empty() || !keeps_copy_of(config, feed.topic)) continue;
     if (const auto stored =
-            SinkGaps(environment_.offsets, config).set({{feed.topic, reason}, "source", 0, wall_clock_ms()});
+            SinkGaps(environment_.offsets, config)
+                .set({{.table = feed.topic, .reason = reason, .cause = "source", .since_ms = wall_clock_ms()}});
         !stored)
       return retriable(stored.error().text);
   }

@@ -42,10 +42,7 @@ std::string CaptureStatus::to_text() const {
   return Json::object({{"connector", connector},
                        {"state", capture_state_names.at(std::to_underlying(state))},
                        {"since", since_ms},
-                       {"started", started_ms},
-                       {"rereads", status_object(rereads)},
-                       {"gaps", status_object(gaps)},
-                       {"columnGaps", status_object(column_gaps)}})
+                       {"started", started_ms}})
       .dump();
 }
 
@@ -56,11 +53,7 @@ std::optional<CaptureStatus> CaptureStatus::parse(std::string_view text) {
   return CaptureStatus{
       json["connector"].text(),
       index < std::ssize(capture_state_names) ? static_cast<CaptureState>(index) : CaptureState::behind,
-      status_time(json["since"]),
-      status_time(json["started"]),
-      status_topics(json["rereads"]),
-      status_topics(json["gaps"]),
-      status_topics(json["columnGaps"])};
+      status_time(json["since"]), status_time(json["started"])};
 }
 
 // SQL finds a field whatever its case.

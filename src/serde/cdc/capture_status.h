@@ -20,6 +20,7 @@ inline bool is_status_topic(std::string_view topic) { return topic.ends_with(cap
 // Each is followed by the connector's id.
 inline constexpr std::string_view state_key_prefix = "state:";
 inline constexpr std::string_view outputs_key_prefix = "outputs:";
+inline constexpr std::string_view gaps_key_prefix = "gaps:";  // see gap.h
 // Is followed by a topic. The value is the id of the connector that has last begun to capture a table into it.
 inline constexpr std::string_view writer_key_prefix = "writer:";
 
@@ -51,9 +52,6 @@ struct CaptureStatus {
   CaptureState state = CaptureState::current;
   std::int64_t since_ms = 0;
   std::int64_t started_ms = 0;  // when this worker began to report on it
-  Topics rereads = {};          // whose tables' rows are being sent, or wait for that
-  Topics gaps = {};
-  Topics column_gaps = {};  // that concern only a column, by Collations::column_key()
 
   std::string to_text() const;
   // A state of a later release counts as `behind`.

@@ -358,6 +358,7 @@ class SourceBuilder {
   }
 
   SqlResult<Definition> finish() {
+    source_.skips_errors = upper_case(with_.text("ON_ERROR")) == "SKIP";
     HW_TRY(choose_wrapping());
     const auto column = parse_expression(with_.text("TIMESTAMP"));
     source_.timestamp_column =

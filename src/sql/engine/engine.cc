@@ -28,9 +28,27 @@ constexpr std::size_t max_query_id_bytes = 120;  // it is part of topic and dire
 
 bool is_id_character(char c) { return (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-'; }
 
+// ALTER ... SET, which changes no plan.
+bool sets_error_rule(const Statement& statement) {
+  return statement.kind == StatementKind::alter_source && !statement.properties.empty();
+}
+
+// The statements of the source keep only the last one of these.
+SqlResult<SourcePtr> with_error_rule(const Source& existing, const Statement& statement) {
+  HW_ASSIGN(const WithClause with, WithClause::read(statement));
+  const auto source = std::make_shared<Source>(existing);
+  source->skips_errors = upper_case(with.text("ON_ERROR")) == "SKIP";
+  source->statement.clear();
+  for (const StatementText& text : split_statements(existing.statement))
+    if (const SqlResult<Statement> earlier = parse_statement(text); !earlier || !sets_error_rule(*earlier))
+      source->statement.append(text.text).append("\n");
+  source->statement += statement.text;
+  return source;
+}
+
 bool defines_source(const Statement& statement) {
   return statement.kind == StatementKind::create_source || statement.kind == StatementKind::create_as_select ||
-         statement.kind == StatementKind::alter_source;
+         (statement.kind == StatementKind::alter_source && !sets_error_rule(statement));
 }
 
 bool starts_query(const Statement& statement) {
@@ -341,7 +359,7 @@ SqlResult<void> Engine::describe_new_state(const Plan& plan, Environment& enviro
   HW_TRY(check_shared_results(plan, is_result));
   HW_TRY(command.rebuilds ? check_rebuild(plan, environment, command) : check_history(plan, environment, command));
   if (effects == Effects::perform) note_topic_ids(plan, environment, command);
-  // A sample may miss the keys that have moved since the table was first built.
+  // A rebuild may follow added partitions, which have moved keys.
   if (effects == Effects::perform && !command.rebuilds)
     command.java_partitioned = find_java_partitioned(plan, environment);
   const Properties properties =
@@ -394,6 +412,15 @@ SqlResult<Applied> Engine::dispatch(const Statement& statement, const Command& c
   const StatementKind kind = statement.kind;
   if (!is_command(kind)) return invalid("This statement does not change the catalog.");
   if (defines_source(statement)) return define_source(statement, command);
+  if (sets_error_rule(statement)) {
+    HW_TRY(require_source_of_kind(statement, catalog_));
+    for (auto* sources : {&catalog_.sources, &next_sources_}) {
+      const auto found = sources->find(statement.name);
+      if (found == sources->end()) continue;
+      HW_ASSIGN(found->second, with_error_rule(*found->second, statement));
+    }
+    return Applied{fmt::format("{} altered.", quote_identifier(statement.name))};
+  }
   if (kind == StatementKind::drop_source) return drop_source(statement);
   if (kind == StatementKind::create_type || kind == StatementKind::drop_type) return change_type(statement, command);
   if (changes_function(kind)) return change_function(statement, command);
@@ -430,6 +457,7 @@ SqlResult<Applied> Engine::define_source(const Statement& statement, const Comma
     return invalid("The command lacks the definition of the stream or table that it creates or alters.");
   const auto source = std::make_shared<Source>(*command.source);
   source->statement = alters && existing ? existing->statement + "\n" + statement.text : statement.text;
+  if (existing && command.renews) source->skips_errors = existing->skips_errors;
   HW_TRY(check_source(*source));
   if (existing) HW_TRY(check_replacement(*existing, *source));
   if (existing && existing->is_view) HW_TRY(check_readers(*source));

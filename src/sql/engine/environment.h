@@ -29,13 +29,6 @@ struct TopicExtent {
   bool has_newer = false;
 };
 
-// What the records of a source show about the partitioners of its producers.
-enum class KeyPlacement : std::uint8_t {
-  unknown,     // a key may be in several partitions
-  consistent,  // one partitioner can have placed them all, as in an empty topic
-  java,
-};
-
 // What the timestamps of a captured key become while the topic has no event.
 enum class UnseenKeys : std::uint8_t { unchanged, precise };
 
@@ -50,7 +43,8 @@ class Environment {
   virtual SqlResult<std::optional<TopicExtent>> describe_extent(const std::string&, std::int64_t /*age_ms*/) {
     return std::nullopt;
   }
-  virtual KeyPlacement key_placement(const Source&) { return KeyPlacement::consistent; }
+  // Whether every key will always be in the partition that Java's partitioner gives it. No real cluster promises that.
+  virtual bool places_keys_like_java() const { return false; }
   // By how much the event times of a source's records precede their timestamps; 0 if that is unknown.
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.

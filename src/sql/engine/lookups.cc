@@ -236,9 +236,7 @@ std::set<std::string> find_java_partitioned(const Plan& plan, Environment& envir
   std::set<std::string> topics;
   for (const Step& step : plan.steps) {
     const auto* repartition = std::get_if<RepartitionStep>(&step.operation);
-    if (repartition == nullptr || !repartition->of_source) continue;
-    if (environment.key_placement(*repartition->of_source) >=
-        (repartition->accepts_other_partitioners ? KeyPlacement::consistent : KeyPlacement::java))
+    if (repartition != nullptr && repartition->of_source && environment.places_keys_like_java())
       topics.insert(repartition->of_source->topic);
   }
   return topics;

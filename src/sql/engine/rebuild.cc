@@ -68,7 +68,7 @@ std::string loss_remedy() {
 }  // namespace
 
 Properties with_default_start(Properties properties, const Source& target) {
-  if (target.is_view) properties.emplace(offset_reset_property, "earliest");
+  if (target.is_view || target.kind == SourceKind::table) properties.emplace(offset_reset_property, "earliest");
   return properties;
 }
 

@@ -24,6 +24,7 @@ constexpr NumericProperty numeric_properties[] = {{"PARTITIONS", 1, INT32_MAX},
 
 std::vector<std::string_view> property_names(StatementKind kind) {
   if (kind == StatementKind::insert_select) return {"QUERY_ID"};
+  if (kind == StatementKind::alter_source) return {"ON_ERROR"};
   std::vector<std::string_view> names = {"KAFKA_TOPIC",
                                          "FORMAT",
                                          "KEY_FORMAT",
@@ -38,7 +39,8 @@ std::vector<std::string_view> property_names(StatementKind kind) {
                                          "TIMESTAMP",
                                          "TIMESTAMP_FORMAT",
                                          "WRAP_SINGLE_VALUE",
-                                         "CLEANUP_POLICY"};
+                                         "CLEANUP_POLICY",
+                                         "ON_ERROR"};
   for (const NumericProperty& property : numeric_properties) names.push_back(property.name);
   if (kind == StatementKind::create_source) names.insert(names.end(), {"WINDOW_TYPE", "WINDOW_SIZE", "ENVELOPE"});
   return names;
@@ -49,6 +51,8 @@ SqlResult<void> check_property_value(const std::string& name, const Expr& value)
   if (name == "WRAP_SINGLE_VALUE" && upper_case(value.text) != "TRUE" && upper_case(value.text) != "FALSE") {
     return invalid(name + " must be true or false.", value.position);
   }
+  if (name == "ON_ERROR" && upper_case(value.text) != "FAIL" && upper_case(value.text) != "SKIP")
+    return invalid("ON_ERROR must be 'FAIL' or 'SKIP'.", value.position);
   const auto number = whole_number<std::int64_t>(value.text);
   for (const NumericProperty& property : numeric_properties) {
     if (property.name != name || (number && *number >= property.min && *number <= property.max)) continue;

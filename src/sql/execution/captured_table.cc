@@ -1,11 +1,10 @@
 #include "sql/execution/captured_table.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <ranges>
 
 #include "serde/cdc/headers.h"
+#include "sql/execution/fault_ledger.h"
 #include "sql/execution/keyed_state.h"
 #include "sql/formats/change_event_format.h"
 #include "sql/formats/internal_format.h"
@@ -79,6 +78,8 @@ class ChangeReader {
     if (change.operation == cdc::Operation::truncate) {
       change.data = boundary_of(event, change.topic_id.as_string());
     } else if (event.key == nullptr) {
+      if (table_.faults && event.value != nullptr)
+        table_.faults->report_unreadable(*event.origin, "It has no key, so its table needs a primary key");
       return context_.drop(streams::DropCause::null_key);
     } else if (change.operation == cdc::Operation::upsert) {
       change.data = Value::structure(row_at(table_.reader(event)));
@@ -97,8 +98,8 @@ class ChangeReader {
   }
 
   void report(std::string_view problem, const kafka::Received& record) const {
-    log_({.text = fmt::format("{} (input {}-{}, offset {})", problem, record.topic, record.partition, record.offset),
-          .is_of_value = true});
+    const std::string place = input_place(record.topic, record.partition, record.offset);
+    log_({.text = std::string(problem) + place, .topic = record.topic, .is_of_value = true, .place = place});
   }
 
   Value boundary_of(const Event& event, std::string_view topic_id) const {
@@ -182,10 +183,9 @@ class TableCopy {
             ? change.problem.as_string()
             : "An update event omits a large value that did not change; the column is NULL until the "
               "query reads an event that contains the value";
-    log_({.text = fmt::format("{} (input {}-{}, offset {})", problem, table_.source->topic, change.partition,
-                              change.offset),
-          .is_of_value = true,
-          .span = span});
+    const std::string& topic = table_.source->topic;
+    const std::string place = input_place(topic, change.partition, change.offset);
+    log_({.text = std::string(problem) + place, .topic = topic, .is_of_value = true, .span = span, .place = place});
   }
 
   // Before a row is replaced or removed. The count saves reading it while no row has an error.
@@ -305,8 +305,13 @@ class TableCopy {
       }
       return is_done;
     });
-    if (is_done) state_.put("s", {});
-    return is_done;
+    if (!is_done) return false;
+    state_.put("s", {});
+    if (!table_.faults || last.data.is_null()) return true;
+    cdc::Replacement replacement{{std::string(last.topic_id.as_string()), {}}, timestamp};
+    for (const Value& offset : last.data.items()) replacement.ends.offsets.push_back(offset.as_int());
+    table_.faults->report_replacement(table_.source->topic, std::move(replacement));
+    return true;
   }
 
   TaskContext& context_;

@@ -2,18 +2,22 @@
 // other steps expect. A truncate or a new key concerns several partitions, so one task sees all events of a table.
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "sql/execution/relational_operators.h"
 
 namespace highwater::sql {
 
+class FaultLedger;
+
 struct CapturedTable {
   SourcePtr source;
-  std::string name;        // of its store, and the start of those of its topics
-  streams::Mapper reader;  // from a decoded event to the row
-  std::size_t width = 0;   // of that row
-  streams::Format format;  // of the updates, on their way back to the source's number of partitions
+  std::string name;                     // of its store, and the start of those of its topics
+  streams::Mapper reader;               // from a decoded event to the row
+  std::size_t width = 0;                // of that row
+  streams::Format format;               // of the updates, on their way back to the source's number of partitions
+  std::shared_ptr<FaultLedger> faults;  // may be null
 };
 
 // `events` is a source with change_event_format().

@@ -47,7 +47,7 @@ struct PlanGraph {
   const Plan& plan;
   SharedGraph& shared;
   streams::Graph& graph;
-  const ProcessingLog& log;
+  ProcessingLog log;  // of the step that is being added
   const std::string prefix;
   const ResultUse use;
   const std::vector<bool> looked_up_steps;

@@ -24,11 +24,20 @@ Json ProcessingError::to_json(std::string_view query_id, std::int64_t time_ms) c
                        {"message", Json::object({{"type", type}, {members[type], details}})}});
 }
 
+std::string input_place(std::string_view topic, std::int64_t partition, std::int64_t offset) {
+  return fmt::format(" (input {}-{}, offset {})", topic, partition, offset);
+}
+
 ProcessingLog with_span(ProcessingLog log, ProcessingError::Span span) {
   return [log = std::move(log), span](ProcessingError error) {
     error.span = span;
     log(error);
   };
+}
+
+std::string skip_statement(const Source& source) {
+  return fmt::format("ALTER {} {} SET (ON_ERROR='SKIP');", source.is_view ? "MATERIALIZED VIEW" : to_sql(source.kind),
+                     quote_identifier(source.name));
 }
 
 std::string processing_log_statement(std::string_view stream, std::string_view topic) {

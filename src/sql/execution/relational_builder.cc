@@ -95,7 +95,7 @@ class RelationalBuilder final : public StepBuilder {
   StepOutput add(const FilterStep& filter, const Step& step) const {
     const NodeId input = rows(step).node;
     if (repeats_changes() && part_.index() > final_group(plan_).value_or(0))
-      return {add_revised_filter(graph_, input, {filter.predicate, part_.log})};
+      return {add_revised_filter(graph_, input, filter.predicate, part_.log)};
     if (!step.changes) return {add_filter(part_, filter, step)};
     return {add_change_mapper(graph_, input, part_.log, [&](const ProcessingLog& log) {
       return as_mapper(row_predicate(filter.predicate, log));

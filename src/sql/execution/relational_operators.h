@@ -33,7 +33,8 @@ streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, 
 streams::NodeId add_change_mapper(streams::Graph& graph, streams::NodeId input, const ProcessingLog& log,
                                   const std::function<streams::Mapper(const ProcessingLog&)>& make_function);
 // After CREATE OR REPLACE, any row may have passed the replaced condition, so each that fails is deleted.
-streams::NodeId add_revised_filter(streams::Graph& graph, streams::NodeId input, const RowCondition& condition);
+streams::NodeId add_revised_filter(streams::Graph& graph, streams::NodeId input, const BoundExpr& predicate,
+                                   const ProcessingLog& log);
 
 streams::NodeId add_rowtime(const StepInput& input, const OperatorContext& context);
 streams::NodeId add_exchange(const ExchangeStep& step, const StepInput& input, const OperatorContext& context);

@@ -13,7 +13,6 @@ namespace {
 
 using streams::NodeId;
 using streams::Output;
-using ErrorSpan = ProcessingError::Span;
 
 const Row* map_row(const streams::Mapper& function, const RowChange& change, const Row* row) {
   return row != nullptr ? static_cast<const Row*>(function(change.adding(row).event())) : nullptr;
@@ -69,8 +68,8 @@ class RowRouter {
 };
 
 auto row_exchanger(const ExchangeStep& step, bool changes, const ProcessingLog& log) {
-  return [of_old = RowRouter(step, with_span(log, ErrorSpan::ends)),
-          of_new = RowRouter(step, changes ? with_span(log, ErrorSpan::begins) : log), changes, log,
+  return [of_old = RowRouter(step, for_retracted_rows(log)),
+          of_new = RowRouter(step, changes ? for_added_rows(log) : log), changes, log,
           logs = step.nulls == ExchangeStep::Nulls::log_and_skip](const RowChange& change, Output& out) mutable {
     RowChange added = of_new.route(change, change.new_row);
     // Before a join, such a row only has no partner, which is no loss.
@@ -226,13 +225,14 @@ NodeId add_change_mapper(streams::Graph& graph, NodeId input, const streams::Map
 
 NodeId add_change_mapper(streams::Graph& graph, NodeId input, const ProcessingLog& log,
                          const std::function<streams::Mapper(const ProcessingLog&)>& make_function) {
-  return transform_rows(
-      graph, input,
-      change_mapper(make_function(with_span(log, ErrorSpan::ends)), make_function(with_span(log, ErrorSpan::begins))));
+  return transform_rows(graph, input,
+                        change_mapper(make_function(for_retracted_rows(log)), make_function(for_added_rows(log))));
 }
 
-NodeId add_revised_filter(streams::Graph& graph, NodeId input, const RowCondition& condition) {
-  return transform_rows(graph, input, [condition](const RowChange& change, Output& out) {
+NodeId add_revised_filter(streams::Graph& graph, NodeId input, const BoundExpr& predicate, const ProcessingLog& log) {
+  const RowCondition of_old(predicate, for_retracted_rows(log)), condition(predicate, for_added_rows(log));
+  return transform_rows(graph, input, [of_old, condition](const RowChange& change, Output& out) {
+    if (change.old_row != nullptr) of_old(*change.old_row);  // only to end its error
     if (change.new_row == nullptr) return forward(out, change);
     forward(out, condition(*change.new_row) ? change.adding(change.new_row) : change.removing(change.new_row));
   });
@@ -287,8 +287,10 @@ NodeId add_result(const Step& step, const StepInput& input, const OperatorContex
         std::copy(row.end() - std::ssize(value), row.end(), value.begin());
         change.key = key.empty() || (key.size() == 1 && key[0].is_null() && !result.keeps_null_key) ? nullptr : &key;
         if (change.key == nullptr && result.is_stored) {
-          if (change.new_row != nullptr)
-            log({.text = "The key of a row is NULL, which only a MATERIALIZED VIEW can store."});
+          using enum ProcessingError::Span;
+          constexpr std::string_view cause = "The key of a row is NULL, which only a MATERIALIZED VIEW can store.";
+          if (changes && change.old_row != nullptr) log({.text = cause, .span = ends});
+          if (change.new_row != nullptr) log({.text = cause, .span = changes ? begins : lasting});
           return out.drop(streams::DropCause::null_key);
         }
         change.window = {};

@@ -39,7 +39,7 @@ class RowEvaluator {
         continue;
       }
       result_[i] = input != nullptr && expressions_[i] ? expressions_[i].evaluate(row_at(input), error_) : Value();
-      if (!error_.empty()) log_({.text = std::exchange(error_, {}), .is_of_value = true});
+      if (!error_.empty()) log_({.text = std::exchange(error_, {}), .is_of_value = true, .row = row_at(input)});
     }
     return result_;
   }
@@ -113,7 +113,7 @@ streams::Mapper row_projector(const BoundExprs& columns, const ProcessingLog& lo
 streams::Predicate row_predicate(const BoundExpr& predicate, const ProcessingLog& log) {
   return [predicate, log, error = std::string()](const Event& event) mutable {
     const bool passes = predicate.test(row_at(event.value), error);
-    if (!error.empty()) log({.text = std::exchange(error, {}), .is_of_value = true});
+    if (!error.empty()) log({.text = std::exchange(error, {}), .is_of_value = true, .row = row_at(event.value)});
     return passes;
   };
 }

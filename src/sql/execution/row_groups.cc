@@ -57,8 +57,8 @@ class GroupOperator {
         state_(context, step.store, step.expiry),
         timers_(context, step.store, step.ttl, input.key_width),
         calls_(step.calls),
-        inputs_(inputs_of(step, input.changes ? with_span(log, ProcessingError::Span::begins) : log)),
-        retracted_inputs_(inputs_of(step, with_span(log, ProcessingError::Span::ends))),
+        inputs_(inputs_of(step, input.changes ? for_added_rows(log) : log)),
+        retracted_inputs_(inputs_of(step, for_retracted_rows(log))),
         changes_(input.changes),
         keeps_empty_(step.keeps_empty),
         expiry_(step.expiry) {}

@@ -57,8 +57,8 @@ class JoinOperator {
         deferred_(*context.store(step.name), 'j'),
         key_width_(left.key_width),
         timers_(context, step.name, step.ttl, left.key_width),
-        old_pair_(step, left, right, log),
-        new_pair_(old_pair_),
+        old_pair_(step, left, right, counting_copies(for_retracted_rows(log))),
+        new_pair_(step, left, right, counting_copies(left.changes || right.changes ? for_added_rows(log) : log)),
         sides_{Side{'l', left.width, left.changes, step.kind == JoinKind::left || step.kind == JoinKind::outer},
                Side{'r', right.width, right.changes, step.kind == JoinKind::right || step.kind == JoinKind::outer}},
         changes_(left.changes || right.changes || step.kind != JoinKind::inner),
@@ -99,6 +99,14 @@ class JoinOperator {
     std::int64_t timestamp = 0;
     std::string row;
   };
+
+  // The condition is evaluated once for all copies of a partner.
+  ProcessingLog counting_copies(ProcessingLog log) const {
+    return [this, next = std::move(log)](ProcessingError error) {
+      error.copies = partner_copies_;
+      next(error);
+    };
+  }
 
   Side& own() { return sides_[is_right_ ? 1 : 0]; }
 
@@ -202,6 +210,7 @@ class JoinOperator {
     old_pair_.set(is_right_, &row);
     for (std::int64_t index = 0; index < other.size; ++index) {
       load(other, index, partner_);
+      partner_copies_ = 0;  // between two streams, an error lasts
       old_pair_.set(!is_right_, &state_.decode(partner_.row, other.width, partner_row_));
       if (old_pair_.matches()) emit(&old_pair_.row(), nullptr);
     }
@@ -314,6 +323,7 @@ class JoinOperator {
       if (must_stop()) return false;
       load(other, progress.index, partner_);
       state_.decode(partner_.row, other.width, partner_row_);
+      partner_copies_ = progress.copy == 0 ? partner_.copies : 0;  // otherwise they were counted before the deferral
       const bool matched = pairs(old_pair_, old_row);
       const bool matches = pairs(new_pair_, new_row);
       const Row* before = matched ? &old_pair_.row() : nullptr;
@@ -380,6 +390,7 @@ class JoinOperator {
   RowChange current_;
   bool is_right_ = false;
   Entry entry_, partner_;
+  std::int64_t partner_copies_ = 1;
   Row partner_row_, expired_row_;
   Row held_;
   bool is_holding_ = false;

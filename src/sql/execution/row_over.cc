@@ -36,6 +36,18 @@ struct Reach {
   }
 };
 
+// A row is evaluated again whenever a neighbour changes, so only its addition and its retraction report errors.
+void ignore_error(const ProcessingError&) {}
+
+BoundExprs computed_terms(const OverStep& step) {
+  BoundExprs terms;
+  for (const SortColumn& column : step.order) terms.push_back(column.expr);
+  for (const OverFunction& function : step.functions)
+    terms.insert(terms.end(), function.arguments.begin(), function.arguments.end());
+  std::erase_if(terms, [](const BoundExpr& term) { return !term || term.column().has_value(); });
+  return terms;
+}
+
 class OverOperator {
  public:
   OverOperator(streams::ProcessorContext& context, const OverStep& step, const StepInput& input,
@@ -44,9 +56,11 @@ class OverOperator {
         state_(context, step.store, step.expiry),
         step_(step),
         changes_(input.changes),
-        sort_values_(sort_projector(step.order, log)) {
+        sort_values_(sort_projector(step.order, ignore_error)),
+        check_added_(computed_terms(step), input.changes ? for_added_rows(log) : log),
+        check_retracted_(computed_terms(step), for_retracted_rows(log)) {
     for (const OverFunction& function : step.functions) {
-      arguments_.emplace_back(function.arguments, log);
+      arguments_.emplace_back(function.arguments, ignore_error);
       const Frame& frame = function.frame;
       earlier_.extend(frame, -frame.start.value_or(frame.end.value_or(0)));
       later_.extend(frame, frame.end.value_or(0));
@@ -187,6 +201,7 @@ class OverOperator {
     std::string_view stored = state_.get(counter);
     const std::int64_t copies = take_number(stored) + sign;
     if (copies < 0) return {};  // a repeat after a crash without transactions
+    (sign > 0 ? check_added_ : check_retracted_)(own.row);
     value_.clear();
     if (copies > 0) append_number(value_, copies);
     state_.put(counter, value_);
@@ -297,7 +312,7 @@ class OverOperator {
   KeyedState state_;
   OverStep step_;
   bool changes_;
-  RowProjector sort_values_;
+  RowProjector sort_values_, check_added_, check_retracted_;
   std::vector<RowProjector> arguments_;
   Reach earlier_, later_;
   bool has_running_state_ = false;

@@ -26,7 +26,8 @@ class RankOperator {
         state_(context, step.store, step.expiry),
         timers_(context, step.store, step.ttl, input.key_width),
         order_(step.order),
-        sort_values_(sort_projector(step.order, log)),
+        sort_values_(sort_projector(step.order, input.changes ? for_added_rows(log) : log)),
+        retracted_sort_values_(sort_projector(step.order, for_retracted_rows(log))),
         limit_(static_cast<std::size_t>(step.limit)),
         input_(input),
         lists_rows_(!input.changes && limit_ <= max_listed_rows),
@@ -85,7 +86,7 @@ class RankOperator {
     candidate.row = row;
     candidate.name.clear();
     if (row == nullptr) return;
-    const Row& values = sort_values_(*row);
+    const Row& values = (&candidate == &removed_ ? retracted_sort_values_ : sort_values_)(*row);
     candidate.name = "r";
     for (std::size_t i = 0; i < order_.size(); ++i) append_ordered(candidate.name, values[i], order_[i].order);
     if (!input_.changes) append_ordered(candidate.name, Value::int64(change.timestamp), {});
@@ -207,7 +208,7 @@ class RankOperator {
   KeyedState state_;
   KeyTimers timers_;
   std::vector<SortColumn> order_;
-  RowProjector sort_values_;
+  RowProjector sort_values_, retracted_sort_values_;
   std::size_t limit_;
   StepInput input_;
   bool lists_rows_;

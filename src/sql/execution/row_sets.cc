@@ -29,12 +29,15 @@ class RowCollector final : public Output {
 };
 
 // Makes a function that repeats the rows of a stream work on changes. The n-th old row is replaced by the n-th new one.
-NodeId add_repetition(const StepInput& input, streams::Transform function, streams::Graph& graph) {
-  if (!input.changes) return graph.transform(input.node, std::move(function));
-  return transform_rows(graph, input.node, [repeat = std::move(function)](const RowChange& change, Output& out) {
+NodeId add_repetition(const StepInput& input, const OperatorContext& context,
+                      const std::function<streams::Transform(const ProcessingLog&)>& make_function) {
+  if (!input.changes) return context.graph.transform(input.node, make_function(context.log));
+  const streams::Transform of_old = make_function(for_retracted_rows(context.log));
+  const streams::Transform of_new = make_function(for_added_rows(context.log));
+  return transform_rows(context.graph, input.node, [of_old, of_new](const RowChange& change, Output& out) {
     RowCollector before, after;
-    if (change.old_row != nullptr) repeat(change.adding(change.old_row).event(), before);
-    if (change.new_row != nullptr) repeat(change.event(), after);
+    if (change.old_row != nullptr) of_old(change.adding(change.old_row).event(), before);
+    if (change.new_row != nullptr) of_new(change.event(), after);
     if (after.cause) out.drop(*after.cause);
     const auto nth = [](const RowCollector& all, std::size_t n) {
       return n < all.rows.size() ? &all.rows[n] : nullptr;
@@ -78,10 +81,8 @@ class IdentityOperator {
   std::string bytes_, digest_;
 };
 
-}  // namespace
-
-NodeId add_windows(const WindowsStep& step, const StepInput& input, const OperatorContext& context) {
-  const auto repeat = [time_of = RowProjector({step.time}, context.log), window = step.window, row = Row()](
+streams::Transform window_repeater(const WindowsStep& step, const ProcessingLog& log) {
+  const auto repeat = [time_of = RowProjector({step.time}, log), window = step.window, row = Row()](
                           const RowChange& change, Output& out) mutable {
     if (change.new_row == nullptr) return out.drop(streams::DropCause::null_value);
     const Value& value = time_of(*change.new_row)[0];
@@ -99,11 +100,17 @@ NodeId add_windows(const WindowsStep& step, const StepInput& input, const Operat
       forward(out, change.adding(&row));
     }
   };
-  return add_repetition(input, row_transform(repeat), context.graph);
+  return row_transform(repeat);
+}
+
+}  // namespace
+
+NodeId add_windows(const WindowsStep& step, const StepInput& input, const OperatorContext& context) {
+  return add_repetition(input, context, [&](const ProcessingLog& log) { return window_repeater(step, log); });
 }
 
 NodeId add_explode(const ExplodeStep& step, const StepInput& input, const OperatorContext& context) {
-  return add_repetition(input, row_exploder(step, context.log), context.graph);
+  return add_repetition(input, context, [&](const ProcessingLog& log) { return row_exploder(step, log); });
 }
 
 NodeId add_union(std::span<const StepInput> inputs, streams::Graph& graph) {

@@ -23,7 +23,8 @@ class TimeFilterOperator {
       : context_(context),
         state_(context, step.store, std::nullopt),
         timers_(context, step.store),
-        times_(step.times, log),
+        times_(step.times, input.changes ? for_added_rows(log) : log),
+        retracted_times_(step.times, for_retracted_rows(log)),
         bounds_(step.bounds),
         input_(input) {
     state_.open({});
@@ -47,8 +48,7 @@ class TimeFilterOperator {
     std::int64_t end = never;
   };
 
-  Lifetime lifetime_of(const Row* row) {
-    const Row& times = times_(*row);
+  Lifetime lifetime_of(const Row& times) const {
     Lifetime lifetime;
     for (std::size_t i = 0; i < bounds_.size(); ++i) {
       if (times[i].is_null() || std::isnan(times[i].as_double())) return {0, 0};
@@ -66,7 +66,7 @@ class TimeFilterOperator {
   // Adds or removes copies of a row. Returns whether it is in the result now.
   bool update(const Row* row, std::int64_t count) {
     if (row == nullptr) return false;
-    const auto [start, end] = lifetime_of(row);
+    const auto [start, end] = lifetime_of((count < 0 ? retracted_times_ : times_)(*row));
     if (end <= std::max(start, clock_)) return false;
     const bool is_present = start <= clock_;
     const std::int64_t next = is_present ? end : start;
@@ -97,7 +97,7 @@ class TimeFilterOperator {
       save_clock();
       const std::int64_t copies = take_number(value);
       const Row* row = &state_.decode(value, input_.width, row_);
-      const bool appears = time == lifetime_of(row).start;
+      const bool appears = time == lifetime_of(times_(*row)).start;
       if (appears && !update(row, copies)) return;
       for (std::int64_t copy = 0; copy < copies; ++copy)
         forward(context_, {.old_row = appears ? nullptr : row, .new_row = appears ? row : nullptr, .timestamp = time});
@@ -115,7 +115,7 @@ class TimeFilterOperator {
   streams::ProcessorContext& context_;
   KeyedState state_;
   TimerQueue timers_;
-  RowProjector times_;
+  RowProjector times_, retracted_times_;
   std::vector<ClockBound> bounds_;
   StepInput input_;
   std::int64_t clock_ = 0;  // all timers up to it have fired

@@ -7,6 +7,7 @@
 
 #include "client/internal/default_partitioners.h"
 #include "sql/execution/captured_table.h"
+#include "sql/execution/fault_ledger.h"
 #include "sql/execution/recomputed_rows.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/union_cycles.h"
@@ -65,6 +66,20 @@ std::string captured_table_name(const PlanGraph& part, const Step& step) {
   return fmt::format("capture-{}", std::count_if(part.plan.steps.data(), &step, is_captured) + 1);
 }
 
+// A record of a table replaces an unreadable one with its key, and is unreadable itself if it has no key.
+NodeId with_row_faults(const PlanGraph& part, NodeId records, const Source& source) {
+  const std::shared_ptr<FaultLedger>& ledger = part.shared.context.faults;
+  if (!ledger || source.kind != SourceKind::table) return records;
+  return part.graph.transform(records, [ledger, needs_key = !source.derived](const Event& event, streams::Output& out) {
+    if (event.key != nullptr) {
+      ledger->on_row(*event.origin);
+    } else if (needs_key && event.value != nullptr) {
+      ledger->report_unreadable(*event.origin, "It has no key");
+    }
+    out.forward(event);
+  });
+}
+
 SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, const Step& step) {
   const Plan& plan = part.plan;
   const Source& source = *read.source;
@@ -76,21 +91,23 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
   const ExtraDigits digits = plan.is_relational ? ExtraDigits::rounded : ExtraDigits::refused;
   const streams::Format format =
-      is_captured
-          ? change_event_format(source, registry, decoded, part.shared.context.on_rounded_time)
-          : with_pass_through(
-                topic_format(source, registry, &decoded, digits,
-                             [log = part.log](std::string_view text) { log({.text = text, .is_of_value = true}); }),
-                part.passed);
+      is_captured ? change_event_format(source, registry, decoded, part.shared.context.on_rounded_time)
+                  : with_pass_through(topic_format(source, registry, &decoded, digits,
+                                                   [log = part.log, topic = source.topic](std::string_view text) {
+                                                     log({.text = text, .topic = topic, .is_of_value = true});
+                                                   }),
+                                      part.passed);
   NodeId node = part.graph.source(source.topic, format, std::move(timestamp));
   if (source.disorder > 0 && !plan.rules.layout.lacks_delay_stores && !read.ignores_time)
     part.graph.declare_disorder(node, Milliseconds(source.disorder));
   if (!part.shared.query.recomputed.empty()) part.graph.start_at(node, start_positions(plan, source.topic));
   if (is_captured) {
-    const CapturedTable table{read.source, captured_table_name(part, step), row_reader(source, decoded, read.columns),
-                              read.columns.size(), part.stored_format(step)};
+    const CapturedTable table{
+        read.source,         captured_table_name(part, step), row_reader(source, decoded, read.columns),
+        read.columns.size(), part.stored_format(step),        part.shared.context.faults};
     return StepOutput{add_captured_table(table, node, part.operators())};
   }
+  node = with_row_faults(part, node, source);
   streams::Mapper reader;
   if (schema_text(decoded) != schema_text(read.columns)) reader = row_reader(source, decoded, read.columns);
   if (reader) node = map_stream(part.graph, node, reader);

@@ -4,14 +4,19 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
+#include "sql/execution/fault_ledger.h"
 #include "sql/execution/pass_through.h"
 #include "sql/execution/source_reader.h"
 #include "sql/execution/step_builder.h"
 #include "sql/execution/task_steps.h"
 #include "sql/execution/topic_steps.h"
+#include "sql/plan/change_events.h"
+#include "sql/plan/final_group.h"
 #include "sql/plan/row_order.h"
+#include "streams/operators/topics.h"
 
 namespace highwater::sql {
 namespace {
@@ -26,9 +31,7 @@ void log_record_error(const streams::RecordError& error, streams::ErrorAction ac
   std::string text = error.error.text;
   // Such an entry has no member for the topic.
   if (error.stage == Stage::produce) text = fmt::format("Cannot write to topic '{}': {}", error.topic, text);
-  if (error.record != nullptr)
-    text +=
-        fmt::format(" (input {}-{}, offset {})", error.record->topic, error.record->partition, error.record->offset);
+  if (error.record != nullptr) text += input_place(error.record->topic, error.record->partition, error.record->offset);
   ProcessingError entry{
       .kind = error.stage == Stage::produce ? Kind::production : Kind::processing, .text = text, .topic = error.topic};
   if (error.stage != Stage::produce && error.stage != Stage::timestamp) {
@@ -42,8 +45,18 @@ void log_record_error(const streams::RecordError& error, streams::ErrorAction ac
   log(entry);
 }
 
-streams::ErrorHandler error_handler(const Plan& plan, const ProcessingLog& log) {
-  return [log, on_timestamp = plan.fails_on_invalid_timestamp, on_input = plan.fails_on_undecodable_record,
+// In these, a later record replaces an unreadable one with the same key.
+std::set<std::string, std::less<>> topics_of_plain_tables(const Plan& plan) {
+  std::set<std::string, std::less<>> topics;
+  for (const auto& [alias, source] : plan.analysis.sources) topics.insert(source->topic);
+  for (const auto& [alias, source] : plan.analysis.sources)
+    if (source->kind != SourceKind::table || reads_change_events(plan, *source)) topics.erase(source->topic);
+  return topics;
+}
+
+streams::ErrorHandler error_handler(const Plan& plan, const ExecutionContext& context) {
+  return [log = context.log, faults = context.faults, tables = topics_of_plain_tables(plan),
+          on_timestamp = plan.fails_on_invalid_timestamp, on_input = plan.fails_on_undecodable_record,
           on_output = plan.fails_on_production_error](const streams::RecordError& error) {
     using Stage = streams::RecordError::Stage;
     bool fails = error.stage == Stage::timestamp ? on_timestamp : on_output;
@@ -52,6 +65,11 @@ streams::ErrorHandler error_handler(const Plan& plan, const ProcessingLog& log) 
     const auto action = fails || error.error.kind == streams::Error::Kind::unreachable ? streams::ErrorAction::fail
                                                                                        : streams::ErrorAction::skip;
     log_record_error(error, action, log);
+    const kafka::Received* record = error.record;
+    if (faults && record != nullptr && action == streams::ErrorAction::skip && error.stage <= Stage::timestamp) {
+      const bool has_key = error.stage != Stage::decode_key && record->key && tables.contains(record->topic);
+      faults->report_unreadable(*record, error.error.text, has_key ? fault_id(*record->key) : 0);
+    }
     return action;
   };
 }
@@ -72,6 +90,21 @@ void set_scope(const PlanGraph& part, const StepOrder& order, bool is_by_time) {
   if (!keeps_versions(part.plan) && part.use == ResultUse::written && order.need != OrderNeed::time)
     scope.max_lead = order.need == OrderNeed::none ? Milliseconds::max() : Milliseconds(order.max_lead);
   part.graph.set_scope(std::move(scope));
+}
+
+// The log of the step that is being added, which also keeps its faults. In ksqlDB's dialect, NULL is the right result
+// of an expression that fails.
+ProcessingLog log_of_step(const PlanGraph& part) {
+  const ExecutionContext& context = part.shared.context;
+  if (!context.faults) return context.log;
+  const bool is_revised = part.use == ResultUse::written && part.index() > final_group(part.plan).value_or(0);
+  return [log = context.log, faults = context.faults, is_ksql = !part.plan.rules.expressions.is_standard,
+          revision = is_revised ? part.plan.revision + 1 : 0](ProcessingError error) {
+    log(error);
+    // A value of an input has failed before any step.
+    if (error.topic.empty()) error.revision = revision;
+    if (!is_ksql || !error.topic.empty()) faults->report(error);
+  };
 }
 
 SqlResult<void> add_steps(PlanGraph& part);
@@ -99,6 +132,7 @@ SqlResult<void> add_steps(PlanGraph& part) {
     const BuiltStep built{fmt::format("{}{}-{}", part.prefix, step.name(), part.index()), part.order(),
                           count_nodes(graph), std::ranges::any_of(step.inputs, is_delayed)};
     set_scope(part, part.order(), is_ordered_by_time(step));
+    part.log = log_of_step(part);
     HW_ASSIGN(StepOutput output, builder->add_step(step));
     if (count_nodes(graph) > built.first_node) graph.name(output.node, built.name);
     part.outputs.push_back(std::move(output));
@@ -111,7 +145,7 @@ SqlResult<void> add_steps(PlanGraph& part) {
 Topology finish_topology(SharedGraph& shared, QueryUse use) {
   add_query_delays(shared.query, use, shared.delays);
   return {.graph = std::move(shared.graph),
-          .on_error = error_handler(shared.query, shared.context.log),
+          .on_error = error_handler(shared.query, shared.context),
           .delays = std::move(shared.delays)};
 }
 
@@ -153,6 +187,10 @@ SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, 
   if (target.kind == SourceKind::table) table = builder_of(part)->add_table(part.outputs.back());
   if (!target.read_only) HW_TRY(add_sink(part, table ? table->node : part.outputs.back().node, target));
   shared.graph.allow_missing_sources();  // of UNION ALL
+  if (context.faults) {
+    context.faults->set_revision(plan.revision + 1);
+    streams::keep_notes(shared.graph, context.faults);
+  }
   Topology topology = finish_topology(shared, QueryUse::persistent);
   if (table) topology.table = table_view(plan, target, table->store);
   if (table && table->source_store) topology.derived_table = table_view(plan, target, *table->source_store);

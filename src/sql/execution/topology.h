@@ -37,10 +37,13 @@ struct Topology {
   std::vector<Delay> delays;
 };
 
+class FaultLedger;
+
 struct ExecutionContext {
   RegistryPtr registry;
   ProcessingLog log = [](const ProcessingError&) {};
-  std::string sink_topic = {};  // instead of the target's, whose subjects still apply
+  std::string sink_topic = {};               // instead of the target's, whose subjects still apply
+  std::shared_ptr<FaultLedger> faults = {};  // of a persistent query that runs on a server
   OnRoundedTime on_rounded_time = {};
 };
 

@@ -22,6 +22,8 @@ namespace {
 
 constexpr std::string_view unavailable_mark = "\xffhighwater.unavailable";
 constexpr std::string_view absent_column = "the event lacks it", padded_column = "the database type is now char(n)";
+constexpr std::string_view misfit_remedy =
+    ". If the database has widened the column, do the same with CREATE OR REPLACE TABLE";
 // For a number without a declared scale.
 constexpr int variable_precision = 64, variable_scale = 20;
 
@@ -255,7 +257,9 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   streams::Result<bool> read_key(const serde::TypedValue& key, Row& row) {
     const auto is_there = [&](const serde::Field& field) { return captured_member(key, field.name).has_value(); };
     if (key.value.size() != fields_.size() || !std::ranges::all_of(fields_, is_there))
-      return bad_record("the PRIMARY KEY columns are not the fields of the record's key");
+      return bad_record(
+          "the PRIMARY KEY columns are not the fields of the record's key. If the database has changed the key, "
+          "create the table and its views again");
     row = convert_row(key, fields_, {});
     if (!problem_.empty()) return bad_record(problem_);
     return true;
@@ -309,7 +313,9 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
       serde::Result<Value> value = std::ranges::count(omitted, *index) > 0 ? Value::bytes(unavailable_mark)
                                    : is_precise                            ? convert_precise(member, types_[i])
                                                                            : convert_member(member, fields[i].schema);
-      if (!value) problem_ = fmt::format("column {}: {}", fields[i].name, value.error().text);
+      if (!value)
+        problem_ = fmt::format("column {}: {}{}", fields[i].name, value.error().text,
+                               part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
       if (unwraps_) remove_padding(i, row[i]);
       if (unwraps_ && is_watched_[i] && !row[i].is_null() && !is_unavailable(row[i]) &&
@@ -448,25 +454,6 @@ ChangeFacts ChangeFacts::of(const void* value) {
   if (value == nullptr) return {};
   const std::span<const Value> facts = std::span(row_at(value)).last(3);
   return {static_cast<cdc::Operation>(facts[0].as_int()), facts[1], facts[2]};
-}
-
-std::optional<ColumnProblem> column_problem(std::string_view error) {
-  // Own text: the advice is composed from the message that this file writes to the processing log.
-  constexpr std::string_view prefix = "column ";
-  const std::size_t end = error.find(": ");
-  if (!error.starts_with(prefix) || end == std::string_view::npos) return std::nullopt;
-  const std::string column(error.substr(prefix.size(), end - prefix.size()));
-  error.remove_prefix(end + 2);
-  if (error.starts_with(padded_column))
-    return ColumnProblem{column, "is now a char(n): run CREATE OR REPLACE for the table and its views."};
-  if (error.starts_with(absent_column))
-    return ColumnProblem{column,
-                         "is missing from the events, and is NULL. If it was renamed, add the new name with CREATE OR "
-                         "REPLACE TABLE, and use it in CREATE OR REPLACE for the views."};
-  return ColumnProblem{column,
-                       "has a value that does not fit its declared type, and is NULL there. If the database has "
-                       "widened the number, do the same with CREATE OR REPLACE TABLE. For any other new type, create "
-                       "the table and its views again."};
 }
 
 bool is_unavailable(const Value& value) {

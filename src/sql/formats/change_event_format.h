@@ -45,13 +45,6 @@ struct ChangeFacts {
   static ChangeFacts of(const void* value);
 };
 
-struct ColumnProblem {
-  std::string column;
-  std::string_view advice;  // sentences that follow the column's name
-};
-// Of an error whose text begins with a ChangeFacts::problem about one column. It repeats no value.
-std::optional<ColumnProblem> column_problem(std::string_view error);
-
 // Whether it stands for a value that an update has left unchanged, and that the database did not send.
 bool is_unavailable(const serde::Value& value);
 

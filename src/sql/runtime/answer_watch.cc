@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/foundation/crypto/base64.h"
-#include "common/foundation/crypto/secrets.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 
@@ -13,25 +11,26 @@ namespace {
 
 constexpr kafka::Milliseconds shortest_fill_check{50};
 constexpr kafka::Milliseconds longest_fill_check{2000};
-constexpr kafka::Milliseconds note_retry{5000};
-constexpr kafka::Milliseconds shortest_quiet_time{500};
-constexpr kafka::Milliseconds longest_quiet_time{600'000};
-constexpr const char* fill_starts = "It is starting.";
 
-bool is_filled_first(const PersistentQuery& query) {
-  return query.target->is_view || query.kind == PersistentQuery::Kind::source_table;
+bool has_stopped(const PersistentQuery& query, const QueryHealth& health) {
+  return query.paused || health.is_held || health.has_failed;
 }
 
 }  // namespace
 
-AnswerWatch::AnswerWatch(const ServerSettings& settings, CommandLog& commands, PersistentQueries& queries,
+Coverage AnswerWatch::Track::coverage(Instant since) const {
+  if (!covered && !has_filled) return Coverage::partial;
+  if (partial_at && (!covered || *covered < std::min(*partial_at, since))) return Coverage::partial;
+  return behind_at && (!covered || *covered < since) ? Coverage::behind : Coverage::current;
+}
+
+AnswerWatch::AnswerWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
                          ClientsPtr clients, Logger log)
     : settings_(settings),
       commands_(commands),
       queries_(queries),
       clients_(std::move(clients)),
       log_(std::move(log)),
-      run_(crypto::encode_base64(crypto::secure_random(9))),
       task_(settings.runtime.create_task([this] { return step(); })) {
   queries.on_reconciled(task_.waker());
 }
@@ -41,31 +40,66 @@ void AnswerWatch::stop() {
   task_.stop();
 }
 
-bool AnswerWatch::has_open_notes() const { return has_open_notes_; }
-
-void AnswerWatch::finish_notes() {
-  for (const auto& [group, note] : notes_) {
-    const OpenErrors last{note.counter.open_errors()};
-    if (last != note.noted && (!commands_.healthy() || !commands_.note_open_errors(group, run_, last)))
-      return log_.warn("Cannot record how many rows of {} have errors, so its readers will always be warned", group);
+// A replacement has caught up before the switch, and takes over the faults that its readers have seen.
+AnswerWatch::Track& AnswerWatch::track_of(const PersistentQuery& query) {
+  const auto [entry, is_new] = tracks_.try_emplace(query.sequence);
+  Track& track = entry->second;
+  if (!is_new) return track;
+  const auto replaced = query.predecessor ? tracks_.find(*query.predecessor) : tracks_.end();
+  if (replaced == tracks_.end()) {
+    track.behind_at = io::read_monotonic();
+  } else {
+    track.has_filled = true;
+    track.has_faults = replaced->second.has_faults;
   }
+  return track;
 }
 
-bool AnswerWatch::has_failed_rows(const PersistentQuery& query, const QueryHealth& health,
-                                  const LogState& state) const {
-  std::int64_t count = health.open_errors;
-  const auto runs =
-      state.open_errors.empty() ? state.open_errors.end() : state.open_errors.find(application_id(settings_, query));
-  if (runs == state.open_errors.end()) return count != 0;
-  for (const auto& [run, errors] : runs->second) {
-    if (run == run_) continue;
-    if (errors.is_changing) return true;
-    count += errors.count;
+FaultsPtr AnswerWatch::faults_of(const PersistentQuery& query, const QueryHealth& health, const LogState& state) {
+  FaultsPtr faults = faults_.of(query, health.faults.get(), state);
+  if (!faults) return faults;
+  const bool has_faults = !faults->list.empty() && !faults->present().empty();
+  {
+    const MutexLock lock(mutex_);
+    Track& track = track_of(query);
+    track.has_filled = track.has_filled || !faults->is_filling;
+    if (query.stage == QueryStage::publishing) return faults;
+    const bool has_repairs = std::exchange(track.repairs, faults->repairs).value_or(faults->repairs) != faults->repairs;
+    const bool had_faults = std::exchange(track.has_faults, has_faults);
+    if (!has_repairs && (has_faults || !had_faults)) return faults;
+    lower(query, Coverage::partial);
   }
-  return count != 0;
+  if (query.kind != PersistentQuery::Kind::source_table) refill(query.target->topic, Coverage::partial);
+  task_.wake();
+  return faults;
 }
 
-void AnswerWatch::refill(const std::string& topic) {
+AnswerWatch::Progress AnswerWatch::progress_of(const PersistentQuery& query, Instant since) const {
+  const MutexLock lock(mutex_);
+  const auto found = tracks_.find(query.sequence);
+  if (found == tracks_.end()) return {Coverage::partial, Track().progress};
+  const Track& track = found->second;
+  const Coverage coverage = track.coverage(since);
+  return {coverage, coverage == Coverage::current ? "" : track.progress,
+          query.stage == QueryStage::publishing && track.has_faults};
+}
+
+void AnswerWatch::hurry(const PersistentQuery& query) {
+  {
+    const MutexLock lock(mutex_);
+    track_of(query).is_hurried = true;
+  }
+  task_.wake();
+}
+
+void AnswerWatch::lower(const PersistentQuery& query, Coverage coverage) {
+  Track& track = track_of(query);
+  track.behind_at = io::read_monotonic();
+  track.progress = "It is catching up with its input.";
+  if (coverage == Coverage::partial) track.partial_at = track.behind_at;
+}
+
+void AnswerWatch::refill(const std::string& topic, Coverage coverage) {
   const LogStatePtr state = commands_.state();
   std::multimap<std::string_view, const PersistentQuery*> readers;
   for (const auto& [id, query] : state->engine.queries())
@@ -75,145 +109,98 @@ void AnswerWatch::refill(const std::string& topic) {
     const auto [first, end] = readers.equal_range(pending.back());
     pending.pop_back();
     for (auto reader = first; reader != end; ++reader) {
-      const PersistentQuery& query = *reader->second;
-      pending.push_back(query.target->topic);
-      progress_[query.sequence] = "Its connector has just caught up.";
-      refilled_.insert(query.sequence);
+      pending.push_back(reader->second->target->topic);
+      lower(*reader->second, coverage);
     }
     readers.erase(first, end);
   }
   task_.wake();
 }
 
-std::string AnswerWatch::fill_progress(const PersistentQuery& query) const {
-  if (!is_filled_first(query)) return {};
-  const MutexLock lock(mutex_);
-  const auto found = progress_.find(query.sequence);
-  return found == progress_.end() ? fill_starts : found->second;
-}
-
-void AnswerWatch::await_fill(const PersistentQuery& query, Instant deadline) {
-  while (!fill_progress(query).empty() && !io::has_passed(deadline) && !stop_.stop_requested()) {
-    {
-      const MutexLock lock(mutex_);
-      awaited_.insert(query.sequence);
-    }
-    task_.wake();
-    const kafka::BlockingScope blocking;
-    io::wait_until(io::deadline_after(shortest_fill_check));
-  }
-}
-
 kafka::Milliseconds AnswerWatch::step() {
   const kafka::BlockingScope blocking;
   const LogStatePtr state = commands_.state();
-  kafka::Milliseconds delay = kafka::Task::until_woken;
+  const auto idle_writers = std::make_shared<std::set<std::string>>(*queries_.stopped());
   std::set<std::uint64_t> sequences;
-  std::set<std::string> groups;
+  std::vector<std::pair<const PersistentQuery*, QueryHealth>> all;
   for (const auto& [id, query] : state->engine.queries()) {
-    if (stop_.stop_requested()) return delay;
-    sequences.insert({query.sequence, query.latest().sequence});
-    const QueryHealth health = queries_.health(query);
-    const bool is_being_replaced = query.successor && queries_.running(query.latest());
-    if (query.paused) fills_.erase(query.sequence);
-    {
+    sequences.insert(query.sequence);
+    const QueryHealth& health = all.emplace_back(&query, queries_.health(query)).second;
+    const bool is_stopped = has_stopped(query, health);
+    if (is_stopped) faults_of(query, health, *state);
+    if (is_stopped ? stopped_.insert(query.sequence).second : stopped_.erase(query.sequence) > 0) {
+      fills_.erase(query.sequence);
+      if (!is_stopped) refill(query.target->topic, Coverage::behind);
       const MutexLock lock(mutex_);
-      // A query that has stopped must catch up again. A replacement does so before the switch.
-      if (query.paused || health.is_held || health.has_failed) progress_.erase(query.sequence);
-      if (is_being_replaced) progress_[query.latest().sequence] = "";
+      lower(query, Coverage::behind);
     }
-    if (!fill_progress(query).empty()) delay = std::min(delay, follow_fill(query, *state));
-    for (const PersistentQuery* version : {&query, query.successor.get()}) {
-      if (version == nullptr) continue;
-      delay = std::min(delay, note_open_errors(*version));
-      if (!notes_.empty()) groups.insert(application_id(settings_, *version));
-    }
-    if (!note_record_errors(query, *state) || !note_record_errors(query.latest(), *commands_.state()))
-      delay = std::min(delay, note_retry);
+    // Its readers can catch up with the rows that it has, unless those are partial.
+    if (is_stopped && progress_of(query, Instant::never()).coverage != Coverage::partial)
+      idle_writers->insert(application_id(settings_, query));
   }
-  const auto has_ended = [&](const auto& entry) { return !sequences.contains(entry.first); };
-  std::erase_if(fills_, has_ended);
-  std::erase_if(notes_, [&](const auto& entry) { return !groups.contains(entry.first); });
-  has_open_notes_ = std::ranges::any_of(notes_, [](const auto& entry) { return entry.second.noted.is_changing; });
+  kafka::Milliseconds delay = kafka::Task::until_woken;
+  for (const auto& [query, health] : all)
+    if (!stop_.stop_requested()) delay = std::min(delay, follow(*query, health, *state, idle_writers));
+  // A reader may already know a later state.
+  const std::uint64_t newest = sequences.empty() ? 0 : *sequences.rbegin();
+  const auto has_ended = [&](const auto& entry) { return !sequences.contains(entry.first) && entry.first <= newest; };
+  std::erase_if(fills_, [&](const auto& entry) { return !sequences.contains(entry.first); });
+  std::erase_if(stopped_, [&](std::uint64_t sequence) { return !sequences.contains(sequence); });
+  faults_.keep_only(sequences);
   const MutexLock lock(mutex_);
-  std::erase_if(progress_, has_ended);
-  std::erase_if(awaited_, [&](std::uint64_t sequence) { return !sequences.contains(sequence); });
-  std::erase_if(refilled_, [&](std::uint64_t sequence) { return !sequences.contains(sequence); });
+  std::erase_if(tracks_, has_ended);
   return delay;
 }
 
-// The quiet time doubles while errors come and go, which bounds the growth of the command topic.
-kafka::Milliseconds AnswerWatch::note_open_errors(const PersistentQuery& query) {
-  const std::optional<RecordErrorCounter> counter = queries_.record_errors(query);
-  // A lasting error makes its readers warn anyway.
-  if (!counter || counter->has_any()) return kafka::Task::until_woken;
-  const std::string group = application_id(settings_, query);
-  const bool is_known = notes_.contains(group);
-  if (!is_known || !notes_.at(group).noted.is_changing) counter->acknowledge();
-  if (counter->has_any()) return kafka::Task::at_once;
-  const std::int64_t count = counter->open_errors();
-  if (count == 0 && !is_known) return kafka::Task::until_woken;
-  Note& note = notes_.try_emplace(group, Note{*counter}).first->second;
-  const Instant now = io::read_monotonic();
-  const auto since = [&](Instant time) { return kafka::Milliseconds((now - time).ms()); };
-  if (std::exchange(note.seen, count) != count) note.seen_at = now;
-  const OpenErrors next{count, !note.noted.is_changing};
-  const bool is_due = note.noted.is_changing ? since(note.seen_at) >= note.quiet_time : count != note.noted.count;
-  if (is_due) {
-    if (!commands_.healthy() || !commands_.note_open_errors(group, run_, next)) return note_retry;
-    note.noted = next;
-    if (!next.is_changing) note.settled_at = now;
-    if (next.is_changing)
-      note.quiet_time = note.quiet_time.count() == 0 || since(note.settled_at) > longest_quiet_time
-                            ? shortest_quiet_time
-                            : std::min(2 * note.quiet_time, longest_quiet_time);
-  }
-  return is_due || note.noted.is_changing ? shortest_quiet_time : kafka::Task::until_woken;
-}
-
-bool AnswerWatch::note_record_errors(const PersistentQuery& query, const LogState& state) {
-  if (!queries_.health(query).has_record_errors) return true;
-  const std::string group = application_id(settings_, query);
-  if (state.record_errors.contains(group) || !commands_.healthy()) return true;
-  const SqlResult<void> noted = commands_.note_record_errors(group, queries_.report(query).record_errors);
-  if (!noted) log_.warn("Cannot record yet that query {} has skipped records: {}", query.id, noted.error().text);
-  return noted.has_value();
-}
-
-kafka::Milliseconds AnswerWatch::follow_fill(const PersistentQuery& query, const LogState& state) {
-  if (query.paused) return kafka::Task::until_woken;
-  const Instant now = io::read_monotonic();
-  if (const MutexLock lock(mutex_); refilled_.erase(query.sequence) > 0) fills_.erase(query.sequence);
-  Fill& fill = fills_.try_emplace(query.sequence, Fill{{}, now, now}).first->second;
-  {
+kafka::Milliseconds AnswerWatch::follow(const PersistentQuery& query, const QueryHealth& health, const LogState& state,
+                                        const ApplicationIds& stopped) {
+  const Track before = [&] {
     const MutexLock lock(mutex_);
-    if (awaited_.erase(query.sequence) > 0) fill.next_check = now;
-  }
-  if (!io::has_passed(fill.next_check)) return std::max(io::time_until(fill.next_check), kafka::Milliseconds(1));
+    Track& track = track_of(query);
+    Track copy = track;
+    track.is_hurried = false;
+    return copy;
+  }();
+  const Instant now = io::read_monotonic();
+  // A server that starts later must know that the result is partial.
+  if (health.faults && before.partial_at && before.coverage(Instant::never()) == Coverage::partial)
+    health.faults->begin_filling();
+  if (!before.behind_at || query.paused || health.is_held) return kafka::Task::until_woken;
+  Fill& fill = fills_.try_emplace(query.sequence, Fill{{}, now, now}).first->second;
+  if (!before.is_hurried && now < fill.next_check)
+    return std::max(io::time_until(fill.next_check), kafka::Milliseconds(1));
   // A long fill is checked less often, since each check asks the brokers.
   const auto delay =
       std::clamp(kafka::Milliseconds((now - fill.began).ms() / 4), shortest_fill_check, longest_fill_check);
-  SqlResult<std::string> remaining = fill_starts;
-  if (const QueryHealth health = queries_.health(query);
-      queries_.running(query) && !health.is_held && !health.has_failed) {
-    streams::Writers writers = TopicWriters(settings_, state, queries_.stopped()).upstream_of(*query.plan);
+  SqlResult<std::string> remaining = Track().progress;
+  if (queries_.running(query) && !health.has_failed) {
+    // The repairs so far precede this round.
+    if (!before.repairs) faults_of(query, health, state);
+    streams::Writers writers = TopicWriters(settings_, state, stopped).upstream_of(*query.plan);
     remaining = fill.catch_up.check(query, std::move(writers), settings_, *clients_);
   }
   fill.next_check = io::deadline_after(delay);
+  std::optional<Instant> covered = fill.catch_up.covered();
   // The query may work without the rights that this needs, and must not be doubted for ever.
   if (!remaining && remaining.error().kind == ErrorKind::denied) {
-    log_.warn(
-        "Cannot determine the progress of query {}, so results are not marked as incomplete while it reads its initial "
-        "input: {}",
-        query.id, remaining.error().text);
+    log_.warn("Cannot determine the progress of query {}, so reads do not wait while it reads its initial input: {}",
+              query.id, remaining.error().text);
     remaining = "";
+    covered = io::read_monotonic();
   }
-  const bool is_done = remaining && remaining->empty();
-  if (is_done) fills_.erase(query.sequence);
-  const MutexLock lock(mutex_);
-  if (refilled_.contains(query.sequence)) return kafka::Task::at_once;
-  progress_[query.sequence] = remaining.value_or("Its progress is unknown.");
-  return is_done ? kafka::Task::until_woken : delay;
+  bool is_whole = false, is_current = false;
+  {
+    const MutexLock lock(mutex_);
+    Track& track = track_of(query);
+    if (covered) track.covered = covered;
+    is_current = remaining && remaining->empty() && covered >= track.behind_at;
+    if (is_current) track.behind_at.reset();
+    if (!remaining || !remaining->empty()) track.progress = remaining.value_or("Its progress is unknown.");
+    is_whole = covered && track.coverage(Instant::never()) != Coverage::partial;
+  }
+  if (is_whole && health.faults) health.faults->end_filling();
+  if (is_current) fills_.erase(query.sequence);
+  return is_current ? kafka::Task::until_woken : delay;
 }
 
 }  // namespace highwater::sql

@@ -1,10 +1,12 @@
-// Keeps the facts about a query's answer that its supervisor cannot tell: whether it has caught up with its input
-// since this server started or that input resumed, and, in the command log, that it has skipped records or has rows
-// with errors. Thread-safe.
+// Knows for each query what its supervisor cannot tell: its faults on all servers, and whether its result covers the
+// input that it must. Thread-safe.
+//
+// A result is partial until the query has read what its sources held at its creation, and again after a fault or a gap
+// upstream has ended, until the query has read the correction. After a start or a pause, it is only behind.
 #pragma once
 
-#include <atomic>
 #include <map>
+#include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
@@ -12,71 +14,75 @@
 #include "common/foundation/base/mutex.h"
 #include "sql/runtime/catch_up.h"
 #include "sql/runtime/persistent_queries.h"
+#include "sql/runtime/query_faults.h"
 
 namespace highwater::sql {
 
+enum class Coverage : std::uint8_t { partial, behind, current };
+
 class AnswerWatch {
  public:
-  AnswerWatch(const ServerSettings& settings, CommandLog& commands, PersistentQueries& queries, ClientsPtr clients,
-              Logger log);
+  struct Progress {
+    Coverage coverage = Coverage::partial;
+    std::string text = {};  // what the query still has to do
+    // A replacement has ended its faults, but its topic does not have the new rows yet.
+    bool has_faulty_topic = false;
+  };
+
+  AnswerWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
+              ClientsPtr clients, Logger log);
 
   void stop();
-  // Whether finish_notes() has work. It must follow the stop of this object and of the queries, and precede that of the
-  // command log.
-  bool has_open_notes() const;
-  void finish_notes();
 
-  // Whether one of the query's present rows has, or on another server may have, a value that has failed.
-  bool has_failed_rows(const PersistentQuery& query, const QueryHealth& health, const LogState& state) const;
-  // The queries that read the topic, however indirectly, must catch up again.
-  void refill(const std::string& topic);
-
-  // What the query of a view or a source table still has to do. Nothing once it has caught up, and for other queries.
-  std::string fill_progress(const PersistentQuery& query) const;
-  // Blocks until there is none, or the deadline has passed.
-  void await_fill(const PersistentQuery& query, Instant deadline);
+  // Null while they are unknown. Also notices faults that have ended, so call it before progress_of(). May block.
+  FaultsPtr faults_of(const PersistentQuery& query, const QueryHealth& health, const LogState& state);
+  // A reader that has begun at `since` need not wait for later corrections.
+  Progress progress_of(const PersistentQuery& query, Instant since) const;
+  // Has the query's progress checked at once.
+  void hurry(const PersistentQuery& query);
+  // The queries that read the topic, however indirectly, have at most that coverage until they have caught up again.
+  void refill(const std::string& topic, Coverage coverage);
 
  private:
+  struct Track {
+    std::optional<Instant> covered;     // see CatchUp
+    std::optional<Instant> partial_at;  // the last time at which the result became partial after its first fill
+    std::optional<Instant> behind_at;   // unset once the query has caught up
+    bool has_filled = false;            // as its tasks have stored
+    bool is_hurried = false;
+    std::string progress = "It is starting.";
+    // Of its faults, when they were last seen.
+    std::optional<std::int64_t> repairs;
+    bool has_faults = false;
+
+    Coverage coverage(Instant since) const;
+  };
   struct Fill {
     CatchUp catch_up;
     Instant began;
     Instant next_check;
   };
 
-  // Of RecordErrorCounter::open_errors(). A change is noted at once, and its result after a quiet time.
-  struct Note {
-    RecordErrorCounter counter;
-    OpenErrors noted = {};
-    std::int64_t seen = 0;
-    Instant seen_at = {};
-    Instant settled_at = {};
-    kafka::Milliseconds quiet_time{};
-  };
-
+  Track& track_of(const PersistentQuery& query) HW_REQUIRES(mutex_);
+  void lower(const PersistentQuery& query, Coverage coverage) HW_REQUIRES(mutex_);
   kafka::Milliseconds step();
-  // Returns when it must be repeated.
-  kafka::Milliseconds note_open_errors(const PersistentQuery& query);
-  // Returns false if it must be repeated.
-  bool note_record_errors(const PersistentQuery& query, const LogState& state);
-  // Returns when it must be repeated.
-  kafka::Milliseconds follow_fill(const PersistentQuery& query, const LogState& state);
+  // Returns when it must be repeated. The queries in `stopped` will write nothing more for now.
+  kafka::Milliseconds follow(const PersistentQuery& query, const QueryHealth& health, const LogState& state,
+                             const ApplicationIds& stopped);
 
   const ServerSettings& settings_;
-  CommandLog& commands_;
+  const CommandLog& commands_;
   PersistentQueries& queries_;
   ClientsPtr clients_;
+  QueryFaults faults_{settings_, clients_};
   Logger log_;
   std::stop_source stop_;
-  const std::string run_;  // random
   // A query's sequence names its state.
   std::map<std::uint64_t, Fill> fills_;  // only for the task
-  std::map<std::string, Note> notes_;    // the same; by group
-  std::atomic<bool> has_open_notes_ = false;
+  std::set<std::uint64_t> stopped_;      // the same: at its last step
 
   mutable Mutex mutex_;
-  std::map<std::uint64_t, std::string> progress_ HW_GUARDED_BY(mutex_);  // empty once it has caught up
-  std::set<std::uint64_t> awaited_ HW_GUARDED_BY(mutex_);                // these are checked at once
-  std::set<std::uint64_t> refilled_ HW_GUARDED_BY(mutex_);               // their present check does not count
+  std::map<std::uint64_t, Track> tracks_ HW_GUARDED_BY(mutex_);
   kafka::Task task_;
 };
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "serde/cdc/skipped_changes.h"
 #include "serde/datetime/calendar.h"
 
 namespace highwater::sql {
@@ -49,15 +48,9 @@ bool is_captured_into(const cdc::CaptureOutputs& outputs, const std::string& top
 std::string CaptureTrouble::predicate(std::string_view table) const {
   std::string text(capture_state_text(state));
   if (cause == Cause::silent) text = "has lost its worker, which has been silent";
-  if (cause == Cause::reread) text = fmt::format("has been reading {} again", table);
-  if (cause == Cause::gap) text = fmt::format("has missed changes of {}, and has listed a gap", table);
   if (cause == Cause::uncaptured) text = fmt::format("has not captured {}", table);
-  if (cause == Cause::skipping) text = "has left out changes because of skipped.operations";
   text += fmt::format(" since {}Z", datetime::format_iso_timestamp(since_ms).substr(0, 19));
   if (cause == Cause::uncaptured) text += ". The table was dropped, renamed or excluded, or has another topic";
-  if (cause == Cause::gap) text += ". To correct that, stop the connector, reset its offsets and resume it";
-  if (cause == Cause::skipping)
-    text += ". Replace that setting by highwater.copy=true, then stop the connector, reset its offsets and resume it";
   return text;
 }
 
@@ -65,13 +58,15 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
                          Instant heard) {
   if (key.starts_with(cdc::writer_key_prefix)) return add_writer(key.substr(cdc::writer_key_prefix.size()), value);
   const bool is_state = key.starts_with(cdc::state_key_prefix);
-  if (!is_state && !key.starts_with(cdc::outputs_key_prefix)) return false;
+  const bool is_gaps = key.starts_with(cdc::gaps_key_prefix);
+  if (!is_state && !is_gaps && !key.starts_with(cdc::outputs_key_prefix)) return false;
   const std::string id(key.substr(key.find(':') + 1));
   const auto known = connectors_.find(id);
   const bool is_known = known != connectors_.end();
-  if (!value && is_known) bytes_ -= known->second.status_bytes + known->second.outputs_bytes;
+  if (!value && is_known) bytes_ -= known->second.status_bytes + known->second.outputs_bytes + known->second.gaps_bytes;
   if (!value) return connectors_.erase(id) > 0;
-  const auto counted = is_state ? &Connector::status_bytes : &Connector::outputs_bytes;
+  auto counted = is_state ? &Connector::status_bytes : &Connector::outputs_bytes;
+  if (is_gaps) counted = &Connector::gaps_bytes;
   const std::size_t size = key.size() + value->size();
   const std::size_t total = bytes_ + size - (is_known ? known->second.*counted : 0);
   if (total > max_bytes || (connectors_.size() >= max_connectors && !is_known)) return false;
@@ -82,6 +77,12 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
     bytes_ = total;
   };
   if (!is_known) count();
+  const auto gaps = is_gaps || is_state ? cdc::parse_gaps(*value) : std::nullopt;
+  const bool has_other_gaps = gaps && std::exchange(connector.gaps, *gaps) != *gaps;
+  if (is_gaps) {
+    if (gaps) count();
+    return has_other_gaps;
+  }
   if (!is_state) {
     const auto outputs = cdc::CaptureOutputs::parse(*value);
     if (outputs) count();
@@ -92,7 +93,7 @@ bool CaptureReports::add(std::string_view key, std::optional<std::string_view> v
   count();
   connector.timestamp_ms = std::clamp<std::int64_t>(timestamp_ms, 0, 253'402'300'799'999);
   connector.heard = heard;
-  return std::exchange(connector.status, status) != status;
+  return std::exchange(connector.status, status) != status || has_other_gaps;
 }
 
 // It is never news, since the connector's outputs precede it.
@@ -130,17 +131,18 @@ bool CaptureReports::is_attended(const std::string& topic, Instant now) const {
       writers_of(topic), [&](const Connector* it) { return it->is_attended(now) && it->outputs.may_capture(topic); });
 }
 
-std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topic, Instant now) const {
-  using Cause = CaptureTrouble::Cause;
+std::int64_t CaptureReports::Connector::left_ms(const std::string& topic) const {
+  return listed_since(outputs.ended, topic).value_or(status->started_ms);
+}
+
+CaptureReports::Speakers CaptureReports::speakers_for(const std::string& topic, Instant now) const {
   std::vector<const Connector*> writers = writers_of(topic);
   const auto has_left = [&](const Connector* it) { return !it->outputs.may_capture(topic); };
   const auto has_written = [&](const Connector* it) {
     return it->outputs.topics.contains(topic) || it->outputs.ended.contains(topic) ||
            is_captured_into(it->outputs, topic) || it == last_writer(topic);
   };
-  const auto left_ms = [&](const Connector* it) {
-    return listed_since(it->outputs.ended, topic).value_or(it->status->started_ms);
-  };
+  const auto left_ms = [&](const Connector* it) { return it->left_ms(topic); };
   // The last one to leave the topic speaks for it, unless another still has it. Those that ended earlier do not.
   const Connector* leaver = nullptr;
   for (const Connector* it : writers)
@@ -163,6 +165,12 @@ std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topi
   std::erase_if(writers, is_succeeded);
   if (std::ranges::any_of(writers, has_written))
     std::erase_if(writers, [&](const Connector* it) { return !has_written(it); });
+  return {std::move(writers), leaver};
+}
+
+std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topic, Instant now) const {
+  using Cause = CaptureTrouble::Cause;
+  const auto [writers, leaver] = speakers_for(topic, now);
   for (const Connector* writer : writers) {
     const cdc::CaptureStatus& status = *writer->status;
     if (!writer->is_attended(now) && !writer->is_deleted())
@@ -170,30 +178,24 @@ std::optional<CaptureTrouble> CaptureReports::trouble_of(const std::string& topi
     if (status.state != CaptureState::current)
       return CaptureTrouble{status.connector, Cause::state, status.state, status.since_ms};
     if (writer == leaver)
-      return CaptureTrouble{status.connector, Cause::uncaptured, status.state, left_ms(writer),
+      return CaptureTrouble{status.connector, Cause::uncaptured, status.state, writer->left_ms(topic),
                             writers_.contains(topic)};
-    if (const auto since = listed_since(status.rereads, topic))
-      return CaptureTrouble{status.connector, Cause::reread, status.state, *since};
-    if (const auto since = listed_since(status.gaps, topic))
-      return CaptureTrouble{status.connector, Cause::gap, status.state, *since};
-  }
-  for (const Connector* writer : writers) {
-    const cdc::CaptureStatus& status = *writer->status;
-    if (const auto skips = status.gaps.find(cdc::skipped_changes_key); skips != status.gaps.end())
-      return CaptureTrouble{status.connector, Cause::skipping, status.state, skips->second};
   }
   return std::nullopt;
 }
 
-std::optional<CaptureTrouble> CaptureReports::column_gap(const std::string& topic, std::string_view column) const {
-  const std::string key = cdc::Collations::column_key(topic, column);
-  for (const Connector* writer : writers_of(topic)) {
-    const cdc::CaptureStatus& status = *writer->status;
-    const auto found = status.column_gaps.lower_bound(key);
-    if (found != status.column_gaps.end() && (column.empty() ? found->first.starts_with(key) : found->first == key))
-      return CaptureTrouble{status.connector, CaptureTrouble::Cause::gap, status.state, found->second};
+std::vector<ConnectorGap> CaptureReports::gaps_of(const std::string& topic, Instant now) const {
+  std::vector<ConnectorGap> gaps;
+  std::optional<Speakers> speakers;
+  for (const auto& [id, connector] : connectors_) {
+    for (const cdc::Gap& gap : connector.gaps) {
+      if (!connector.status || !cdc::has_gap({topic}, gap)) continue;
+      if (!speakers) speakers = speakers_for(topic, now);
+      if (gap.ends || std::ranges::count(speakers->writers, &connector) > 0)
+        gaps.push_back({connector.status->connector, gap});
+    }
   }
-  return std::nullopt;
+  return gaps;
 }
 
 bool CaptureReports::is_linguistic(const std::string& topic, std::string_view column) const {

@@ -1,4 +1,5 @@
-// Decides from the records of one status topic why the events in a topic may lag behind their database. Pure.
+// Decides from the records of one status topic why the events in a topic may lag behind their database, and which
+// gaps they have. Pure.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +11,12 @@
 
 #include "common/foundation/base/time.h"
 #include "serde/cdc/capture_status.h"
+#include "serde/cdc/gap.h"
 
 namespace highwater::sql {
 
 struct CaptureTrouble {
-  enum class Cause : std::uint8_t { state, silent, reread, gap, uncaptured, skipping };
+  enum class Cause : std::uint8_t { state, silent, uncaptured };
 
   std::string connector;
   Cause cause = Cause::state;
@@ -30,6 +32,13 @@ struct CaptureTrouble {
   std::string predicate(std::string_view table) const;
 };
 
+struct ConnectorGap {
+  std::string connector;
+  cdc::Gap gap;
+
+  bool operator==(const ConnectorGap&) const = default;
+};
+
 class CaptureReports {
  public:
   static constexpr Duration silence_limit = Duration::from_ms(5 * cdc::status_interval_ms);
@@ -42,8 +51,8 @@ class CaptureReports {
 
   bool covers(const std::string& topic) const { return !writers_of(topic).empty(); }
   std::optional<CaptureTrouble> trouble_of(const std::string& topic, Instant now) const;
-  // The gaps that trouble_of() leaves out: of that column, or of any if it is empty.
-  std::optional<CaptureTrouble> column_gap(const std::string& topic, std::string_view column) const;
+  // Of the connectors that speak for the topic, and those that a deleted connector has left in it.
+  std::vector<ConnectorGap> gaps_of(const std::string& topic, Instant now) const;
   // Whether a worker still reports on one of the topic's connectors.
   bool is_attended(const std::string& topic, Instant now) const;
   bool is_linguistic(const std::string& topic, std::string_view column) const;
@@ -52,19 +61,29 @@ class CaptureReports {
   struct Connector {
     std::optional<cdc::CaptureStatus> status;
     cdc::CaptureOutputs outputs;
+    std::vector<cdc::Gap> gaps;
     std::int64_t timestamp_ms = 0;  // of the status
     Instant heard;
     std::size_t status_bytes = 0;
     std::size_t outputs_bytes = 0;
+    std::size_t gaps_bytes = 0;
 
+    std::int64_t left_ms(const std::string& topic) const;
     bool is_deleted() const { return status && status->state == cdc::CaptureState::deleted; }
     bool is_attended(Instant now) const { return !is_deleted() && now - heard < silence_limit; }
+  };
+
+  struct Speakers {
+    std::vector<const Connector*> writers;
+    const Connector* leaver = nullptr;  // if it is among them, it no longer captures into the topic
   };
 
   bool add_writer(std::string_view topic, std::optional<std::string_view> id);
   const Connector* last_writer(const std::string& topic) const;
   // Those that capture into the topic, have written it, or have its prefix. Each has a status.
   std::vector<const Connector*> writers_of(const std::string& topic) const;
+  // Those of them that no other one has succeeded.
+  Speakers speakers_for(const std::string& topic, Instant now) const;
 
   std::map<std::string, Connector, std::less<>> connectors_;  // by id
   std::map<std::string, std::string, std::less<>> writers_;   // the last connector's id, by topic

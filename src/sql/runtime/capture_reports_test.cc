@@ -14,6 +14,9 @@ struct ReportingWorkers {
     reports.add("outputs:g/" + status.connector, outputs.to_text(), seconds * 1000, at(seconds));
     reports.add("state:g/" + status.connector, status.to_text(), seconds * 1000, at(seconds));
   }
+  void list(const std::string& connector, const std::vector<cdc::Gap>& gaps) {
+    reports.add("gaps:g/" + connector, cdc::gaps_to_text(gaps), 0, at(0));
+  }
   std::string trouble(const std::string& topic, std::int64_t seconds) const {
     const auto found = reports.trouble_of(topic, at(seconds));
     return found ? found->connector + " " + found->predicate("T") : "";
@@ -32,10 +35,24 @@ TEST_CASE_FIXTURE(ReportingWorkers, "a connector speaks for its prefix and its t
 }
 
 TEST_CASE_FIXTURE(ReportingWorkers, "a re-read and a gap concern only their tables") {
-  report({.connector = "a", .rereads = {{"p.one", 1000}}, .gaps = {{"p.two", 2000}}}, {"p"}, 5);
-  CHECK(trouble("p.one", 5) == "a has been reading T again since 1970-01-01T00:00:01Z");
-  CHECK(trouble("p.two", 5).contains("gap"));
-  CHECK(trouble("p.three", 5) == "");
+  list("a", {{.table = "p.one", .cause = cdc::unsent_rows_cause, .since_ms = 1000}, {"p.two"}});
+  report({"a"}, {"p"}, 5);
+  CHECK(reports.gaps_of("p.one", at(5)).at(0).gap.cause == cdc::unsent_rows_cause);
+  CHECK(reports.gaps_of("p.two", at(5)) == std::vector<ConnectorGap>{{"a", {"p.two"}}});
+  CHECK(reports.gaps_of("p.three", at(5)).empty());
+  CHECK(trouble("p.two", 5) == "");
+}
+
+TEST_CASE_FIXTURE(ReportingWorkers, "a gap outlasts a stop of its connector, and with its offsets also a successor") {
+  list("old", {{"*"}, {.table = "p.t", .ends = cdc::PartitionEnds{"id", {7}}}});
+  report({"old", cdc::CaptureState::stopped}, {"p", {"p.t"}}, 40);
+  CHECK(reports.gaps_of("p.t", at(40)).size() == 2);
+  CHECK(reports.gaps_of("other.t", at(40)).empty());
+  report({"old", cdc::CaptureState::deleted}, {"p", {"p.t"}}, 50);
+  report({.connector = "new", .started_ms = 60'000}, {"p"}, 60);
+  const std::vector<ConnectorGap> left = reports.gaps_of("p.t", at(60));
+  REQUIRE(left.size() == 1);
+  CHECK(left[0].gap.ends.has_value());
 }
 
 TEST_CASE_FIXTURE(ReportingWorkers, "a successor ends the trouble of a connector, but one with other tables does not") {
@@ -74,15 +91,6 @@ TEST_CASE_FIXTURE(ReportingWorkers, "a restart of a connector with the same pref
   report({.connector = "other", .started_ms = 60'000}, capturing({"p.two"}), 60);
   CHECK(trouble("p.one", 60).starts_with("old was deleted"));
   CHECK(trouble("p.two", 60) == "");
-}
-
-TEST_CASE_FIXTURE(ReportingWorkers, "the gap of a column concerns no other") {
-  report({.connector = "a", .column_gaps = {{"p.t/period", 1000}}}, {"p"}, 5);
-  CHECK(trouble("p.t", 5) == "");
-  CHECK(reports.column_gap("p.t", "PERIOD"));
-  CHECK(reports.column_gap("p.t", ""));
-  CHECK_FALSE(reports.column_gap("p.t", "PER"));
-  CHECK_FALSE(reports.column_gap("p.", ""));
 }
 
 TEST_CASE_FIXTURE(ReportingWorkers, "each connector of a merged topic counts") {

@@ -48,7 +48,7 @@ bool is_captured(const Source& source) {
 }
 
 CaptureWatch::CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-                           ClientsPtr clients, std::function<void(const std::string&)> on_recovered)
+                           ClientsPtr clients, OnRecovered on_recovered)
     : settings_(settings),
       commands_(commands),
       clients_(std::move(clients)),
@@ -62,10 +62,6 @@ CaptureWatch::CaptureWatch(const ServerSettings& settings, const CommandLog& com
 bool CaptureWatch::is_loaded() const {
   const MutexLock lock(mutex_);
   return is_loaded_;
-}
-
-void CaptureWatch::await_loaded(Instant deadline) const {
-  watch_until(deadline, [this] { return is_loaded(); });
 }
 
 // A topic with a scope speaks only for its own, since the users of other scopes may write theirs.
@@ -93,10 +89,24 @@ std::optional<CaptureTrouble> CaptureWatch::trouble_of(const std::string& topic)
   return ending == troubles_.end() ? std::nullopt : std::optional(ending->second);
 }
 
-std::optional<CaptureTrouble> CaptureWatch::column_gap(const std::string& topic, std::string_view column) const {
-  const MutexLock lock(mutex_);
+// Nothing would ever end the gap of a connector that another writer has continued, unless it has its offsets.
+std::vector<ConnectorGap> CaptureWatch::present_gaps(const std::string& topic) const {
   const CaptureReports* reports = reports_on(topic);
-  return reports != nullptr ? reports->column_gap(topic, column) : std::nullopt;
+  if (reports == nullptr) return {};
+  const Instant now = io::read_monotonic();
+  std::vector<ConnectorGap> gaps = reports->gaps_of(topic, now);
+  if (!gaps.empty() && continued_.contains(topic) && reports->trouble_of(topic, now) && !present_trouble(topic))
+    std::erase_if(gaps, [](const ConnectorGap& it) { return !it.gap.ends; });
+  return gaps;
+}
+
+std::vector<ConnectorGap> CaptureWatch::gaps_of(const std::string& topic) const {
+  const MutexLock lock(mutex_);
+  std::vector<ConnectorGap> gaps = present_gaps(topic);
+  if (const auto ending = gaps_.find(topic); ending != gaps_.end())
+    for (const ConnectorGap& gap : ending->second)
+      if (std::ranges::count(gaps, gap) == 0) gaps.push_back(gap);
+  return gaps;
 }
 
 bool CaptureWatch::is_linguistic(const std::string& topic, std::string_view column) const {
@@ -249,24 +259,33 @@ void CaptureWatch::read(const std::string& name, Feed& feed) {
 }
 
 void CaptureWatch::note_troubles() {
-  std::vector<std::string> recovered;
-  {
-    const MutexLock lock(mutex_);
-    std::erase_if(troubles_, [&](const auto& entry) { return !topics_.contains(entry.first); });
-    std::erase_if(continued_, [&](const auto& entry) { return !topics_.contains(entry.first); });
-    for (const std::string& topic : topics_) {
-      if (const std::optional<CaptureTrouble> trouble = present_trouble(topic)) {
-        troubles_.insert_or_assign(topic, *trouble);
-      } else if (troubles_.contains(topic)) {
-        recovered.push_back(topic);
-      }
+  for (const std::string& topic : topics_) {
+    std::optional<CaptureTrouble> trouble;
+    std::vector<ConnectorGap> gaps;
+    Coverage coverage = Coverage::current;
+    {
+      const MutexLock lock(mutex_);
+      trouble = present_trouble(topic);
+      gaps = present_gaps(topic);
+      const auto has_ended = [&](const ConnectorGap& earlier) {
+        return std::ranges::none_of(gaps, [&](const ConnectorGap& it) {
+          return it.gap.column == earlier.gap.column && it.gap.cause == earlier.gap.cause;
+        });
+      };
+      if (!trouble && troubles_.contains(topic)) coverage = Coverage::behind;
+      if (std::ranges::any_of(gaps_[topic], has_ended)) coverage = Coverage::partial;
     }
-  }
-  for (const std::string& topic : recovered) {
-    on_recovered_(topic);
+    if (coverage != Coverage::current) on_recovered_(topic, coverage);
     const MutexLock lock(mutex_);
+    gaps_[topic] = std::move(gaps);
     troubles_.erase(topic);
+    if (trouble) troubles_.emplace(topic, std::move(*trouble));
   }
+  const auto is_unused = [this](const auto& entry) { return !topics_.contains(entry.first); };
+  const MutexLock lock(mutex_);
+  std::erase_if(troubles_, is_unused);
+  std::erase_if(gaps_, is_unused);
+  std::erase_if(continued_, is_unused);
 }
 
 // After a rollback, or a move to Debezium, nothing reports. Then only new events show that the capture goes on.

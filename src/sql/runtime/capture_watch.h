@@ -9,6 +9,7 @@
 #include <string>
 
 #include "common/foundation/base/mutex.h"
+#include "sql/runtime/answer_watch.h"
 #include "sql/runtime/capture_reports.h"
 #include "sql/runtime/cluster.h"
 #include "sql/runtime/persistent_queries.h"
@@ -20,18 +21,18 @@ bool is_captured(const Source& source);
 
 class CaptureWatch {
  public:
-  // `on_recovered` is called with a captured table's topic before its trouble ends.
+  // `on_recovered` is called with a captured table's topic before its trouble or one of its gaps ends. The readers of
+  // the topic then have at most that coverage.
+  using OnRecovered = std::function<void(const std::string& topic, Coverage)>;
   CaptureWatch(const ServerSettings& settings, const CommandLog& commands, PersistentQueries& queries,
-               ClientsPtr clients, std::function<void(const std::string& topic)> on_recovered);
+               ClientsPtr clients, OnRecovered on_recovered);
 
   void stop() { task_.stop(); }
 
   // Whether the reports have been read once. The server reads none until it has a captured table.
   bool is_loaded() const;
-  void await_loaded(Instant deadline) const;
   std::optional<CaptureTrouble> trouble_of(const std::string& topic) const;
-  // As in CaptureReports.
-  std::optional<CaptureTrouble> column_gap(const std::string& topic, std::string_view column) const;
+  std::vector<ConnectorGap> gaps_of(const std::string& topic) const;
   // Whether the database is known to order the column's text by a language's rules.
   bool is_linguistic(const std::string& topic, std::string_view column) const;
 
@@ -62,11 +63,12 @@ class CaptureWatch {
   void await_pass(Instant deadline);
   const CaptureReports* reports_on(const std::string& topic) const HW_REQUIRES(mutex_);
   std::optional<CaptureTrouble> present_trouble(const std::string& topic) const HW_REQUIRES(mutex_);
+  std::vector<ConnectorGap> present_gaps(const std::string& topic) const HW_REQUIRES(mutex_);
 
   const ServerSettings& settings_;
   const CommandLog& commands_;
   ClientsPtr clients_;
-  std::function<void(const std::string&)> on_recovered_;
+  OnRecovered on_recovered_;
   // Only for the task.
   std::set<std::string> topics_;  // of the captured tables
   std::int64_t sequence_ = -1;    // of the command that they follow from
@@ -76,6 +78,7 @@ class CaptureWatch {
   mutable Mutex mutex_;
   std::map<std::string, Reports> reports_ HW_GUARDED_BY(mutex_);          // by status topic, while it can be read
   std::map<std::string, CaptureTrouble> troubles_ HW_GUARDED_BY(mutex_);  // until on_recovered_ has been called
+  std::map<std::string, std::vector<ConnectorGap>> gaps_ HW_GUARDED_BY(mutex_);  // the same
   // By topic: the time of an unattended trouble after which another writer has continued.
   std::map<std::string, std::int64_t> continued_ HW_GUARDED_BY(mutex_);
   bool is_loaded_ HW_GUARDED_BY(mutex_) = false;

@@ -13,8 +13,7 @@ namespace highwater::sql {
 namespace {
 
 constexpr std::int64_t short_round_ms = 1000;
-
-std::int64_t round_clock_ms() { return (io::read_monotonic() - Instant()).ms(); }
+constexpr std::int64_t longest_start_ms = 3000;
 
 }  // namespace
 
@@ -28,13 +27,16 @@ SqlResult<void> CatchUp::begin_round(const PersistentQuery& query, const ServerS
     if (node.kind != "source") continue;
     const std::string topic = node.is_internal ? group + "-" + node.topic : node.topic;
     if (node.is_internal) options.writers[topic] = {group};
-    HW_ASSIGN(kafka::Partitions partitions, clients.partitions_of(topic));
-    options.inputs.merge(partitions);
+    const auto facts = clients.admin().describe_topic(topic);
+    // A union goes on without a deleted topic, and any other query fails.
+    if (!facts && !node.is_internal && is_unknown_topic(facts.error())) continue;
+    if (!facts) return cluster_error(fmt::format("Cannot describe topic '{}'", topic), facts.error());
+    options.inputs.merge(all_partitions(topic, std::ssize(facts->partitions)));
   }
   inputs_ = options.inputs;
   targets_.clear();
   tracker_.emplace(std::move(options));
-  began_ms_ = round_clock_ms();
+  began_ = io::read_monotonic();
   return {};
 }
 
@@ -51,9 +53,17 @@ SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Wri
   std::int64_t unread = 0;
   for (const kafka::Partition& input : inputs_) {
     const std::optional<streams::Frontier> frontier = tracker_->frontier(input);
-    if (frontier && frontier->complete > 0) targets_.emplace(input, frontier->end);
+    if (frontier && frontier->complete > 0) {
+      // The end goes back if the topic is created again.
+      std::int64_t& end = targets_.emplace(input, frontier->end).first->second;
+      end = std::min(end, frontier->end);
+    }
     const auto committed = offsets->find(input);
-    if (committed == offsets->end()) return "It is starting.";
+    if (committed == offsets->end()) {
+      // The topic may have been deleted, with its offsets.
+      if ((io::read_monotonic() - began_).ms() > longest_start_ms) tracker_.reset();
+      return "It is starting.";
+    }
     if (frontier) unread += std::max<std::int64_t>(frontier->end - committed->second.offset, 0);
     const auto target = targets_.find(input);
     const auto stated = streams::Statement::decode(committed->second.metadata);
@@ -62,7 +72,8 @@ SqlResult<std::string> CatchUp::check(const PersistentQuery& query, streams::Wri
   }
   if (is_done) {
     tracker_.reset();
-    const std::int64_t round_ms = round_clock_ms() - began_ms_;
+    covered_ = began_;
+    const std::int64_t round_ms = (io::read_monotonic() - began_).ms();
     const std::optional<std::int64_t> before = std::exchange(last_round_ms_, round_ms);
     if (round_ms <= short_round_ms || (before && round_ms >= *before)) return "";
   }

@@ -19,6 +19,9 @@ class CatchUp {
   SqlResult<std::string> check(const PersistentQuery& query, streams::Writers writers, const ServerSettings& settings,
                                Clients& clients);
 
+  // When the last complete round began. The query has processed all that its sources held then.
+  std::optional<Instant> covered() const { return covered_; }
+
  private:
   SqlResult<void> begin_round(const PersistentQuery& query, const ServerSettings& settings, Clients& clients);
 
@@ -27,7 +30,8 @@ class CatchUp {
   kafka::Partitions inputs_;                         // with the repartition topics
   kafka::Offsets targets_;                           // of those inputs whose writers are done with the round
   std::int64_t epoch_ = 0;
-  std::int64_t began_ms_ = 0;
+  Instant began_;
+  std::optional<Instant> covered_;
   std::optional<std::int64_t> last_round_ms_;
 };
 

@@ -248,10 +248,6 @@ SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source, U
   return columns;
 }
 
-KeyPlacement ClusterEnvironment::key_placement(const Source& source) {
-  return source.window ? KeyPlacement::unknown : sample_key_placement(clients_, source.topic);
-}
-
 std::int64_t ClusterEnvironment::event_time_delay_ms(const Source& source) {
   return sample_event_time_delay(clients_, source, registry_);
 }

@@ -92,7 +92,6 @@ class ClusterEnvironment final : public Environment {
   SqlResult<void> create_topic(const std::string& name, const TopicSettings& settings) override;
   SqlResult<std::optional<TopicExtent>> describe_extent(const std::string& name, std::int64_t age_ms) override;
   RegistryPtr registry() override { return registry_; }
-  KeyPlacement key_placement(const Source& source) override;
   SqlResult<std::optional<Columns>> captured_columns(const Source& source) override;
   SqlResult<Columns> fit_captured_keys(const Source& source, UnseenKeys unseen) override;
   std::int64_t event_time_delay_ms(const Source& source) override;

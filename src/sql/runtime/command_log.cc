@@ -33,8 +33,6 @@ Json to_json(const Submission& submission, const std::string& request) {
   json.add("request", request);
   if (!submission.result_topic_id.empty()) json.add("resultTopicId", submission.result_topic_id);
   if (!submission.note.is_null()) json.add("table", submission.note);
-  if (!submission.record_errors.is_null()) json.add("recordErrors", submission.record_errors);
-  if (!submission.open_errors.is_null()) json.add("openErrors", submission.open_errors);
   if (!submission.rounded_columns.is_null()) json.add("roundedColumns", submission.rounded_columns);
   return json;
 }
@@ -170,8 +168,7 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   is_writer_fenced_ = !is_own;
   if (record.key == seal_id) {
     apply_note(json["table"]);
-    apply_record_errors(json["recordErrors"]);
-    apply_open_errors(json["openErrors"]);
+    if (add_noted_errors(json, state_.noted_errors)) snapshot_.reset();
     apply_rounded_columns(json["roundedColumns"]);
     if (is_own) own_outcome_.emplace();
     return;
@@ -226,45 +223,6 @@ void CommandLog::apply_note(const Json& note) {
   } else if (writer->second.ends.empty()) {
     for (const Json& end : note["ends"].items()) writer->second.ends.push_back(end.as_int().value_or(0));
   }
-}
-
-void CommandLog::apply_record_errors(const Json& note) {
-  if (note.is_null()) return;
-  const auto count = [&](std::string_view name) { return static_cast<std::uint64_t>(note[name].as_int().value_or(0)); };
-  state_.record_errors.emplace(note["group"].text(),
-                               RecordErrors{count("unreadable"), count("unwritable"), count("failedValues"), "",
-                                            note["time"].as_int().value_or(0)});
-  snapshot_.reset();
-}
-
-SqlResult<void> CommandLog::note_record_errors(const std::string& group, const RecordErrors& errors) {
-  const Submission submission{.id = std::string(seal_id),
-                              .record_errors = Json::object({{"group", group},
-                                                             {"unreadable", errors.unreadable},
-                                                             {"unwritable", errors.unwritable},
-                                                             {"failedValues", errors.failed_values},
-                                                             {"time", errors.last_time_ms}})};
-  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
-  return {};
-}
-
-void CommandLog::apply_open_errors(const Json& note) {
-  if (note.is_null()) return;
-  const OpenErrors errors{note["count"].as_int().value_or(0), note["changing"].as_bool().value_or(false)};
-  auto& runs = state_.open_errors[note["group"].text()];
-  runs[note["run"].text()] = errors;
-  if (errors == OpenErrors()) runs.erase(note["run"].text());
-  if (runs.empty()) state_.open_errors.erase(note["group"].text());
-  snapshot_.reset();
-}
-
-SqlResult<void> CommandLog::note_open_errors(const std::string& group, const std::string& run, OpenErrors errors) {
-  const Submission submission{
-      .id = std::string(seal_id),
-      .open_errors =
-          Json::object({{"group", group}, {"run", run}, {"count", errors.count}, {"changing", errors.is_changing}})};
-  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
-  return {};
 }
 
 void CommandLog::apply_rounded_columns(const Json& note) {

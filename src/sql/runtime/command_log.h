@@ -16,6 +16,7 @@
 #include "service/topic_log/stray_records.h"
 #include "service/topic_log/topic_log.h"
 #include "sql/engine/engine.h"
+#include "sql/migration/noted_errors.h"
 #include "sql/runtime/command_key.h"
 #include "sql/runtime/record_errors.h"
 #include "sql/runtime/settings.h"
@@ -31,24 +32,13 @@ struct TableWriter {
   std::vector<std::int64_t> ends;  // by partition, after the query had ended and stopped; empty until then
 };
 
-// One server's share of a query's RecordErrorCounter::open_errors(), from its start to its stop.
-struct OpenErrors {
-  std::int64_t count = 0;
-  bool is_changing = false;  // so the count may be outdated
-
-  bool operator==(const OpenErrors&) const = default;
-};
-
 struct LogState {
   Engine engine;
   std::set<std::string> result_topics;  // that a query writes or has written
   std::int64_t sequence = -1;           // the offset of the last command
   // By topic.
   std::map<std::string, TableWriter> table_writers;
-  // By a query's group: the first record errors that a server has noted, without their text.
-  std::map<std::string, RecordErrors> record_errors;
-  // By a query's group, and by the id of a server's run.
-  std::map<std::string, std::map<std::string, OpenErrors>> open_errors;
+  std::map<std::string, NotedErrors> noted_errors;  // by a query's group
   RoundedColumns rounded_columns;
 
   std::size_t count_writers(const std::string& topic) const;
@@ -60,8 +50,6 @@ struct Submission {
   Command command;
   std::string result_topic_id;  // for a new query of a table, unless that topic has rows of others
   Json note;                    // see CommandLog::note_table()
-  Json record_errors;           // see CommandLog::note_record_errors()
-  Json open_errors;
   Json rounded_columns;
 };
 
@@ -95,9 +83,6 @@ class CommandLog {
   SqlResult<CommandOutcome> submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare);
   // Records where the results of the TableWriter with this group end. No `ends` mean that others write its topic too.
   SqlResult<void> note_table(const std::string& topic, const std::string& group, const std::vector<std::int64_t>& ends);
-  // Records that the state of this group's query lacks records or values, for all servers and later starts.
-  SqlResult<void> note_record_errors(const std::string& group, const RecordErrors& errors);
-  SqlResult<void> note_open_errors(const std::string& group, const std::string& run, OpenErrors errors);
   SqlResult<void> note_rounded_columns(const RoundedColumns& columns);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
@@ -123,8 +108,6 @@ class CommandLog {
   void apply(const kafka::Received& record, const Command& command, const Json& json, std::string_view signature);
   void note_new_writer(const PersistentQuery& query, const std::string& topic_id);
   void apply_note(const Json& note);
-  void apply_record_errors(const Json& note);
-  void apply_open_errors(const Json& note);
   void apply_rounded_columns(const Json& note);
   std::optional<CommandOutcome> own_outcome() const;
 

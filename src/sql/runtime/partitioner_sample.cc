@@ -12,9 +12,8 @@ namespace highwater::sql {
 namespace {
 
 constexpr std::int64_t sampled_records = 500;  // at each end of a partition
-constexpr std::size_t convincing_keys = 32;    // another partitioner agrees on them by a chance of at most 2^-32
 constexpr std::size_t followed_keys = 8;
-constexpr kafka::Milliseconds sampling_limit{20'000};  // a short pause of a broker must not change the plan
+constexpr kafka::Milliseconds sampling_limit{20'000};
 
 struct KeySample {
   KeyPlacer placer;
@@ -31,47 +30,39 @@ bool add_sampled_keys(kafka::Consumer& consumer, const std::string& topic_id, co
   const auto done = kafka::read_to_end(consumer, read, [&](const kafka::Received& record) {
     if (!record.key) return kafka::AfterRecord::go_on;
     sample.placer.partitioner.note(*record.key, record.partition, count);
-    if (sample.keys.size() < convincing_keys) sample.keys.emplace(*record.key);
+    if (sample.keys.size() < followed_keys) sample.keys.emplace(*record.key);
     return sample.placer.partitioner.may_be_one() ? kafka::AfterRecord::go_on : kafka::AfterRecord::stop;
   });
   return done && sample.placer.partitioner.may_be_one();
 }
 
-KeyPlacement take_sample(Clients& clients, const std::string& topic, KeySample& sample) {
+// Returns whether one partitioner explains the sampled keys.
+bool take_sample(Clients& clients, const std::string& topic, KeySample& sample) {
   const auto facts = clients.admin().describe_topic(topic);
   SqlResult<kafka::Consumer> consumer = clients.open_consumer({{"fetch.max.wait.ms", "20"}});
-  if (!facts || !consumer) return KeyPlacement::unknown;
+  if (!facts || !consumer) return false;
   const kafka::Partitions partitions = all_partitions(topic, std::ssize(facts->partitions));
   const auto starts = consumer->offsets_for(partitions, kafka::earliest);
   const auto ends = consumer->offsets_for(partitions, kafka::latest);
-  if (!starts || !ends || starts->size() != partitions.size() || ends->size() != partitions.size())
-    return KeyPlacement::unknown;
+  if (!starts || !ends || starts->size() != partitions.size() || ends->size() != partitions.size()) return false;
   kafka::Offsets tails;
   std::int64_t records = 0;
   for (const auto& [partition, end] : *ends) {
     records += end - starts->at(partition);
     if (end - sampled_records > starts->at(partition)) tails[partition] = end - sampled_records;
   }
-  if (records == 0) return KeyPlacement::consistent;
+  if (records == 0) return true;
   const kafka::BlockingScope blocking;
   sample.placer.partitions = static_cast<std::int32_t>(partitions.size());
-  if (!add_sampled_keys(*consumer, facts->id, *starts, *ends, sample) ||
-      !add_sampled_keys(*consumer, facts->id, tails, *ends, sample))
-    return KeyPlacement::unknown;
-  return sample.placer.partitioner.may_be_java() && sample.keys.size() == convincing_keys ? KeyPlacement::java
-                                                                                          : KeyPlacement::consistent;
+  return add_sampled_keys(*consumer, facts->id, *starts, *ends, sample) &&
+         add_sampled_keys(*consumer, facts->id, tails, *ends, sample);
 }
 
 }  // namespace
 
-KeyPlacement sample_key_placement(Clients& clients, const std::string& topic) {
-  KeySample sample;
-  return take_sample(clients, topic, sample);
-}
-
 KeyPlacer sample_key_placer(Clients& clients, const std::string& topic) {
   KeySample sample;
-  const bool is_known = take_sample(clients, topic, sample) != KeyPlacement::unknown;
+  const bool is_known = take_sample(clients, topic, sample);
   return is_known && sample.keys.size() >= followed_keys ? sample.placer : KeyPlacer();
 }
 

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "client/internal/partitioner.h"
-#include "sql/engine/environment.h"
 
 namespace highwater::sql {
 
@@ -24,8 +23,7 @@ struct KeyPlacer {
   }
 };
 
-// Both read the first and the last records of each partition.
-KeyPlacement sample_key_placement(Clients& clients, const std::string& topic);
+// Reads the first and the last records of each partition.
 KeyPlacer sample_key_placer(Clients& clients, const std::string& topic);
 
 }  // namespace highwater::sql

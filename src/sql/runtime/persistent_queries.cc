@@ -176,6 +176,7 @@ void PersistentQueries::hold(const std::string& query_id, const std::string& rea
   const bool has_changed = std::exchange(holds_[query_id], reason) != reason;
   if (reason.empty()) holds_.erase(query_id);
   if (!has_changed) return;
+  starter_.wake();
   for (auto entry = entries_.lower_bound({query_id, 0}); entry != entries_.end() && entry->first.first == query_id;
        ++entry)
     entry->second.supervisor->hold(reason);

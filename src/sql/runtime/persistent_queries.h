@@ -32,7 +32,7 @@ class PersistentQueries {
   // not end it. It may precede the query's start, and ends with the query. Does not block.
   void hold(const std::string& query_id, const std::string& reason);
 
-  // Before start(). `notify` runs after each command, when keys have moved and when record errors have news.
+  // Before start(). `notify` runs after each command, when keys have moved and when a query fails or recovers.
   // It must not block.
   void on_reconciled(std::function<void()> notify) { on_reconciled_.push_back(std::move(notify)); }
   // Adds a warning to the query's status on this server.

@@ -233,7 +233,7 @@ class PullRun {
       const std::string reason = Json::parse(response->body).value_or(Json())["message"].text();
       result = unavailable(fmt::format("{} responded with {}: {}", server, response->status, reason));
       // An expression has failed there, and would again.
-      if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, result.error().text);
+      if (response->status == 400 && plan_.fails_on_error) result = invalid(ErrorCause::bad_value, reason);
     }
     return conclude(result, partitions, before);
   }

@@ -1,5 +1,6 @@
 #include "sql/runtime/push_query.h"
 
+#include <fmt/core.h>
 #include <highwater/streams/local_executor.h>
 
 #include <algorithm>
@@ -100,14 +101,13 @@ class PushQuery final : public StreamedQuery {
                          : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
     ExecutionContext execution = context.execution;
-    if (plan_->analysis.query.emit == Emit::none && plan_->rules.expressions.is_standard) {
-      execution.log = [this, log = execution.log](const ProcessingError& error) {
-        if (error.kind != ProcessingError::Kind::processing) return log(error);
-        if (std::exchange(continues_, false))
-          evaluated_ = invalid(ErrorCause::bad_value, std::string(error.text) + ".");
-      };
-    }
-    execution.log = status_.record_errors().counting(execution.log);
+    if (plan_->analysis.query.emit == Emit::none && plan_->rules.expressions.is_standard)
+      execution.log = [this](const ProcessingError& error) { fail_at(error); };
+    execution.log = [this, log = context.execution.log,
+                     counted = status_.record_errors().counting(execution.log)](const ProcessingError& error) {
+      const Source* input = input_of(error);
+      (input != nullptr && input->skips_errors ? log : counted)(error);
+    };
     HW_ASSIGN(Topology topology, push_topology(*plan_, consume, execution));
     topology.graph.ignore_outliers();
     streams::LocalOptions options{.on_error = topology.on_error, .combines_updates = cache_bytes_ > 0};
@@ -172,6 +172,24 @@ class PushQuery final : public StreamedQuery {
   }
 
  private:
+  // Null unless a record of a source is at fault.
+  const Source* input_of(const ProcessingError& error) const {
+    for (const auto& [alias, source] : plan_->analysis.sources)
+      if (source->topic == error.topic) return source.get();
+    return nullptr;
+  }
+
+  void fail_at(const ProcessingError& error) {
+    if (!std::exchange(continues_, false)) return;
+    const Source* input = input_of(error);
+    std::string text(error.text);
+    if (!text.ends_with('.')) text += '.';
+    if (input != nullptr)
+      text = fmt::format("A record of {} cannot be read as declared: {} To answer despite such records, run: {}",
+                         quote_identifier(input->name), text, skip_statement(*input));
+    evaluated_ = invalid(ErrorCause::bad_value, std::move(text));
+  }
+
   SqlResult<void> release_lookups() {
     if (!holds_lookups_ || !std::exchange(has_unreleased_, false)) return {};
     if (const auto released = executor_->release_lookups(); !released) return query_error(released.error());
@@ -216,7 +234,7 @@ class PushQuery final : public StreamedQuery {
   std::optional<Instant> flush_due_;  // set while updates may be held back
   std::optional<Instant> close_due_;  // set while a window may close without a record; at most idle_close_ ahead
   std::size_t flushed_bytes_ = 0;     // of the state after the last flush
-  SqlResult<void> evaluated_;         // an expression that fails ends a standard pull query
+  SqlResult<void> evaluated_;         // a failed expression or record ends a standard pull query
   bool continues_ = true;
   bool has_unreleased_ = true;
 };

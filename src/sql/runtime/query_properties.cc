@@ -25,7 +25,7 @@ constexpr PropertyRule rules[] = {
     {"max.task.idle.ms", "0", "", -1},
     {"num.standby.replicas", "0", "", 0, 100},
     {"num.stream.threads", "1", "", 1, 64},
-    {"processing.guarantee", "at_least_once", "at_least_once,exactly_once_v2"},
+    {"processing.guarantee", "exactly_once_v2", "at_least_once,exactly_once_v2"},
     {"producer.compression.type", "none", "none,gzip,snappy,lz4,zstd"},
     {"replication.factor", "-1", "", -1, 32'767},
     {"statestore.cache.max.bytes", "", "", 0, 1 << 30},

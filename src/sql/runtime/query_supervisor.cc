@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/internal/event_texts.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/wait.h"
 #include "sql/plan/event_time.h"
@@ -58,22 +57,16 @@ RecordCounts counts_of(const RunningQuery& query, const streams::Status& status)
   return {status.late, has_versions ? status.out_of_order : 0, status.missed_lookups, status.outliers, status.drops};
 }
 
-ProcessingLog counting_and_notifying(const RecordErrorCounter& errors, ProcessingLog log,
-                                     std::function<void()> notify) {
-  return [errors, count = errors.counting(std::move(log)), notify = std::move(notify)](const ProcessingError& error) {
-    count(error);
-    if (notify && !error.is_fatal && errors.take_news()) notify();
-  };
+// A query that replaces another one has caught up before it takes over.
+FaultLedger::Options fault_options(const ServerSettings& settings, const PersistentQuery& query) {
+  return {.starts_filling = query.stage == QueryStage::live && !query.predecessor,
+          .texts = Faults::Texts{settings.processing_log.includes_causes}};
 }
 
-streams::DropObserver noting_keyless(RecordErrorCounter errors, std::function<void()> notify) {
-  return [errors = std::move(errors), notify = std::move(notify)](streams::DropCause cause,
-                                                                  const kafka::Received* record) {
-    if (cause != streams::DropCause::null_key) return;
-    const std::string place =
-        record == nullptr ? ""
-                          : fmt::format(" (input {}-{}, offset {})", record->topic, record->partition, record->offset);
-    if (errors.add_keyless(place) && notify) notify();
+streams::DropObserver noting_keyless(RecordErrorCounter errors) {
+  return [errors = std::move(errors)](streams::DropCause cause, const kafka::Received* record) {
+    if (cause == streams::DropCause::null_key)
+      errors.add_keyless(record == nullptr ? "" : input_place(record->topic, record->partition, record->offset));
   };
 }
 
@@ -122,7 +115,8 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
     : settings_(settings),
       options_(std::move(options)),
       on_topic_change_(options_.on_change),
-      processing_log_(counting_and_notifying(record_errors_, std::move(processing_log), on_topic_change_)),
+      faults_(std::make_shared<FaultLedger>(fault_options(settings, query))),
+      processing_log_(record_errors_.counting(std::move(processing_log))),
       log_(std::move(log)),
       query_(std::move(query)),
       hold_reason_(std::move(hold_reason)),
@@ -130,11 +124,7 @@ QuerySupervisor::QuerySupervisor(const ServerSettings& settings, PersistentQuery
       task_(settings.runtime.create_task([this] { return step(); })) {
   options_.runtime = settings.runtime;
   options_.on_change = task_.waker();
-  options_.on_warning = [this](const std::string& text) {
-    warn(text);
-    if (text.contains(client::removed_before_read) && record_errors_.add_removed(text) && on_topic_change_)
-      on_topic_change_();
-  };
+  options_.on_warning = [this](const std::string& text) { warn(text); };
   task_.wake();
 }
 
@@ -212,6 +202,7 @@ bool QuerySupervisor::has_moved_keys() const {
 }
 
 void QuerySupervisor::note_error(const std::optional<kafka::Error>& error) {
+  if (std::exchange(has_error_, error.has_value()) != error.has_value() && on_topic_change_) on_topic_change_();
   const bool lacks = error && streams::is_missing_topic(*error);
   if (std::exchange(lacks_topic_, lacks) != lacks && on_topic_change_) on_topic_change_();
   const bool has_moved = error && streams::has_moved_keys(*error);
@@ -243,8 +234,7 @@ QueryHealth QuerySupervisor::health() const {
   const std::lock_guard lock(mutex_);
   const supervisor::State state = supervisor_.status().state;
   return {!hold_reason_.empty(),
-          state == supervisor::State::retrying || state == supervisor::State::failed || !obstacle_.empty(),
-          record_errors_.has_any(), record_errors_.open_errors()};
+          state == supervisor::State::retrying || state == supervisor::State::failed || !obstacle_.empty(), faults_};
 }
 
 void QuerySupervisor::warn(const std::string& text) {
@@ -279,6 +269,7 @@ Milliseconds QuerySupervisor::step() {
 kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& query,
                                                      streams::ApplicationOptions options) {
   ExecutionContext context{settings_.registry_for(query), processing_log_};
+  context.faults = faults_;
   context.on_rounded_time = [errors = record_errors_, notify = on_topic_change_](const std::string& topic,
                                                                                  const std::string& column) {
     if (errors.add_rounded(topic, column) && notify) notify();
@@ -293,7 +284,7 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
   options.starts_paused = query.paused;
   options.commits_early = true;
   topology->graph.ignore_outliers();
-  streams::observe_drops(topology->graph, noting_keyless(record_errors_, on_topic_change_));
+  streams::observe_drops(topology->graph, noting_keyless(record_errors_));
   options.warns_of_expiry = has_timestamp_column(query);
   if (has_own_cache(query)) options.memory = nullptr;
   HW_ASSIGN(streams::Application application,

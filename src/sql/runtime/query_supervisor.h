@@ -13,6 +13,7 @@
 #include "common/foundation/base/time.h"
 #include "common/machines/supervisor/supervisor.h"
 #include "sql/engine/engine.h"
+#include "sql/execution/fault_ledger.h"
 #include "sql/execution/topology.h"
 #include "sql/runtime/record_errors.h"
 #include "sql/runtime/settings.h"
@@ -88,14 +89,13 @@ struct QueryReport {
 // The part of a report that is cheap enough for each pull query.
 struct QueryHealth {
   bool is_held = false;
-  bool has_failed = false;  // or cannot progress
-  bool has_record_errors = false;
-  std::int64_t open_errors = 0;  // see RecordErrorCounter
+  bool has_failed = false;                   // or cannot progress
+  std::shared_ptr<FaultLedger> faults = {};  // null unless the query has a supervisor here
 };
 
 class QuerySupervisor {
  public:
-  // `options.on_change` is called when lacks_topic() or has_moved_keys() changes, and when the record errors have news.
+  // `options.on_change` is called when lacks_topic(), has_moved_keys() or health() changes.
   QuerySupervisor(const ServerSettings& settings, PersistentQuery query, std::string hold_reason,
                   streams::ApplicationOptions options, ProcessingLog processing_log, Logger log);
   ~QuerySupervisor() { close(); }
@@ -149,6 +149,7 @@ class QuerySupervisor {
   streams::ApplicationOptions options_;  // the lock guards its writers
   std::function<void()> on_topic_change_;
   RecordErrorCounter record_errors_;
+  std::shared_ptr<FaultLedger> faults_;
   ProcessingLog processing_log_;
   Logger log_;
 
@@ -165,6 +166,7 @@ class QuerySupervisor {
   std::uint64_t warning_count_ = 0;
   RecordCounts counts_;  // of the applications that have closed
   bool lacks_topic_ = false;
+  bool has_error_ = false;
   bool has_moved_keys_ = false;
   std::optional<Instant> deletion_deadline_;  // once the local state is deleted
   bool is_terminated_ = false;

@@ -1,7 +1,6 @@
 // Counts the entries of one query's processing log for its status.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -36,15 +35,8 @@ class RecordErrorCounter {
       if (error.span != ProcessingError::Span::ends) next(error);
     };
   }
-  // For a record that was skipped for its NULL key. `place` may be empty. Returns whether it is the first error.
-  bool add_keyless(std::string_view place) const { return shared_->add_keyless(place); }
-  // For input that was deleted before the query read it. The same result.
-  bool add_removed(const std::string& text) const {
-    const MutexLock lock(shared_->mutex);
-    shared_->errors.last_text = text;
-    shared_->errors.last_time_ms = io::read_wall().ms;
-    return !shared_->has_any.exchange(true);
-  }
+  // For a record that was skipped for its NULL key. `place` may be empty.
+  void add_keyless(std::string_view place) const { shared_->add_keyless(place); }
   // That is no error. Returns whether it is new.
   bool add_rounded(const std::string& topic, const std::string& column) const {
     const MutexLock lock(shared_->mutex);
@@ -55,23 +47,13 @@ class RecordErrorCounter {
     return shared_->rounded;
   }
   RecordErrors get() const { return shared_->get(); }
-  // Of those that last.
-  bool has_any() const { return shared_->has_any; }
-  // The errors of changing rows that have begun here, less those that have ended here. Only the sum over all servers
-  // and their restarts has a meaning.
-  std::int64_t open_errors() const { return shared_->open_errors; }
-  // Each call that returns true is followed by another one only after acknowledge().
-  bool take_news() const { return !shared_->has_news.exchange(true); }
-  void acknowledge() const { shared_->has_news = false; }
 
  private:
   struct Shared {
     void add(const ProcessingError& error) {
       using Kind = ProcessingError::Kind;
       constexpr std::size_t max_text_bytes = 2'000;
-      using Span = ProcessingError::Span;
-      if (error.span != Span::lasting) open_errors += error.span == Span::begins ? 1 : -1;
-      if (error.span == Span::ends) return;
+      if (error.span == ProcessingError::Span::ends) return;
       const MutexLock lock(mutex);
       if (error.kind == Kind::deserialization) ++errors.unreadable;
       if (error.kind == Kind::production || error.kind == Kind::serialization) ++errors.unwritable;
@@ -79,23 +61,18 @@ class RecordErrorCounter {
       errors.last_text = error.text.substr(0, max_text_bytes);
       errors.last_time_ms = io::read_wall().ms;
       explains_drop = error.kind == Kind::processing && !error.is_of_value;
-      if (error.span == Span::lasting) has_any = true;
     }
-    bool add_keyless(std::string_view place) {
+    void add_keyless(std::string_view place) {
       const MutexLock lock(mutex);
       if (!std::exchange(explains_drop, false)) errors.last_text = "A record without a key was skipped.";
       errors.last_text += place;
       errors.last_time_ms = io::read_wall().ms;
-      return !has_any.exchange(true);
     }
     RecordErrors get() {
       const MutexLock lock(mutex);
       return errors;
     }
 
-    std::atomic<bool> has_any = false;
-    std::atomic<bool> has_news = false;
-    std::atomic<std::int64_t> open_errors = 0;
     Mutex mutex;
     RecordErrors errors HW_GUARDED_BY(mutex);
     RoundedColumns rounded HW_GUARDED_BY(mutex);

@@ -186,21 +186,6 @@ std::string compaction_note(const Engine& engine, const std::string& query_id, C
   return ". Its topic has no min.compaction.lag.ms, so a stream that joins this table later may miss old versions";
 }
 
-// As in ksqlDB, a query reads streams from their end, which leaves a table with totals of the new records only.
-std::string skipped_start_warning(const PersistentQuery& query) {
-  if (query.target->kind != SourceKind::table || query.target->is_view ||
-      query.properties.contains("auto.offset.reset"))
-    return "";
-  for (const auto& [alias, source] : query.plan->analysis.sources)
-    if (source->kind == SourceKind::stream &&
-        std::ranges::count(query.plan->starts, source->topic, &ReadStart::topic) > 0)
-      return fmt::format(
-          "{} omits the records that are already in {}. To include them, create it after SET 'auto.offset.reset' = "
-          "'earliest'; or as a materialized view.",
-          quote_identifier(query.target->name), quote_identifier(source->name));
-  return "";
-}
-
 // Inferred columns are those of the schema.
 std::vector<std::string> declaration_warnings(const Session& session, const Statement& statement,
                                               Environment& environment) {
@@ -311,7 +296,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
     submission.command.user = valid.owner->is_anonymous() ? "" : valid.owner->principal();
     const std::string& id = submission.command.query_id;
     if (id.empty()) return submission;
-    HW_TRY(choose_guarantee(submission.command, engine, backend.settings, backend.context.log()));
+    HW_TRY(choose_guarantee(submission.command, engine, backend.settings));
     HW_ASSIGN(submission.command.grants, backend.owners.record(*valid.owner, copy.queries().at(id).latest()));
     if (!engine.queries().contains(id)) HW_TRY(describe_new_query(*session.clients, copy.queries().at(id), submission));
     if (!former.warning.empty()) submission.result_topic_id.clear();
@@ -330,9 +315,7 @@ SqlResult<Json> run_one(Session& session, const Statement& statement) {
   for (std::string& text : capture_warnings(session, statement)) warn(std::move(text));
   if (const auto started = session.engine().queries().find(outcome.query_id);
       statement.query && started != session.engine().queries().end()) {
-    warn(repeats_warning(started->second.latest(), session.engine(), backend.settings));
     warn(settings_warning(session, started->second));
-    if (!before->engine.queries().contains(outcome.query_id)) warn(skipped_start_warning(started->second));
   }
   if (statement.or_replace && names_source(statement.kind)) renew_readers(session, statement, applied);
   if (const auto rebuilt = copy.queries().find(outcome.query_id);

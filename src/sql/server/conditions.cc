@@ -3,196 +3,343 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <set>
-#include <vector>
+#include <tuple>
+#include <utility>
 
 #include "common/io/linux/wait.h"
-#include "sql/formats/change_event_format.h"
+#include "serde/datetime/calendar.h"
+#include "sql/engine/compatibility.h"
+#include "sql/plan/name_scope.h"
 
 namespace highwater::sql {
 namespace {
 
-constexpr kafka::Milliseconds fill_wait{2000};
+// For a result that is only behind, and for a failure that may be a short one.
+constexpr kafka::Milliseconds short_answer_wait{2000};
+constexpr kafka::Milliseconds shortest_answer_check{10};
+constexpr kafka::Milliseconds longest_answer_check{200};
 constexpr std::size_t max_shown_conditions = 5;
 
-struct AnswerCondition {
-  enum class Kind : std::uint8_t { stopped, filling, incomplete };
-  Kind kind;
-  const PersistentQuery* query;  // null for an input
-  std::string predicate;         // follows the query's name; for an input, a whole sentence
-  std::string detail = {};       // only for users who may see the query
-};
-
-// Only the server that has met an error knows its text.
-std::string record_error_detail(const Session& session, const PersistentQuery& query) {
-  const std::optional<RecordErrorCounter> counter = session.backend.queries.record_errors(query);
-  const std::string error = counter ? counter->get().last_text : "";
-  const std::optional<ColumnProblem> problem = column_problem(error);
-  return (problem ? fmt::format("Column {} {} ", notice_name(quote_identifier(problem->column)), problem->advice)
-                  : "") +
-         "SHOW QUERIES shows the most recent error.";
+// Nothing if the statement may use every column of a source.
+std::optional<std::set<std::string>> named_columns(const Query* select) {
+  const auto is_star = [](const SelectItem& item) { return item.kind == SelectItem::Kind::all_columns; };
+  if (select == nullptr || has_subquery(*select) || !select->joins.empty() ||
+      std::ranges::any_of(select->select, is_star))
+    return std::nullopt;
+  std::set<std::string> names;
+  for (const ExprPtr& column : columns_in(expressions_of(*select))) names.insert(column->text);
+  // The name of a table stands for its whole row.
+  return names.contains(select->from.alias) ? std::nullopt : std::optional(std::move(names));
 }
 
-// The events with the other key stay in the topic, so a new view would skip them too.
-std::string changed_key_advice(const Session& session, const PersistentQuery& query) {
-  const std::optional<RecordErrorCounter> counter = session.backend.queries.record_errors(query);
-  const std::string error = counter ? counter->get().last_text : "";
-  const auto has_envelope = [](const AliasedSource& read) { return read.source->has_envelope; };
-  // Own text: it only chooses the advice in a message.
-  if (std::ranges::none_of(query.plan->analysis.sources, has_envelope) ||
-      (!error.empty() && !error.contains("PRIMARY KEY")))
-    return {};
-  return " If the database has changed the primary key, the topic has events with both keys: create a copy of the "
-         "connector with its own name, topic.prefix, slot.name and publication.name, and create the table and its "
-         "views again on its topic.";
+std::string fault_predicate(const Fault& fault, const Source* input) {
+  const std::string of_input = input != nullptr ? " of " + quote_identifier(input->name) : "";
+  if (fault.kind == Fault::Kind::record) return "cannot read a record" + of_input;
+  if (fault.kind == Fault::Kind::value) return "has met a value" + of_input + " that fails";
+  return fmt::format("has {} row{}{} in which a value fails", fault.rows, fault.rows == 1 ? "" : "s", of_input);
 }
 
-void add_own_conditions(const Session& session, const PersistentQuery& query, std::vector<AnswerCondition>& found) {
-  using enum AnswerCondition::Kind;
-  const Backend& backend = session.backend;
-  const QueryHealth health = backend.queries.health(query);
-  if (health.is_held) {
-    found.push_back({stopped, &query, "is held", "SHOW QUERIES shows the reason."});
-  } else if (query.paused) {
-    found.push_back({stopped, &query, "is paused"});
-  } else if (health.has_failed) {
-    found.push_back({stopped, &query, "has failed", "SHOW QUERIES shows the cause."});
-  } else if (std::string progress = backend.answers.fill_progress(query); !progress.empty()) {
-    found.push_back({filling, &query, "is still reading its input", std::move(progress)});
-  }
-  const auto& noted = session.state->record_errors;
-  if (health.has_record_errors || (!noted.empty() && noted.contains(application_id(backend.settings, query)))) {
-    found.push_back({incomplete, &query, "has skipped records or values, or lost digits",
-                     record_error_detail(session, query) + changed_key_advice(session, query)});
-  } else if (backend.answers.has_failed_rows(query, health, *session.state)) {
-    found.push_back({incomplete, &query, "has rows in which a value has failed", record_error_detail(session, query)});
-  }
-  if (!query.expired.empty())
-    found.push_back({incomplete, &query, "lacks input that had expired when it started",
-                     fmt::format("Records of topic '{}' had been deleted before the query could read them.",
-                                 *query.expired.begin())});
+std::string fault_remedy(const Fault& fault, const Source* input, const Source& skipping) {
+  const std::string skip = skip_statement(skipping);
+  if (fault.kind == Fault::Kind::record && input != nullptr && input->has_envelope)
+    return "Remove the cause, and take a new snapshot. To answer without such records instead, run: " + skip;
+  if (fault.kind == Fault::Kind::record)
+    return fmt::format("{}o answer without such records, run: {}", fault.id != 0 ? "Write the row again. Or, t" : "T",
+                       skip);
+  if (fault.kind == Fault::Kind::value && input != nullptr) return "To answer despite such values, run: " + skip;
+  return fmt::format("{} To count such values as NULL instead, run: {}",
+                     fault.kind == Fault::Kind::rows ? "Correct or delete the row."
+                                                     : "Replace the query by one that avoids the error.",
+                     skip);
 }
 
-struct Upstream {
-  std::vector<const PersistentQuery*> queries;
-  std::vector<const Source*> inputs;  // that no query writes, one for each topic
-  bool follows_columns = true;        // TextWarnings can tell which of their columns an answer uses
-};
+// Follows the connector's name.
+std::string gap_predicate(const ConnectorGap& listed, const std::string& table) {
+  const cdc::Gap& gap = listed.gap;
+  const std::string since = datetime::format_iso_timestamp(gap.since_ms).substr(0, 19) + "Z";
+  if (gap.cause == cdc::unsent_rows_cause)
+    return fmt::format("has not finished reading {}, which it began at {}.", table, since);
+  constexpr std::string_view new_snapshot =
+      "highwater.copy=true, then stop the connector, reset its offsets and resume it";
+  if (gap.cause == cdc::skipped_operations_cause)
+    return fmt::format("has left out changes because of skipped.operations. Replace that setting by {}.", new_snapshot);
+  return fmt::format(
+      "has listed a gap in {}{} since {}. Its status has the cause. Unless that names another remedy, set {}. To "
+      "accept "
+      "the gap instead, add the table to its highwater.incomplete.tables.",
+      table, gap.column.empty() ? "" : ", column " + gap.column + ",", since, new_snapshot);
+}
+
+}  // namespace
+
+AnswerCheck::AnswerCheck(Session session, std::span<const PersistentQuery* const> stores, std::vector<SourcePtr> topics,
+                         std::shared_ptr<const Query> select)
+    : session_(std::move(session)), topics_(std::move(topics)), select_(std::move(select)) {
+  for (const PersistentQuery* store : stores)
+    if (store != nullptr) store_ids_.insert(store->id);
+  find_upstream();
+}
+
+void AnswerCheck::follow_state() {
+  LogStatePtr state = session_.backend.commands.state();
+  if (state->sequence == session_.state->sequence) return;
+  session_.state = std::move(state);
+  find_upstream();
+}
 
 // Follows topics, because INSERT INTO and a second declaration also connect queries.
-Upstream upstream_of(const Session& session, std::span<const PersistentQuery* const> queries,
-                     std::span<const SourcePtr> topics) {
-  Upstream found;
+void AnswerCheck::find_upstream() {
+  const auto& all = session_.engine().queries();
+  queries_.clear();
+  inputs_.clear();
   std::vector<const Source*> pending;
-  for (const SourcePtr& source : topics) pending.push_back(source.get());
-  std::set<const PersistentQuery*> seen;
+  for (const SourcePtr& source : topics_) pending.push_back(source.get());
   const auto visit = [&](const PersistentQuery& query) {
-    if (!seen.insert(&query).second) return;
-    found.queries.push_back(&query);
+    if (std::ranges::count(queries_, &query) > 0) return;
+    queries_.push_back(&query);
     for (const AliasedSource& read : query.plan->analysis.sources) pending.push_back(read.source.get());
   };
-  for (const PersistentQuery* query : queries)
-    if (query != nullptr) visit(*query);
+  for (const std::string& id : store_ids_)
+    if (const auto store = all.find(id); store != all.end()) visit(store->second);
   for (std::set<std::string_view> followed; !pending.empty();) {
     const Source& source = *pending.back();
     pending.pop_back();
     if (!followed.insert(source.topic).second) continue;
     bool has_writer = false;
-    for (const auto& [id, writer] : session.engine().queries()) {
+    for (const auto& [id, writer] : all) {
       if (writer.kind == PersistentQuery::Kind::source_table || writer.target->topic != source.topic) continue;
-      if (has_writer || !source.derived) found.follows_columns = false;
       has_writer = true;
       visit(writer);
     }
-    if (!has_writer) found.inputs.push_back(&source);
+    if (!has_writer) inputs_.push_back(&source);
   }
-  return found;
+  is_ksql_ = (!select_ || select_->session_zone.empty()) &&
+             std::ranges::all_of(queries_, [](const auto* it) { return it->plan->rules.keeps_record_keys; }) &&
+             std::ranges::none_of(inputs_, [](const Source* it) { return it->has_envelope; });
 }
 
-std::optional<CaptureTrouble> trouble_of_input(const CaptureWatch& captures, const Source& input,
-                                               const Upstream& upstream) {
-  std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic);
-  // A connector also writes topics that belong to no table.
-  if (trouble && trouble->cause == CaptureTrouble::Cause::uncaptured && !is_captured(input) && !trouble->was_table)
-    return std::nullopt;
-  // A stream of events claims no more than what the user has chosen to send.
-  if (trouble && trouble->cause == CaptureTrouble::Cause::skipping && !is_captured(input)) trouble.reset();
-  if (trouble || (input.has_envelope && upstream.follows_columns)) return trouble;
-  return captures.column_gap(input.topic, "");
+// A plan keeps its sources as they were when it was made.
+bool AnswerCheck::skips_errors(const Source& source) const {
+  const SourcePtr present = session_.engine().catalog().find_source(source.name);
+  return present && present->skips_errors;
 }
 
-// The tables of one connector mostly have the same condition, which is shown once.
-void add_input_condition(const Session& session, const Source& input, const Upstream& upstream,
-                         std::vector<AnswerCondition>& found) {
-  using enum AnswerCondition::Kind;
-  if (input.derived) return found.push_back({stopped, nullptr, "An upstream query was terminated."});
-  const CaptureWatch& captures = session.backend.captures;
-  std::string text;
-  if (is_captured(input) && !captures.is_loaded()) {
-    text = "The state of the connectors is not known yet.";
-  } else if (const std::optional<CaptureTrouble> trouble = trouble_of_input(captures, input, upstream)) {
-    const bool is_named = require(*session.user, api::AclOperation::read, input.topic).has_value();
-    text = is_named ? "Connector " + notice_name(trouble->connector) : "An upstream connector";
-    text += fmt::format(" {}.", trouble->predicate(is_named ? notice_name(quote_identifier(input.name)) : "a table"));
-  }
-  if (!text.empty() && std::ranges::count(found, text, &AnswerCondition::predicate) == 0)
-    found.push_back({stopped, nullptr, std::move(text)});
+std::string AnswerCheck::subject(const PersistentQuery& query) const {
+  return session_.rights().to_describe(query) ? "Query " + query.id : "An upstream query";
 }
 
-// Connectors come first, because their trouble ends only after their readers have begun to fill again.
-std::vector<AnswerCondition> conditions_of(const Session& session, const Upstream& upstream) {
-  std::vector<AnswerCondition> found;
-  for (const Source* input : upstream.inputs) add_input_condition(session, *input, upstream, found);
-  for (const PersistentQuery* query : upstream.queries) add_own_conditions(session, *query, found);
-  return found;
+void AnswerCheck::add_progress(const PersistentQuery& query, const QueryHealth& health,
+                               const AnswerWatch::Progress& progress, Findings& found) const {
+  using enum Finding::Kind;
+  using enum Finding::Wait;
+  const bool is_stopped = health.is_held || query.paused || health.has_failed;
+  if (progress.has_faulty_topic && !store_ids_.contains(query.id))
+    found.push_back({partial, subject(query) + " is being replaced.", helps});
+  if (!is_stopped && progress.coverage == Coverage::current) return;
+  const Finding::Kind kind = progress.coverage == Coverage::partial ? partial : old;
+  const bool is_visible = session_.rights().to_describe(query).has_value();
+  if (!is_stopped)
+    return found.push_back({kind,
+                            fmt::format("{} is still reading its input.{}{}", subject(query), is_visible ? " " : "",
+                                        is_visible ? progress.text : ""),
+                            kind == partial ? helps : may_help, &query});
+  const char* state = query.paused ? "is paused" : "has failed";
+  found.push_back({kind,
+                   fmt::format("{} {}{}.{}", subject(query), health.is_held ? "is held" : state,
+                               kind == partial ? ", and has not read all its input" : "",
+                               is_visible && (health.is_held || !query.paused) ? " SHOW QUERIES shows the cause." : ""),
+                   kind == partial && !health.is_held && !query.paused ? may_help : is_useless});
 }
 
-}  // namespace
-
-std::string condition_text(const Session& session, std::span<const PersistentQuery* const> queries,
-                           std::span<const SourcePtr> topics) {
-  const std::vector<AnswerCondition> all = conditions_of(session, upstream_of(session, queries, topics));
-  if (all.empty()) return {};
-  std::string text = "The answer may be wrong.";
-  for (const AnswerCondition& it : std::span(all).first(std::min(all.size(), max_shown_conditions))) {
-    if (it.query == nullptr) {
-      text += " " + it.predicate;
-    } else if (session.rights().to_describe(*it.query)) {
-      text += fmt::format(" Query {} {}.{}{}", it.query->id, it.predicate, it.detail.empty() ? "" : " ", it.detail);
-    } else {
-      text += fmt::format(" An upstream query {}.", it.predicate);
+void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults, Findings& found) const {
+  const std::vector<AliasedSource>& reads = query.plan->analysis.sources;
+  std::vector<Fault> present = faults.present();
+  // A view is created without such records only if the user has accepted that.
+  if (!query.target->is_view)
+    for (const std::string& topic : query.expired)
+      present.push_back({.kind = Fault::Kind::record, .topic = topic, .text = "It had expired before the query began"});
+  for (const Fault& fault : present) {
+    const auto read = std::ranges::find(reads, fault.topic, [](const AliasedSource& it) { return it.source->topic; });
+    const Source* input = read != reads.end() ? read->source.get() : nullptr;
+    const Source* skipping = input != nullptr ? input : query.target.get();
+    if (input == nullptr && fault.kind == Fault::Kind::record) skipping = reads.front().source.get();
+    if (skips_errors(*skipping) || skips_errors(*query.target)) continue;
+    if (!session_.rights().to_describe(query)) {
+      found.push_back({Finding::Kind::wrong, fmt::format("An upstream query {}.", fault_predicate(fault, nullptr))});
+      continue;
     }
+    const bool has_cause = !fault.text.empty() && session_.rights().to_read(*query.plan).has_value();
+    found.push_back({Finding::Kind::wrong, fmt::format("Query {} {}{}{}{}. {}", query.id, fault_predicate(fault, input),
+                                                       fault.place, has_cause ? ": " : "", has_cause ? fault.text : "",
+                                                       fault_remedy(fault, input, *skipping))});
   }
-  if (all.size() > max_shown_conditions) text += fmt::format(" There are {} more.", all.size() - max_shown_conditions);
-  return text;
 }
 
-SqlResult<std::string> push_condition(Session& session, std::span<const SourcePtr> topics) {
-  session.state = session.backend.commands.state();
-  for (const SourcePtr& source : topics) {
-    const SourcePtr present = session.engine().catalog().find_source(source->name);
+// Without a `reader`, the statement reads the topic itself.
+void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults,
+                           Findings& found) const {
+  // A stream claims no more than the events that its topic has.
+  if (table.kind != SourceKind::table || table.derived) return;
+  const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
+  if (gaps.empty()) return;
+  std::optional<std::set<std::string>> columns;
+  if (table.has_envelope && (reader == nullptr || reader->kind == PersistentQuery::Kind::source_table)) {
+    columns = named_columns(select_.get());
+  } else if (table.has_envelope && reader->plan->recomputed.empty()) {
+    columns.emplace();
+    for (const Column& column : columns_read(*reader->plan, table.name)) columns->insert(column.name);
+  }
+  // A query has no row from an earlier topic with this name.
+  cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
+  if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);
+  const bool is_named = require(*session_.user, api::AclOperation::read, table.topic).has_value();
+  for (const ConnectorGap& listed : gaps) {
+    if (!cdc::has_gap({table.topic, columns ? &*columns : nullptr, &start}, listed.gap)) continue;
+    ConnectorGap shown = listed;
+    if (!is_named) shown.gap.column.clear();
+    std::string text = fmt::format("{} {}", is_named ? "Connector " + listed.connector : "An upstream connector",
+                                   gap_predicate(shown, is_named ? quote_identifier(table.name) : "a table"));
+    if (listed.gap.cause != cdc::unsent_rows_cause) {
+      found.push_back({Finding::Kind::wrong, std::move(text)});
+      continue;
+    }
+    const std::optional<CaptureTrouble> trouble = session_.backend.captures.trouble_of(table.topic);
+    const bool is_stopped = trouble && (trouble->is_unattended() || trouble->state >= cdc::CaptureState::paused);
+    found.push_back(
+        {Finding::Kind::partial, std::move(text), is_stopped ? Finding::Wait::may_help : Finding::Wait::helps});
+  }
+}
+
+void AnswerCheck::add_trouble(const Source& input, Findings& found) const {
+  using enum Finding::Kind;
+  if (input.derived) return found.push_back({old, "An upstream query was terminated."});
+  const CaptureWatch& captures = session_.backend.captures;
+  if (is_captured(input) && !captures.is_loaded())
+    return found.push_back({partial, "The state of the connectors is not known yet.", Finding::Wait::helps});
+  const std::optional<CaptureTrouble> trouble = captures.trouble_of(input.topic);
+  // A connector also writes topics that belong to no table.
+  if (!trouble || (trouble->cause == CaptureTrouble::Cause::uncaptured && !is_captured(input) && !trouble->was_table))
+    return;
+  const bool is_named = require(*session_.user, api::AclOperation::read, input.topic).has_value();
+  found.push_back({old, fmt::format("{} {}.", is_named ? "Connector " + trouble->connector : "An upstream connector",
+                                    trouble->predicate(is_named ? quote_identifier(input.name) : "a table"))});
+}
+
+// A fault or a gap ends only after its readers have begun to fill again, so their progress is asked last.
+AnswerCheck::Findings AnswerCheck::find() {
+  Backend& backend = session_.backend;
+  Findings found;
+  std::vector<std::pair<QueryHealth, FaultsPtr>> states;
+  states.reserve(queries_.size());
+  for (const Source* input : inputs_) add_trouble(*input, found);
+  for (const SourcePtr& source : topics_) add_gaps(*source, nullptr, nullptr, found);
+  for (const PersistentQuery* query : queries_) {
+    QueryHealth health = backend.queries.health(*query);
+    FaultsPtr faults = backend.answers.faults_of(*query, health, *session_.state);
+    for (const AliasedSource& read : query->plan->analysis.sources) add_gaps(*read.source, query, faults.get(), found);
+    states.emplace_back(std::move(health), std::move(faults));
+  }
+  if (!since_) since_ = io::read_monotonic();
+  const bool has_unsent_rows = std::ranges::count(found, Finding::Kind::partial, &Finding::kind) > 0;
+  for (std::size_t i = 0; i < queries_.size(); ++i) {
+    const auto& [health, faults] = states[i];
+    AnswerWatch::Progress progress = backend.answers.progress_of(*queries_[i], *since_);
+    if (!faults) progress = {Coverage::partial, "Its state is not known yet."};
+    add_progress(*queries_[i], health, progress, found);
+    // The rest of the input may correct them.
+    if (progress.coverage != Coverage::partial && !has_unsent_rows) add_faults(*queries_[i], *faults, found);
+  }
+  // What a connector is still sending is not covered by the rounds so far.
+  if (has_unsent_rows) since_.reset();
+  std::ranges::sort(found, {}, [](const Finding& it) { return std::tie(it.kind, it.text); });
+  return found;
+}
+
+SqlResult<std::string> AnswerCheck::verdict(const Findings& found) const {
+  using enum Finding::Kind;
+  if (found.empty()) return std::string();
+  // The tables of one connector mostly have the same condition, which is shown once.
+  std::vector<std::string_view> texts;
+  for (const Finding& it : found)
+    if (std::ranges::count(texts, it.text) == 0) texts.push_back(it.text);
+  std::string text;
+  for (const std::string_view it : std::span(texts).first(std::min(texts.size(), max_shown_conditions)))
+    text.append(" ").append(it);
+  if (texts.size() > max_shown_conditions)
+    text += fmt::format(" There are {} more.", texts.size() - max_shown_conditions);
+  const auto has = [&](Finding::Kind kind) { return std::ranges::count(found, kind, &Finding::kind) > 0; };
+  if (has(wrong) && !is_ksql_) return invalid(ErrorCause::bad_value, "The answer would be wrong." + text);
+  if (has(partial)) return unavailable("The answer would be incomplete." + text);
+  std::ranges::replace_if(text, [](char letter) { return letter < ' ' || letter > '~'; }, '?');
+  return (has(wrong) ? "The answer may be wrong." : "The answer may be old.") + text;
+}
+
+SqlResult<std::string> AnswerCheck::before_rows(const std::function<bool()>& goes_on) {
+  using enum Finding::Kind;
+  using enum Finding::Wait;
+  // In ksqlDB, the rows of a stream are those that its topic has at present.
+  if (is_ksql_ && store_ids_.empty()) return while_pushing();
+  const Instant began = io::read_monotonic();
+  const Instant short_deadline = io::deadline_after(short_answer_wait);
+  const Instant deadline = io::deadline_after(session_.backend.settings.pull_timeout);
+  for (;; follow_state()) {
+    const Findings found = find();
+    const auto has = [&](Finding::Kind kind, Finding::Wait wait) {
+      return std::ranges::any_of(found, [&](const Finding& it) { return it.kind == kind && it.wait == wait; });
+    };
+    const bool is_early = !io::has_passed(short_deadline);
+    bool waits = has(partial, may_help) ? is_early : has(partial, helps);
+    // ksqlDB's clients poll, and a stopped input keeps the answer old anyway.
+    waits = waits || (is_early && !is_ksql_ && has(old, may_help) && !has(old, is_useless));
+    if (!waits || has(partial, is_useless) || (has(wrong, is_useless) && !is_ksql_) || io::has_passed(deadline))
+      return verdict(found);
+    if (!goes_on()) return invalid("The query was closed.");
+    for (const Finding& it : found)
+      if (it.filling != nullptr) session_.backend.answers.hurry(*it.filling);
+    const kafka::Milliseconds waited((io::read_monotonic() - began).ms());
+    const kafka::BlockingScope blocking;
+    io::wait_until(io::deadline_after(std::clamp(waited / 8, shortest_answer_check, longest_answer_check)));
+  }
+}
+
+SqlResult<std::string> AnswerCheck::after_rows() { return verdict(find()); }
+
+SqlResult<std::string> AnswerCheck::while_pushing() {
+  follow_state();
+  for (const SourcePtr& source : topics_) {
+    const SourcePtr present = session_.engine().catalog().find_source(source->name);
     if (source->derived && (!present || present->topic != source->topic))
       return invalid(fmt::format("The query has ended, because {} was dropped.", quote_identifier(source->name)));
   }
-  return condition_text(session, {}, topics);
+  since_.reset();
+  Findings found = find();
+  // The missing rows will follow as changes.
+  for (Finding& it : found)
+    if (it.kind == Finding::Kind::partial) it.kind = Finding::Kind::old;
+  return verdict(found);
+}
+
+SqlResult<void> AnswerCheck::after_forwarded_rows() {
+  if (is_ksql_) return {};
+  Findings found;
+  for (const PersistentQuery* query : queries_)
+    if (const QueryHealth health = session_.backend.queries.health(*query); health.faults && health.faults->has_any())
+      if (const FaultsPtr faults = session_.backend.answers.faults_of(*query, health, *session_.state))
+        add_faults(*query, *faults, found);
+  HW_TRY(verdict(found));
+  return {};
+}
+
+AnswerCheck::Summary AnswerCheck::summary() {
+  const Findings found = find();
+  const SqlResult<std::string> text = verdict(found);
+  return {text ? *text : text.error().text, !found.empty() && found.front().kind == Finding::Kind::wrong};
 }
 
 std::vector<SourcePtr> sources_of(const Plan& plan) {
   std::vector<SourcePtr> sources;
   for (const AliasedSource& read : plan.analysis.sources) sources.push_back(read.source);
   return sources;
-}
-
-void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
-                 std::span<const SourcePtr> topics) {
-  const Upstream upstream = upstream_of(session, queries, topics);
-  const Instant deadline = io::deadline_after(fill_wait);
-  if (std::ranges::any_of(upstream.inputs, [](const Source* it) { return is_captured(*it); }))
-    session.backend.captures.await_loaded(deadline);
-  const std::vector<AnswerCondition> all = conditions_of(session, upstream);
-  if (std::ranges::count(all, AnswerCondition::Kind::stopped, &AnswerCondition::kind) > 0) return;
-  for (const AnswerCondition& it : all)
-    if (it.kind == AnswerCondition::Kind::filling) session.backend.answers.await_fill(*it.query, deadline);
 }
 
 std::vector<std::string> capture_warnings(const Session& session, const Statement& statement) {

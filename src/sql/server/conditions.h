@@ -1,7 +1,9 @@
-// Why an answer may be wrong or outdated: the conditions of the queries and connectors that it comes from, however
-// indirectly.
+// Whether an answer can be given, by the state of the queries and connectors that it comes from, however indirectly
+// (docs/sql/sql-errors.md). An answer that would be partial or wrong is refused, and an old one has a warning.
 #pragma once
 
+#include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -10,16 +12,66 @@
 
 namespace highwater::sql {
 
-// For an answer from these queries' state and these sources' topics. Sentences in ASCII, or nothing if all is well.
-std::string condition_text(const Session& session, std::span<const PersistentQuery* const> queries,
-                           std::span<const SourcePtr> topics = {});
-// The same for a push query on these sources, at the server's latest state, to which it updates the session. Fails if
-// one that a query wrote was dropped, because no row can follow then.
-SqlResult<std::string> push_condition(Session& session, std::span<const SourcePtr> topics);
+// For one thread.
+class AnswerCheck {
+ public:
+  // For an answer from these queries' state and these sources' topics. `select` is null if it may use every column.
+  AnswerCheck(Session session, std::span<const PersistentQuery* const> stores, std::vector<SourcePtr> topics = {},
+              std::shared_ptr<const Query> select = nullptr);
+
+  // The first three return the warning, in ASCII, or nothing if all is well.
+  // Before a pull query reads. Waits for results that are partial, while `goes_on` returns true.
+  SqlResult<std::string> before_rows(const std::function<bool()>& goes_on);
+  // Afterwards. Is unavailable if a result has become partial meanwhile.
+  SqlResult<std::string> after_rows();
+  // For a push query, at any time. Also fails if a source that a query wrote was dropped, because no row can follow.
+  SqlResult<std::string> while_pushing();
+  // For a server that has read its partitions for another one, which does not know of faults that are not committed.
+  SqlResult<void> after_forwarded_rows();
+
+  // For a status: the error or the warning.
+  struct Summary {
+    std::string text;
+    bool is_wrong = false;
+  };
+  Summary summary();
+
+ private:
+  struct Finding {
+    enum class Kind : std::uint8_t { wrong, partial, old };  // from worst to best
+    enum class Wait : std::uint8_t { helps, may_help, is_useless };
+
+    Kind kind;
+    std::string text;
+    Wait wait = Wait::is_useless;
+    const PersistentQuery* filling = nullptr;
+  };
+  using Findings = std::vector<Finding>;
+
+  void follow_state();
+  void find_upstream();
+  Findings find();
+  void add_progress(const PersistentQuery& query, const QueryHealth& health, const AnswerWatch::Progress& progress,
+                    Findings& found) const;
+  void add_faults(const PersistentQuery& query, const Faults& faults, Findings& found) const;
+  void add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults, Findings& found) const;
+  void add_trouble(const Source& input, Findings& found) const;
+  bool skips_errors(const Source& source) const;
+  std::string subject(const PersistentQuery& query) const;
+  SqlResult<std::string> verdict(const Findings& found) const;
+
+  Session session_;
+  std::set<std::string> store_ids_;
+  std::vector<SourcePtr> topics_;
+  std::shared_ptr<const Query> select_;
+  std::optional<Instant> since_;  // of a pull query: its first look at the faults
+  // These follow from the session's state.
+  std::vector<const PersistentQuery*> queries_;
+  std::vector<const Source*> inputs_;  // that no query writes, one for each topic
+  bool is_ksql_ = false;               // the reader and all the queries have ksqlDB's dialect, which skips records
+};
+
 std::vector<SourcePtr> sources_of(const Plan& plan);
-// Waits briefly for those of the same queries that are filling, unless another condition stops one.
-void await_fills(const Session& session, std::span<const PersistentQuery* const> queries,
-                 std::span<const SourcePtr> topics = {});
 // After a CREATE: for each captured table that it defines or reads, why no answer will show its connector's condition.
 // Blocks.
 std::vector<std::string> capture_warnings(const Session& session, const Statement& statement);

@@ -57,11 +57,12 @@ Json describe_waits(const QueryStatus& status) {
 
 // What a reader of its result is told.
 Json condition_json(const Session& session, const PersistentQuery& query) {
-  if (!query.target && !query.id.empty()) return text_or_null(condition_text(session, {}, sources_of(*query.plan)));
+  if (!query.target && !query.id.empty())
+    return text_or_null(AnswerCheck(session, {}, sources_of(*query.plan)).summary().text);
   const auto running = session.engine().queries().find(query.id);
   if (running == session.engine().queries().end()) return {};
   const PersistentQuery* own = &running->second;
-  return text_or_null(condition_text(session, {&own, 1}));
+  return text_or_null(AnswerCheck(session, {&own, 1}).summary().text);
 }
 
 void add_replacement(const Session& session, const PersistentQuery& query, Json& json) {
@@ -322,8 +323,6 @@ SqlResult<Json> explain(Session& session, const Statement& statement) {
       inner != nullptr && inner->kind == StatementKind::select && inner->query->emit == Emit::none)
     description.set("rules", choose_rules(*inner->query, session.engine().catalog(), {}, QueryUse::pull).text());
   Json json = list_entity("queryDescription", statement, "queryDescription", std::move(description));
-  if (const std::string warning = repeats_warning(query, session.engine(), session.backend.settings); !warning.empty())
-    json.find("warnings")->push(Json::object({{"message", warning}}));
   return json;
 }
 

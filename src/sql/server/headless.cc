@@ -97,7 +97,7 @@ SqlResult<bool> HeadlessMode::apply(const LogState& state) {
         return unavailable("Another server changed the queries while the queries file was being applied.");
       Submission submission{command_id(change.statement)};
       HW_ASSIGN(submission.command, change.prepare(engine, environment, Effects::perform));
-      HW_TRY(choose_guarantee(submission.command, engine, backend_.settings, backend_.context.log()));
+      HW_TRY(choose_guarantee(submission.command, engine, backend_.settings));
       const std::string& id = submission.command.query_id;
       if (id.empty() || engine.queries().contains(id)) return submission;
       Engine after = engine;

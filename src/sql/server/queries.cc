@@ -178,16 +178,15 @@ class QueryRequest {
 
   Page written_page() const { return {statement_.query->limit, statement_.query->offset.value_or(0)}; }
 
-  // A pull query starts again if a table was replaced while it was read.
+  // A pull query starts again if a table was replaced, or has become partial, while it was read.
   bool may_repeat() const {
     constexpr int max_repeats = 5;
+    const auto is_replaced = [this](const Relation& from) {
+      const PersistentQuery* source = session_.engine().query_of(from.name);
+      return source != nullptr && backend_.queries.is_outdated(*source);
+    };
     return open_->is_pull && !is_forwarded() && repeats_ < max_repeats &&
-           std::ranges::any_of(
-               named_sources(*statement_.query),
-               [this](const Relation& from) {
-                 const PersistentQuery* source = session_.engine().query_of(from.name);
-                 return source != nullptr && backend_.queries.is_outdated(*source);
-               });
+           (has_become_partial_ || std::ranges::any_of(named_sources(*statement_.query), is_replaced));
   }
 
   // Runs `work` unless too many queries are open. If it returns a query, a task continues the response.
@@ -201,6 +200,7 @@ class QueryRequest {
     auto writer = std::make_unique<ResultWriter>(*open_, format_, page.limit, page.offset);
     SqlResult<StreamedQueryPtr> query = work(*writer);
     is_outdated_ = !query && query.error().kind == ErrorKind::unavailable && !writer->has_begun() && may_repeat();
+    has_become_partial_ = false;
     if (is_outdated_) {
       backend_.open_queries.remove(*open_);
       return {};
@@ -239,15 +239,17 @@ class QueryRequest {
     return respond(prefix, written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
       const RegistryPtr& registry = session_.registry;
       const std::vector<SourcePtr> topics = sources_of(*plan);
-      const http::Headers notice = notice_of({}, topics, plan->warnings());
+      AnswerCheck check(session_, {}, topics, statement_.query);
+      HW_ASSIGN(condition_, open_->is_pull ? check.before_rows([&] { return writer.tick(); }) : check.while_pushing());
+      const http::Headers notice = notice_of({}, plan->warnings());
       HW_ASSIGN(auto reader, open_sources(*plan, properties_, *session_.clients, registry));
       for (Column& column : columns) column.role = ColumnRole::value;
       http::Headers headers = key_column_header(*plan);
       headers.insert(headers.end(), notice.begin(), notice.end());
       HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::streamed, headers));
-      if (!open_->is_pull && (writer.takes_notices() || std::ranges::any_of(topics, &Source::derived)))
-        writer.follow(
-            {condition_, remarks_, [session = session_, topics]() mutable { return push_condition(session, topics); }});
+      const auto may_fail = [](const SourcePtr& source) { return source->derived || source->has_envelope; };
+      if (!open_->is_pull && (writer.takes_notices() || std::ranges::any_of(topics, may_fail)))
+        writer.follow({condition_, remarks_, [own = std::move(check)]() mutable { return own.while_pushing(); }});
       const ExecutionContext execution{registry, backend_.processing_log.for_query(open_->query.id)};
       return start_push_query(plan, sort_, std::move(reader),
                               {execution, backend_.settings, properties_, backend_.push_state, writer, open_->status,
@@ -282,15 +284,9 @@ class QueryRequest {
   }
 
   // The shell shows only one such header.
-  http::Headers notice_of(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
+  http::Headers notice_of(std::span<const PersistentQuery* const> stores,
                           const std::vector<std::string>& warnings = {}) {
     if (is_forwarded()) return {};
-    // ksqlDB answers at once, and its clients poll.
-    const auto is_view = [](const PersistentQuery* store) { return store != nullptr && store->target->is_view; };
-    if (open_->is_pull &&
-        (format_.encoder || std::ranges::any_of(stores, is_view) || std::ranges::any_of(topics, &Source::is_view)))
-      await_fills(session_, stores, topics);
-    condition_ = condition_text(session_, stores, topics);
     remarks_.clear();
     const auto add = [&](std::string_view sentence) { remarks_ = join_sentences(remarks_, sentence); };
     if (std::ranges::any_of(stores, forgets_windows))
@@ -307,11 +303,25 @@ class QueryRequest {
     return headers;
   }
 
-  // A connector may have begun to replace a table while it was read.
-  void add_late_notice(std::span<const PersistentQuery* const> stores, std::span<const SourcePtr> topics,
-                       ResultWriter& writer) const {
-    if (is_forwarded() || !condition_.empty() || !backend_.captures.is_loaded()) return;
-    if (const std::string text = condition_text(session_, stores, topics); !text.empty()) writer.add_late_notice(text);
+  // Writes the result of a pull query on these stores and topics, unless it would be partial or wrong.
+  SqlResult<StreamedQueryPtr> answer(Columns columns, std::span<const PersistentQuery* const> stores,
+                                     std::vector<SourcePtr> topics, ResultWriter& writer,
+                                     const std::function<SqlResult<void>()>& read_rows) {
+    AnswerCheck check(session_, stores, std::move(topics), statement_.query);
+    if (!is_forwarded()) {
+      HW_ASSIGN(condition_, check.before_rows([&] { return writer.tick(); }));
+    }
+    HW_TRY(writer.start(std::move(columns), ResultWriter::Delivery::buffered, notice_of(stores)));
+    HW_TRY(read_rows());
+    if (is_forwarded()) {
+      HW_TRY(check.after_forwarded_rows());
+      return nullptr;
+    }
+    const SqlResult<std::string> late = check.after_rows();
+    has_become_partial_ = !late;
+    HW_TRY(late);
+    if (condition_.empty() && !late->empty()) writer.add_late_notice(*late);
+    return nullptr;
   }
 
   SqlResult<void> pull() {
@@ -319,15 +329,12 @@ class QueryRequest {
     HW_ASSIGN(const PersistentQuery* source, maintainer_of(*plan.table));
     if (only_describes()) return describe(result_columns(plan.columns));
     const Page forwarded{sort_ ? std::nullopt : query_.limit};
-    return respond("PULL", is_forwarded() ? forwarded : written_page(),
-                   [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-                     const PullQuery query = pull_query(plan, *source);
-                     HW_TRY(writer.start(result_columns(plan.columns), ResultWriter::Delivery::buffered,
-                                         notice_of({&source, 1}, {})));
-                     HW_TRY(sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer));
-                     add_late_notice({&source, 1}, {}, writer);
-                     return nullptr;
-                   });
+    return respond(
+        "PULL", is_forwarded() ? forwarded : written_page(), [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
+          const PullQuery query = pull_query(plan, *source);
+          return answer(result_columns(plan.columns), {&source, 1}, {}, writer,
+                        [&] { return sort_ ? read_sorted(query, *sort_, writer) : read_table(query, writer); });
+        });
   }
 
   // Another server asks for the rows of one scan.
@@ -363,11 +370,10 @@ class QueryRequest {
       return read_table(pull_query(tree.scans[scan], *sources[scan]), sink, scan);
     };
     return respond("PULL", {}, [&](ResultWriter& writer) -> SqlResult<StreamedQueryPtr> {
-      HW_TRY(writer.start(tree.columns, ResultWriter::Delivery::buffered, notice_of(sources, topics)));
-      HW_TRY(is_forwarded() ? read(asked, writer)
-                            : run_pull_tree(tree, read, backend_.push_state, spill_opener(backend_.settings), writer));
-      add_late_notice(sources, topics, writer);
-      return nullptr;
+      return answer(tree.columns, sources, topics, writer, [&] {
+        return is_forwarded() ? read(asked, writer)
+                              : run_pull_tree(tree, read, backend_.push_state, spill_opener(backend_.settings), writer);
+      });
     });
   }
 
@@ -438,6 +444,7 @@ class QueryRequest {
   std::optional<SortPlan> sort_;
   bool is_outdated_ = false;         // run_once() has sent nothing, and must be repeated
   std::string condition_, remarks_;  // the two parts of the notice
+  bool has_become_partial_ = false;
   int repeats_ = 0;
   OpenQueryPtr open_ = std::make_shared<OpenQuery>();  // null once a task has it
 };

@@ -110,13 +110,14 @@ void add_record_errors(RecordErrors& kept, const Json& json) {
 }
 
 // The servers count from their start, but the state still lacks what was skipped before.
-void add_noted_errors(RecordErrors& kept, const RecordErrors& noted) {
+void add_earlier_errors(RecordErrors& kept, const NotedErrors& noted) {
+  if (noted.time_ms == 0) return;
   kept.unreadable = std::max(kept.unreadable, noted.unreadable);
   kept.unwritable = std::max(kept.unwritable, noted.unwritable);
   kept.failed_values = std::max(kept.failed_values, noted.failed_values);
   if (!kept.last_text.empty()) return;
   kept.last_text = "It skipped records or values before a server's restart. The processing log has the causes.";
-  kept.last_time_ms = noted.last_time_ms;
+  kept.last_time_ms = noted.time_ms;
 }
 
 Json held_json(const std::vector<streams::Held>& all) {
@@ -295,8 +296,8 @@ QueryStatus StatusCollector::collect(const PersistentQuery& query) {
     if (!reports) status.hosts[host_of(url)] = "UNRESPONSIVE";
     if (reports && reports->contains(id)) add_report(status, (*reports)[id], host_of(url));
   }
-  if (const auto noted = session_.state->record_errors.find(id); noted != session_.state->record_errors.end())
-    add_noted_errors(status.record_errors, noted->second);
+  if (const auto noted = session_.state->noted_errors.find(id); noted != session_.state->noted_errors.end())
+    add_earlier_errors(status.record_errors, noted->second);
   status.is_read_only = !status.hold_reason.empty() && query.kind != PersistentQuery::Kind::source_table &&
                         !backend.settings.check_not_read_only(query.target->topic);
   return status;

@@ -205,7 +205,7 @@ void ResultWriter::append_condition() {
     buffer_ += Json::object({{"notice", text}, {"mayBeWrong", !condition.empty()}}).dump() + '\n';
   } else if (condition.empty()) {
     pg::append_report(buffer_, pg::Severity::notice,
-                      {pg::sqlstate::success, "The warning that the answer may be wrong no longer applies."});
+                      {pg::sqlstate::success, "The warning about the answer no longer applies."});
   } else {
     pg::append_report(buffer_, pg::Severity::warning, {pg::sqlstate::warning, condition});
   }

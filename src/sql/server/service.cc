@@ -88,11 +88,6 @@ class SqlService final : public services::Service {
   void stop() override {
     backend_.peers.cancel();
     backend_.connect.cancel();
-    if (backend_.answers.has_open_notes()) {
-      backend_.answers.stop();
-      backend_.queries.stop();
-      backend_.answers.finish_notes();
-    }
     backend_.commands.stop();
     if (headless_) headless_->stop();
     backend_.replacements.stop();

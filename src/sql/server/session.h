@@ -45,7 +45,7 @@ struct Backend {
   Replacements replacements{settings, commands, queries, servers, own_clients, context.log()};
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
   CaptureWatch captures{settings, commands, queries, own_clients,
-                        [this](const std::string& topic) { answers.refill(topic); }};
+                        [this](const std::string& topic, Coverage coverage) { answers.refill(topic, coverage); }};
   RoundingWatch rounding{settings, commands, queries, own_clients};
   CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
   TextWarnings text_warnings;

@@ -111,21 +111,11 @@ std::string loss_warnings(const Session& session, const TextColumns& columns, co
     const Column* declared = table ? table->find(it.name) : nullptr;
     return declared != nullptr && is_interval_length(declared->type);
   };
-  const auto is_listed = [&](const TextColumn& it) {
-    return session.backend.captures.column_gap(it.topic, it.name).has_value();
-  };
-  const auto has_gap = [&](const TextColumn& it) { return is_listed(it) && !has_lengths(it); };
   const auto lacks_parts = [&](const TextColumn& it) {
-    return has_lengths(it) &&
-           (is_listed(it) || session.backend.rounding.is_rounded(it.topic, it.name, *session.state) ||
-            has_unwatched_values(session, query, named));
+    return has_lengths(it) && (session.backend.rounding.is_rounded(it.topic, it.name, *session.state) ||
+                               has_unwatched_values(session, query, named));
   };
   std::string text;
-  if (const std::string list = listed_columns(session, columns, TextRule::any_use, has_gap); !list.empty())
-    text += fmt::format(
-        " The answer may be wrong. A connector has not sent all values exactly, and has listed a gap for {}. Its "
-        "status has the remedy.",
-        list);
   if (const std::string list = listed_columns(session, columns, TextRule::any_use, lacks_parts); !list.empty())
     text += fmt::format(
         " The answer depends on {}, whose intervals are read as a length, without their months, days and microseconds. "

@@ -29,13 +29,12 @@ std::optional<usage::Trouble> skipped_records_of(const PersistentQuery& query, c
       fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 
-// What the readers of a view or a source table are told.
+// What the readers of a view or a source table are told, and of other queries, why their result is wrong.
 std::optional<usage::Trouble> condition_of(const Session& session, const PersistentQuery& query) {
-  if (!query.target->is_view && !query.target->read_only) return std::nullopt;
   const PersistentQuery* own = &query;
-  std::string text = condition_text(session, {&own, 1});
-  if (text.empty()) return std::nullopt;
-  text.pop_back();  // its full stop
+  auto [text, is_wrong] = AnswerCheck(session, {&own, 1}).summary();
+  if (text.empty() || (!is_wrong && !query.target->is_view && !query.target->read_only)) return std::nullopt;
+  if (text.ends_with('.')) text.pop_back();
   return usage::Trouble{"incomplete", text, fmt::format("For details, run: EXPLAIN {};", query.id)};
 }
 

@@ -83,8 +83,7 @@ void ResultPrinter::add_condition(const Json& item) {
   std::fflush(stdout);
   notice_ = may_be_wrong ? "" : text;
   fmt::print(stderr, "{}\n",
-             may_be_wrong ? "Warning: " + printable(text)
-                          : "Note: The warning that the answer may be wrong no longer applies.");
+             may_be_wrong ? "Warning: " + printable(text) : "Note: The warning about the answer no longer applies.");
 }
 
 // Moves the cursor up and clears the rest of the screen.

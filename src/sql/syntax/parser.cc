@@ -128,7 +128,10 @@ class StatementParser {
   }
 
   void properties() {
-    if (at_query(in_) || !in_.accept("WITH", "(")) return;
+    if (!at_query(in_) && in_.accept("WITH", "(")) property_list();
+  }
+
+  void property_list() {
     std::set<std::string> seen;
     do {
       WithProperty property{.position = in_.position()};
@@ -250,8 +253,13 @@ class StatementParser {
 
   Kind alter() {
     if (in_.accept("SYSTEM")) return assignment(Kind::alter_system, in_.string());
-    if (!source_kind()) in_.unexpected();
+    if (!materialized_view() && !source_kind()) in_.unexpected();
     name();
+    if (in_.accept("SET", "(")) {
+      property_list();
+      return Kind::alter_source;
+    }
+    if (out_.is_view) in_.unexpected("SET");
     do {
       in_.expect("ADD");
       in_.accept("COLUMN");

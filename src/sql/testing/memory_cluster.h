@@ -23,7 +23,7 @@ class MemoryCluster final : public Environment {
   SqlResult<std::optional<TopicSettings>> describe_topic(const std::string& name) override;
   SqlResult<void> create_topic(const std::string& name, const TopicSettings& settings) override;
   // A case's records have no other producer.
-  KeyPlacement key_placement(const Source&) override { return KeyPlacement::java; }
+  bool places_keys_like_java() const override { return true; }
   RegistryPtr registry() override { return registry_; }
 
   // `entries` are a case's `topics`, and must outlive this object.

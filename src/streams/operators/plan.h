@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "streams/operators/task_notes.h"
 #include "streams/state/store.h"
 
 namespace highwater::streams {
@@ -84,7 +85,8 @@ struct GraphBody {
   GraphScope scope;  // the current one
   bool ignores_outliers = false;
   bool allows_missing_sources = false;
-  DropObserver on_drop;  // may be empty
+  DropObserver on_drop;              // may be empty
+  std::shared_ptr<TaskNotes> notes;  // may be null
 
   NodeSpec& operator[](NodeId id) { return nodes[std::to_underlying(id)]; }
   const NodeSpec& operator[](NodeId id) const { return nodes[std::to_underlying(id)]; }

@@ -6,6 +6,25 @@
 #include <array>
 
 namespace highwater::streams {
+namespace {
+
+// Lives while a task runs the graph's functions; see TaskNotes::claim().
+class NoteClaim {
+ public:
+  explicit NoteClaim(Task& task, const kafka::Received* record = nullptr) : task_(task), record_(record) {}
+  NoteClaim(const NoteClaim&) = delete;
+  NoteClaim& operator=(const NoteClaim&) = delete;
+  ~NoteClaim() {
+    TaskNotes* const notes = task_.plan().graph.notes.get();
+    if (notes != nullptr && notes->has_unclaimed.load(std::memory_order_relaxed)) notes->claim(task_, record_);
+  }
+
+ private:
+  Task& task_;
+  const kafka::Received* record_;
+};
+
+}  // namespace
 
 void Node::drop(DropCause cause) { task_.drop(cause); }
 
@@ -61,12 +80,14 @@ void Task::start() {
     sources.front().filter = next;
     sources.front().selector = next->spec().selector;
   }
+  const NoteClaim claim(*this);
   // Children first, since a processor may forward as it starts.
   for (std::size_t i = nodes_.size(); i-- > 0;)
     if (nodes_[i]) nodes_[i]->start();
 }
 
 std::int64_t Task::prepare(std::size_t input, const kafka::Received& record) {
+  const NoteClaim claim(*this, &record);
   std::int64_t timestamp = -1;
   for (PreparedSource& source : sources_[input]) {
     source.event = source.node->read(record);
@@ -81,6 +102,7 @@ bool Task::extracts_time(std::size_t input) const {
 }
 
 std::int64_t Task::peek_time(std::size_t input, const kafka::Received& record) {
+  const NoteClaim claim(*this, &record);
   std::int64_t timestamp = -1;
   for (const PreparedSource& source : sources_[input]) timestamp = std::max(timestamp, source.node->peek_time(record));
   return timestamp;
@@ -88,6 +110,7 @@ std::int64_t Task::peek_time(std::size_t input, const kafka::Received& record) {
 
 bool Task::flush_versions() {
   if (unflushed_.empty()) return false;
+  const NoteClaim claim(*this);
   for (Node* node : unflushed_)
     if (!error_) node->flush();
   unflushed_.clear();
@@ -143,6 +166,7 @@ void Task::finish_record() {
 }
 
 void Task::resume_work() {
+  const NoteClaim claim(*this);
   const auto next = std::prev(deferred_.end());
   steps_ = 0;
   if (error_ || next->second()) deferred_.erase(next);
@@ -155,6 +179,7 @@ void Task::process(std::size_t input, std::int64_t order_time) {
     if (source.event == nullptr || error_) continue;
     if (!advance_time(*source.event, order_time)) return;
     current_record_ = source.event->origin;
+    const NoteClaim claim(*this, is_external(input) ? current_record_ : nullptr);
     source.node->forward(*source.event);
     current_record_ = nullptr;
   }
@@ -165,12 +190,16 @@ std::size_t Task::process_batch(PreparedSource& source, std::span<const kafka::R
                                 const std::function<bool()>& is_over) {
   std::array<Event, Selection::max_events> events;
   std::array<const void*, Selection::max_events> values{};
-  const std::size_t count = source.node->read_batch(records, events);
+  const std::size_t count = [&] {
+    const NoteClaim claim(*this);
+    return source.node->read_batch(records, events);
+  }();
   const Selection selection = source.selector(std::span(events).first(count), std::span(values).first(count));
   for (std::size_t i = 0; i < count; ++i) {
     if (jumps(current_input_, events[i].timestamp) || !advance_time(events[i], -1)) return i;
     const bool is_rejected = (selection.rejected >> i & 1) != 0;
     current_record_ = events[i].origin;
+    const NoteClaim claim(*this, is_external(current_input_) ? current_record_ : nullptr);
     if ((selection.accepted >> i & 1) != 0) {
       events[i].value = values[i];
       source.filter->forward(events[i]);
@@ -216,6 +245,7 @@ void Task::schedule(Milliseconds interval, Clock clock, std::function<void(std::
 }
 
 bool Task::punctuate(Clock clock, std::int64_t now) {
+  const NoteClaim claim(*this);
   bool was_due = false;
   for (Punctuation& entry : punctuations_) {
     if (entry.clock != clock || entry.due > now || error_) continue;
@@ -234,6 +264,7 @@ std::optional<std::int64_t> Task::next_punctuation(Clock clock) const {
 }
 
 void Task::flush() {
+  const NoteClaim claim(*this);
   for (const auto& entry : nodes_)
     if (entry && !error_) entry->flush();
   unflushed_.clear();
@@ -251,6 +282,7 @@ void Task::list_held(std::vector<Held>& all) const {
 
 // Step by step: the results of one node must not make those of another late where they meet.
 std::optional<std::int64_t> Task::close_windows(std::int64_t limit) {
+  const NoteClaim claim(*this);
   for (Node* node : closing_nodes_) node->close_windows(-1);
   for (std::int64_t next = next_closing(); next != max_time && !error_; next = next_closing()) {
     if (next > limit) return next;

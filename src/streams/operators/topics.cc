@@ -238,6 +238,10 @@ void observe_drops(Graph& graph, DropObserver observer) {
   const_cast<GraphBody&>(graph.body()).on_drop = std::move(observer);
 }
 
+void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes) {
+  const_cast<GraphBody&>(graph.body()).notes = std::move(notes);
+}
+
 NodeId Graph::source(std::string topic, Format format, TimestampExtractor timestamp) {
   const std::size_t index = body_->add_topic({std::move(topic)});
   body_->topics[index].key_suffix_bytes = window_suffix_bytes(format.window);

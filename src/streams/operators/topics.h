@@ -21,5 +21,6 @@ NodeId route_by_input_key(Graph& graph, NodeId stream, const StoreSpec& rows, st
                           KeyPartitioner partitioner);
 
 void observe_drops(Graph& graph, DropObserver observer);
+void keep_notes(Graph& graph, std::shared_ptr<TaskNotes> notes);
 
 }  // namespace highwater::streams

@@ -104,10 +104,14 @@ kafka::Partition earlier_partition(const kafka::Partition& partition) {
   return {partition.topic + "/earlier", partition.index};
 }
 
+kafka::Partition note_partition(const kafka::Partition& partition) {
+  return {partition.topic + "/note", partition.index};
+}
+
 Positions positions_of(const kafka::Partition& partition, const Positions& positions) {
   const std::string cursors = cursor_topic(partition);
   Positions own(positions.lower_bound({cursors, 0}), positions.upper_bound({cursors, INT32_MAX}));
-  for (const kafka::Partition& key : {partition, earlier_partition(partition)})
+  for (const kafka::Partition& key : {partition, earlier_partition(partition), note_partition(partition)})
     if (const auto found = positions.find(key); found != positions.end()) own.insert(*found);
   return own;
 }

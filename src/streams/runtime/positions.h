@@ -20,7 +20,9 @@ using Positions = std::map<kafka::Partition, kafka::Position>;
 std::string cursor_topic(const kafka::Partition& partition);
 // Likewise `earlier`, as the topic id of this partition.
 kafka::Partition earlier_partition(const kafka::Partition& partition);
-// Those of one input: its position, its earlier topics and its cursors.
+// Likewise the note of the task that reads it (see TaskNotes).
+kafka::Partition note_partition(const kafka::Partition& partition);
+// Those of one input: its position, its earlier topics, its cursors and the note.
 Positions positions_of(const kafka::Partition& partition, const Positions& positions);
 std::string encode_positions(const Positions& positions);
 std::optional<Positions> decode_positions(std::string_view bytes);

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view statement_format = "hw1";
 constexpr std::string_view too_many = "*";
+constexpr char note_separator = '|';
 constexpr std::size_t max_list_bytes = 700;
 constexpr std::int32_t max_stated_partitions = 1'000'000;
 
@@ -73,11 +74,19 @@ std::string Statement::encode() const {
       waiting.time, list_text(route.outputs), list_text(route.writers));
   for (const auto& [index, value] : cursors) fmt::format_to(std::back_inserter(text), "{}:{},", index, value);
   if (task.dropped >= 0) fmt::format_to(std::back_inserter(text), ";{}", task.dropped);
+  append_note(text, note);
   return text;
+}
+
+void Statement::append_note(std::string& encoded, std::string_view text) {
+  if (!text.empty()) encoded.append(1, note_separator).append(text);
 }
 
 std::optional<Statement> Statement::decode(std::string_view text) {
   Statement read;
+  std::string_view note = text;
+  text = take_until(note, note_separator);
+  read.note = note;
   if (take_until(text, ';') != statement_format || !take_number(text, ';', read.topology) ||
       !take_number(text, ';', read.generation, -1) || !take_number(text, ';', read.inputs, 1) ||
       !take_number(text, ';', read.route.subtopology) || !take_number(text, ';', read.route.partitions, 1) ||

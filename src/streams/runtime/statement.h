@@ -58,6 +58,8 @@ using Cursors = std::map<std::int32_t, std::int64_t>;
 inline constexpr std::int32_t max_stated_lanes = 128;
 
 struct Statement {
+  static constexpr std::size_t max_bytes = 4096;  // the brokers' default limit
+
   std::uint32_t topology = 0;  // tells the offsets of an earlier topology from the current ones
   std::int32_t generation = 0;
   std::int32_t inputs = 0;  // topics of the whole application
@@ -66,12 +68,15 @@ struct Statement {
   Cursors cursors = {};  // at most max_stated_lanes + 1
   Waiting waiting = {};
   std::int64_t finished = -1;  // if the task is_unfinished: the offset of its last commit that was not
+  std::string note = {};       // see TaskNotes
 
   // The offset before which all records have their results.
   std::int64_t finished_offset(std::int64_t committed) const { return task.is_unfinished ? finished : committed; }
 
-  // ASCII, within the brokers' default limit of 4096 bytes.
+  // ASCII. Without a note, it leaves at least 300 of max_bytes unused.
   std::string encode() const;
+  // For a statement that was encoded without one.
+  static void append_note(std::string& encoded, std::string_view text);
   static std::optional<Statement> decode(std::string_view text);
   bool operator==(const Statement&) const = default;
 };

@@ -179,6 +179,10 @@ void Worker::process() {
 
 // The consumer's position also passes transaction markers and aborted records.
 void Worker::refresh_positions() {
+  if (const TaskNotes* notes = instance_.plan.graph.notes.get(); notes != nullptr && !active_inputs_.empty()) {
+    const std::uint64_t edits = notes->edits;
+    has_uncommitted_work_ |= std::exchange(seen_note_edits_, edits) != edits;
+  }
   for (const auto& [partition, entry] : active_inputs_) {
     if (!ok()) return;
     if (partition.topic == replaced_topic_) continue;
@@ -209,6 +213,12 @@ void Worker::commit() {
   for (const auto& [id, task] : tasks_)
     if (task.shared->role == Role::active) positions.insert(task.kept.begin(), task.kept.end());
   Positions logged = positions;
+  for (const auto& [partition, entry] : active_inputs_) {
+    if (!instance_.plan.graph.notes) break;
+    // The local history only overwrites, so it gets an empty note too.
+    const kafka::Position& note = positions[note_partition(partition)] = {entry.first->note, 0};
+    if (!note.topic_id.empty()) logged[note_partition(partition)] = note;
+  }
   for (const auto& [partition, entry] : active_inputs_)
     if (entry.second->merge)
       for (const auto& [lane, offset] : entry.second->merge->cursors())

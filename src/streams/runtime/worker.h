@@ -50,7 +50,8 @@ class Worker final : public Job {
     std::int64_t stalled_offset = -1;
     std::optional<Closing> closing;
     std::int64_t clock_followed_at = 0;  // wall clock
-    Positions kept;  // stored with each commit: what it has read of deleted topics, in case they are restored
+    Positions kept;    // stored with each commit: what it has read of deleted topics, in case they are restored
+    std::string note;  // of its last statement
     kafka::Offsets shared_ends;  // of the inputs that were restored since its last commit; see InputStart
   };
   // What the tasks of a subtopology share.
@@ -114,6 +115,8 @@ class Worker final : public Job {
   // worker_progress.cc: stating progress, and waiting for it
   Result<void> read_statements();
   void resume_progress(OwnedTask& owned);
+  void open_note(OwnedTask& owned, const Positions& saved);
+  void close_note(TaskId id) const;
   void adopt_writers();
   kafka::CommittedOffsets state_progress();
   std::int64_t commit_interval() const;
@@ -214,6 +217,7 @@ class Worker final : public Job {
   std::int64_t next_poll_ = 0;                          // after such a failure
   std::int64_t ends_listed_at_ = 0;
   std::uint64_t served_lag_requests_ = 0;
+  std::uint64_t seen_note_edits_ = 0;
   std::optional<Error> obstacle_;  // as the runner knows it
   std::unique_ptr<kafka::Consumer> consumer_;
   std::unique_ptr<Writer> writer_;

@@ -20,6 +20,8 @@ constexpr std::int64_t reported_wait_ms = 1'000;
 constexpr std::int64_t min_early_commit_ms = 50;
 constexpr std::int64_t max_early_commit_ms = 1'000;
 constexpr std::int64_t min_backlog_records = 1'000;
+constexpr std::size_t min_note_bytes = 256;
+constexpr std::size_t max_note_bytes = 2'048;  // each commit repeats it for each input and store
 
 // Cursors count unless the group's offset was moved back, and in a restored topic only below `shared_end`.
 Cursors logged_cursors(const Positions& saved, const TaskInput& input, std::int64_t shared_end) {
@@ -61,6 +63,7 @@ void Worker::resume_progress(OwnedTask& owned) {
       part.stores.empty()
           ? logged_at_start_
           : decode_positions(task.store(part.stores.front()).inputs().value_or("")).value_or(Positions());
+  open_note(owned, saved);
   TaskTime stated;
   for (TaskInput& input : owned.inputs.partitions) {
     const std::size_t topic = part.inputs[input.index];
@@ -109,6 +112,31 @@ void Worker::resume_progress(OwnedTask& owned) {
   writers_.reset();
 }
 
+// A changelog or the PositionLog outlasts the group's offsets, and is newer than those of a backup.
+void Worker::open_note(OwnedTask& owned, const Positions& saved) {
+  TaskNotes* const notes = instance_.plan.graph.notes.get();
+  if (notes == nullptr) return;
+  std::optional<std::string> logged, stated, remembered;
+  for (const TaskInput& input : owned.inputs.partitions) {
+    const kafka::Partition name = note_partition(input.partition);
+    if (saved.contains(input.partition)) logged = saved.contains(name) ? saved.at(name).topic_id : "";
+    if (const auto found = stated_at_start_.find(input.partition); found != stated_at_start_.end())
+      stated = found->second.note;
+    if (input.committed >= 0 || instance_.history->position(input.partition))
+      remembered = instance_.history->position(name).value_or(kafka::Position()).topic_id;
+  }
+  if (!stated) stated = remembered;
+  std::size_t tasks = 0;
+  for (const auto& [index, part] : instance_.plan.subtopologies)
+    if (index != global_subtopology) tasks += static_cast<std::size_t>(task_count(part, topics_));
+  const TaskOptions& options = owned.shared->task->options();
+  notes->open({options.subtopology, options.partition}, logged ? logged : stated, tasks, runner_.waker());
+}
+
+void Worker::close_note(TaskId id) const {
+  if (instance_.plan.graph.notes) instance_.plan.graph.notes->close({id.subtopology, id.partition});
+}
+
 void Worker::adopt_writers() {
   std::shared_ptr<const Writers> writers = instance_.writers();
   if (writers == writers_) return;
@@ -147,6 +175,7 @@ kafka::CommittedOffsets Worker::state_progress() {
     statement.task = owned.output->state_time();
     if (statement.task.is_unfinished) run_again_in(0);
     if (!ok(owned.shared->check())) break;
+    std::size_t longest = 0;
     for (TaskInput& input : owned.inputs.partitions) {
       if (input.position() < 0 || input.partition.topic == replaced_topic_) continue;
       statement.route = routes_.at(input.partition.topic);
@@ -160,7 +189,14 @@ kafka::CommittedOffsets Worker::state_progress() {
       if (!statement.task.is_unfinished) input.finished = input.position();
       statement.finished = input.finished;
       offsets[input.partition] = {input.position(), statement.encode()};
+      longest = std::max(longest, offsets[input.partition].metadata.size());
     }
+    if (!instance_.plan.graph.notes) continue;
+    const std::size_t room = Statement::max_bytes - std::min(longest + 1, Statement::max_bytes - min_note_bytes);
+    owned.note = instance_.plan.graph.notes->text_of({id.subtopology, id.partition}, std::min(room, max_note_bytes));
+    for (const TaskInput& input : owned.inputs.partitions)
+      if (const auto stated = offsets.find(input.partition); stated != offsets.end())
+        Statement::append_note(stated->second.metadata, owned.note);
   }
   return offsets;
 }

@@ -31,7 +31,10 @@ Worker::Worker(Instance& instance, JobRunner& runner, std::int64_t index)
 
 Worker::~Worker() {
   result_ = failure(Error::Kind::closed, "");  // leaving the group must not commit
-  for (const auto& [id, task] : tasks_) instance_.close_task(id);
+  for (const auto& [id, task] : tasks_) {
+    close_note(id);
+    instance_.close_task(id);
+  }
   tasks_.clear();
   observer_.reset();
   writer_.reset();
@@ -97,6 +100,7 @@ void Worker::suspend() {
   waits_.clear();
   waiting_ = 0;
   for (auto& [id, task] : tasks_) {
+    close_note(id);
     task.shared->role = Role::standby;
     task.inputs.partitions.clear();
     task.inputs.clear_blocks();

@@ -120,6 +120,10 @@ Result<void> Worker::on_topic_event(const kafka::TopicEvent& event) {
   }
   if (!can_continue) return lost_state(event.text + ". To continue, set the group's offset for this partition");
   instance_.warn(event.text);
+  if (const auto& notes = instance_.plan.graph.notes; notes && event.kind == Kind::records_removed) {
+    const TaskOptions& task = input->second.first->shared->task->options();
+    notes->on_removed({task.subtopology, task.partition}, event);
+  }
   return {};
 }
 

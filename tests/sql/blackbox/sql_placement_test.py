@@ -62,17 +62,16 @@ class Placement(ResultsTest):
         self.write("grown", 0, ("a", {"v": 0}, 2000))
         self.assert_rows("SELECT n FROM closed;", [[1], [2]])
 
-    def test_a_count_by_key_warns_of_a_second_partitioner_and_is_right_when_created_again(self):
+    def test_a_count_by_key_has_one_row_for_each_key_whichever_clients_write_it(self):
         self.start()
         self.ksql(stream("events", 4))
         count = "CREATE TABLE {} AS SELECT k, COUNT(*) AS n FROM events GROUP BY k;"
+        self.create(count.format("of_none"))
         self.load("events", 1, 4, zlib.crc32)
-        first = self.create(count.format("early"), EARLIEST)
-        self.assertNotIn("repartition", self.explain(first)["topology"])
+        self.create(count.format("of_one"))
         self.load("events", 2, 4, murmur2)
-        self.await_warning(first, "'events' differently")
-        self.create(count.format("again"), EARLIEST)
-        self.assert_rows("SELECT * FROM again;", [[key, 2] for key in KEYS])
+        for name in "of_none", "of_one":
+            self.assert_rows(f"SELECT * FROM {name};", [[key, 2] for key in KEYS])
 
     def test_a_union_goes_on_without_a_deleted_topic_and_reads_it_when_it_returns(self):
         self.start({"metadata.max.age.ms": 200, "ksql.query.retry.backoff.initial.ms": 200})

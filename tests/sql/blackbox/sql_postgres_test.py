@@ -89,11 +89,11 @@ class Statements(PostgresTest):
         self.ksql(stream(name, 1) + f"CREATE STREAM texts (k STRING KEY, v STRING) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='KAFKA');")
         self.insert("texts", [("a", "no JSON"), ("b", "no JSON"), ("c", '{"V": 7}')])
 
-    def test_a_select_warns_of_skipped_records(self):
+    def test_a_select_fails_at_or_warns_of_skipped_records(self):
         self.start()
         self.create_misread_stream("misread")
         warning = r"The query skipped 2 unreadable records\. The last error: .*misread-0, offset 1"
-        self.assertRegex(self.psql("SELECT v FROM misread"), rf"WARNING:  01000: {warning}.*\n7$")
+        self.assertRegex(self.psql("SELECT v FROM misread"), r"^ERROR:  22000: A record of MISREAD .*misread-0, offset 0")
         self.assertNotIn("WARNING", self.psql("SELECT v FROM texts"))
         self.assertRegex(self.shell(f"highwater sql --url {self.sql.url} -e 'SELECT v FROM misread;' > rows"), f"^Warning: {warning}")
         self.assertRegex(self.shell("cat rows"), r"7\s+\(1 row\)\n$")

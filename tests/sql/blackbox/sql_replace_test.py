@@ -88,10 +88,6 @@ class Replace(ResultsTest):
                    self.create(view.format("chosen"), {"processing.guarantee": "at_least_once"}),
                    self.create("CREATE MATERIALIZED VIEW copied AS SELECT * FROM clicks;")]
         self.assertEqual([self.explain(query)["processingGuarantee"] for query in queries], ["exactly_once_v2"] * 2 + ["at_least_once", "exactly_once_v2"])
-        for source, warns in (("chosen", True), ("counted", False)):
-            [created] = self.ksql(f"CREATE MATERIALIZED VIEW {source}_sum AS SELECT SUM(n) AS n FROM {source};")
-            for entity in (created, *self.ksql(f"EXPLAIN {created['commandStatus']['queryId']};")):
-                self.assertEqual(["at_least_once" in each["message"] for each in entity["warnings"]], [True] * warns)
 
     def test_a_new_having_reaches_readers(self):
         self.create_sums("kept")

@@ -1,4 +1,4 @@
-"""An answer warns while its connector is behind, or while one of its rows or columns is affected, and only then."""
+"""An answer warns while its connector is behind, and fails while a gap or a value of the database affects it, and only then."""
 
 import os
 import signal
@@ -7,12 +7,9 @@ import unittest
 from tests.harness.connect.connect_api import cluster_settings, create, path_of, wait_for_states
 from tests.harness.databases.mysql import MARIADB, MySql
 from tests.harness.databases.postgres import PROGRAMS, Postgres
+from tests.sql.support.answers import AnswersTest
 from tests.sql.support.converters import avro_converters
-from tests.sql.support.postgres_client import Client
-from tests.sql.support.postgres_port import PostgresTest
-from tests.sql.support.results import table
 from tests.sql.support.server import eventually
-from tests.sql.support.topics import TopicsTest
 
 SINCE = r" since \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\."
 JSON = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")} | {"highwater.copy": "true"}
@@ -20,22 +17,7 @@ DECLARE = "CREATE {} TABLE {} (id INT PRIMARY KEY, {}) WITH (kafka_topic='{}', f
 needs_postgres = unittest.skipUnless(PROGRAMS, "PostgreSQL is not installed")
 
 
-class StalenessTest(PostgresTest, TopicsTest):
-    def read(self, text):
-        client = Client(self, self.port)
-        with client.socket, client.input:
-            return client.query(text), " ".join(client.notices)
-
-    def await_answer(self, text, *rows):
-        eventually(f"{text} = {rows}", lambda: self.read(text) == (list(rows), ""))
-
-    def await_warning_of(self, text, part):
-        return eventually(f"'{part}' for {text}", lambda: part in (warning := self.read(text)[1]) and warning)
-
-    def restart(self, *settings):
-        self.assertEqual(self.sql.stop(), 0)
-        self.sql = self.start(*settings)
-
+class StalenessTest(AnswersTest):
     def capture(self, database, name, tables, settings=JSON):
         self.worker = self.platform.start("connect", cluster_settings(name))
         self.addCleanup(self.worker.kill)
@@ -62,7 +44,7 @@ class Connectors(StalenessTest):
 
         def check(cause, repair):
             nonlocal rows
-            self.assertRegex(self.await_warning_of(view, cause), f"The answer may be wrong. Connector shop .*{SINCE}")
+            self.assertRegex(self.await_warning_of(view, cause), f"The answer may be old. Connector shop .*{SINCE}")
             self.assertIn(cause, self.read("SELECT v FROM t")[1])
             self.assertIn(cause, self.sql.post("/query", {"ksql": view + ";"}).headers["Highwater-Notice"])
             repair()
@@ -80,8 +62,8 @@ class Connectors(StalenessTest):
         check("has failed", lambda: create(self.worker, "shop", self.config))
         self.worker.delete(path_of("shop"))
         self.await_warning_of(view, "was deleted")
-        self.restart()
-        self.assertIn("may be wrong", self.read(view)[1])
+        self.replace_server()
+        self.assertIn("may be old", self.read(view)[1])
         check("was deleted", lambda: create(self.worker, "shop", self.config))
 
     def test_a_connector_cannot_speak_for_a_prefix_that_it_does_not_write(self):
@@ -157,10 +139,10 @@ class Connectors(StalenessTest):
         self.await_answer("SELECT v FROM quiet", ["1"])
         create(self.worker, "left", self.config | {"topic.prefix": "right"})
         await_left("quiet")
-        self.restart()
+        self.replace_server()
         await_left("routed")
 
-    def test_a_table_that_is_read_again_keeps_its_rows(self):
+    def test_a_table_that_is_read_again_is_never_counted_in_part(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 3000), 1")
         self.start()
@@ -172,9 +154,9 @@ class Connectors(StalenessTest):
         database.run("ALTER TABLE t ALTER v TYPE bigint USING 2, ALTER id TYPE int USING id + 1")
 
         def is_done():
-            [[count, total]], warning = self.read("SELECT n, total FROM size")
-            self.assertIn(count, ("3000", "3001") if warning else ("3000",))
-            return (count, total, warning) == ("3000", "6000", "")
+            rows, _, error = self.attempt("SELECT n, total FROM size")
+            self.assertTrue("would be incomplete" in error or rows[0][0] == "3000", (rows, error))
+            return rows == [["3000", "6000"]]
 
         eventually("the new rows", is_done)
 
@@ -185,14 +167,13 @@ class Connectors(StalenessTest):
         self.capture(database, "renamed", "public.t", JSON | {"status.update.interval.ms": 200})
         self.declare("before", "old INT, day DATE", "renamed.public.t")
         self.ksql("CREATE MATERIALIZED VIEW olds AS SELECT SUM(old) AS n FROM before; CREATE MATERIALIZED VIEW days AS SELECT COUNT(day) AS n FROM before;")
-        self.await_warning_of("SELECT n FROM days", "a value has failed")
+        self.await_failure("SELECT n FROM days", "has 2 rows of BEFORE in which a value fails")
         database.run("UPDATE t SET day = '2020-01-01' WHERE id = 1")
-        eventually("the first date", lambda: self.read("SELECT n FROM days")[0] == [["1"]])
-        self.assertIn("a value has failed", self.read("SELECT n FROM days")[1])
+        self.await_failure("SELECT n FROM days", "has 1 row of BEFORE")
         database.run("DELETE FROM t WHERE id = 2")
         self.await_answer("SELECT n FROM days", ["1"])
         database.run("ALTER TABLE t RENAME old TO new")
-        self.await_warning_of("SELECT n FROM olds", "a value has failed. Column OLD is missing")
+        self.await_failure("SELECT n FROM olds", "column OLD: the event lacks it")
         self.declare("later", "new INT, day DATE", "renamed.public.t")
         self.ksql("CREATE MATERIALIZED VIEW news AS SELECT SUM(new) AS n FROM later;")
         self.await_answer("SELECT n FROM news", ["1"])
@@ -212,18 +193,18 @@ class Connectors(StalenessTest):
         view = "SELECT n FROM amounts"
         self.await_answer(view, ["1.25"])
         database.run("ALTER TABLE t ALTER amount TYPE numeric(12, 4); UPDATE t SET amount = 1.2345")
-        self.assertIn("CREATE OR REPLACE TABLE", self.await_warning_of(view, "Column AMOUNT has a value that does not fit"))
+        self.assertIn("CREATE OR REPLACE TABLE", self.await_failure(view, "column AMOUNT: "))
         self.infer("t", "wide.public.t")
         self.await_answer(view, ["1.2345"])
         database.run("ALTER TABLE t RENAME amount TO price; UPDATE t SET price = 2")
-        self.assertIn("CREATE OR REPLACE TABLE", self.await_warning_of(view, "Column AMOUNT is missing"))
+        self.assertIn("CREATE OR REPLACE TABLE", self.await_failure(view, "column AMOUNT: the event lacks it"))
         self.infer("t", "wide.public.t")
         self.ksql("CREATE OR REPLACE MATERIALIZED VIEW amounts AS SELECT SUM(price) AS n FROM t;")
         self.await_answer(view, ["2.0000"])
 
     def await_silence(self, *queries):
         for query in queries:
-            eventually(f"no warning for {query}", lambda query=query: not self.read(query)[1])
+            eventually(f"no warning for {query}", lambda query=query: not any(self.attempt(query)[1:]))
 
     def test_a_new_type_reaches_the_readers_of_its_column(self):
         database = self.enterContext(Postgres())
@@ -255,7 +236,7 @@ class Connectors(StalenessTest):
         # The views keep their types.
         self.ksql("""CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, note STRING, at TIMESTAMP, status STRING, n INT, name STRING, code INT)
             WITH (kafka_topic='typed.public.t', format='AVRO', envelope='DEBEZIUM');""")
-        self.restart({"ksql.schema.registry.url": registry})
+        self.replace_server({"ksql.schema.registry.url": registry})
         for query, change in changes.items():
             self.await_warning_of(query, change)
         self.ksql("DROP MATERIALIZED VIEW top; DROP MATERIALIZED VIEW v; DROP TABLE t;")
@@ -268,7 +249,7 @@ class Connectors(StalenessTest):
         for command in ["stop"], ["offsets", "--reset", "--yes"], ["resume"]:
             self.platform.command("connector", command[0], name, *command[1:], "--url", self.worker.url)
 
-    def test_changes_that_are_not_sent_warn_with_a_remedy_that_works(self):
+    def test_changes_that_are_not_sent_fail_reads_with_a_remedy_that_works(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 12), 1")
         self.start()
@@ -279,7 +260,7 @@ class Connectors(StalenessTest):
         self.await_answer(view, ["12"])
         del self.config["skipped.operations"]
         database.run("TRUNCATE t")
-        self.await_warning_of(view, "has listed a gap")
+        self.await_failure(view, "has listed a gap")
         advice = eventually("the advice", lambda: "close-gaps" in (
             text := self.platform.command("connector", "show", "skips", "--url", self.worker.url).stdout) and text)
         self.assertIn(remedy, advice)
@@ -288,22 +269,25 @@ class Connectors(StalenessTest):
         eventually("the closed gap", lambda: "gaps" not in self.worker.get(path_of("skips", "status")).json()["tasks"][0])
         self.platform.command("connector", "restart", "skips", "--url", self.worker.url)
         database.run("INSERT INTO t VALUES (20, 1)")
-        eventually("the insert", lambda: self.read(view)[0] == [["13"]])
-        self.await_warning_of(view, "has listed a gap")
+        self.replace_server()
+        self.await_failure(view, "has listed a gap")
         database.run("TRUNCATE t")
         self.snapshot_again("skips", self.config)
         self.await_answer(view, ["0"])
         database.run("INSERT INTO t VALUES (1, 1), (2, 2)")
         self.await_answer(view, ["2"])
         create(self.worker, "skips", self.config | {"skipped.operations": "t, d"})
-        self.assertIn(remedy, self.await_warning_of(view, "Connector skips has left out changes because of skipped.operations"))
+        self.assertIn(remedy, self.await_failure(view, "Connector skips has left out changes because of skipped.operations"))
         database.run("DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 3), (4, 4)")
-        eventually("the inserts", lambda: self.read(view)[0] == [["4"]])
-        self.assertIn("may be wrong", self.read(view)[1])
+        self.platform.tool("console-consumer", "--topic", "skips.public.t", "--from-beginning", "--max-messages", "18")
+        # The changes stay lost without the setting.
+        create(self.worker, "skips", self.config)
+        wait_for_states(self.worker, "skips", "RUNNING", "RUNNING")
+        self.assertIn("The answer would be wrong", self.failure(view))
         self.snapshot_again("skips", self.config)
         self.await_answer(view, ["3"])
 
-    def test_a_new_primary_key_warns_with_a_remedy_that_works(self):
+    def test_a_new_primary_key_fails_reads_with_a_remedy_that_works(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 1)")
         registry = self.platform.start("registry").url
@@ -318,9 +302,9 @@ class Connectors(StalenessTest):
         capture("narrow")
         self.await_answer(view, ["1"])
         database.run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, v); INSERT INTO t VALUES (1, 2)")
-        self.await_warning_of(view, "create a copy of the connector")
-        self.restart({"ksql.schema.registry.url": registry})
-        self.await_warning_of(view, "create a copy of the connector")
+        self.await_failure(view, "If the database has changed the key")
+        self.replace_server({"ksql.schema.registry.url": registry})
+        self.await_failure(view, "If the database has changed the key")
         self.ksql("DROP MATERIALIZED VIEW size; DROP TABLE t;")
         capture("wider")
         self.await_answer(view, ["2"])
@@ -423,46 +407,35 @@ class OtherSources(StalenessTest):
         database.stop()
         self.await_warning_of("SELECT v FROM t", "cannot reach its database")
 
+    @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
+    def test_a_cascade_that_the_log_does_not_show_fails_reads(self):
+        database = self.enterContext(MySql())
+        database.sql("""CREATE TABLE p (id int PRIMARY KEY); INSERT INTO p VALUES (1), (2);
+            CREATE TABLE c (id int PRIMARY KEY, p int, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE); INSERT INTO c VALUES (1, 1), (2, 1), (3, 2)""")
+        self.start()
+        self.capture(database, "cascade", ".*[.][pc]", JSON | {"highwater.copy": "false"})
+        topic = eventually("the topic", lambda: next((it for it in self.topics() if it.startswith("cascade.") and it.endswith(".c")), None))
+        self.declare("c", "p INT", topic)
+        self.ksql("CREATE MATERIALIZED VIEW children AS SELECT COUNT(*) AS n FROM c;")
+        self.await_answer("SELECT n FROM children", ["3"])
+        database.sql("DELETE FROM p WHERE id = 1")
+        self.await_failure("SELECT n FROM children", "has listed a gap in C")
+
+    @needs_postgres
+    def test_rows_without_a_primary_key_fail_reads(self):
+        database = self.enterContext(Postgres())
+        database.run("CREATE TABLE t (id int, v int); INSERT INTO t VALUES (1, 1), (2, 2)")
+        self.start()
+        self.capture(database, "loose", "public.t", JSON | {"highwater.copy": "false"})
+        self.declare("t", "v INT", "loose.public.t")
+        self.ksql("CREATE MATERIALIZED VIEW loose AS SELECT COUNT(*) AS n FROM t;")
+        self.await_failure("SELECT n FROM loose", "cannot read a record of T")
+
     def test_create_says_that_no_connector_reports(self):
         self.start()
         self.topic("--create", "foreign.public.t", "--partitions", "1")
         self.assertIn("No connector reports on topic", self.declare("t", "v INT", "foreign.public.t", "SOURCE"))
         self.await_answer("SELECT v FROM t")
-
-
-class Rows(StalenessTest):
-    def test_a_failed_value_warns_while_its_row_exists(self):
-        self.start()
-        self.ksql(table("shares") + "INSERT INTO shares VALUES ('a', 1, 1);")
-        self.ksql("""CREATE MATERIALIZED VIEW percent AS SELECT 100 * COUNT(*) FILTER (WHERE v > 0) / COUNT(*) AS n FROM shares;
-            CREATE MATERIALIZED VIEW ratios AS SELECT SUM(10 / v) AS n FROM shares WHERE 10 / w IS DISTINCT FROM 0;""")
-        self.await_answer("SELECT n FROM percent", ["100"])
-        self.ksql("INSERT INTO shares VALUES ('b', 0, 1); INSERT INTO shares VALUES ('c', 0, 1); INSERT INTO shares VALUES ('d', 1, 0);")
-        self.ksql("INSERT INTO shares VALUES ('b', 5, 1);")
-        view = "SELECT n FROM ratios"
-        eventually("the sum", lambda: self.read(view)[0] == [["22"]])
-        self.assertIn("a value has failed", self.read(view)[1])
-        self.restart()
-        self.assertIn("a value has failed", self.read(view)[1])
-        self.start()
-        self.await_warning_of(view, "a value has failed")
-        self.ksql("DELETE FROM shares WHERE k = 'c'; INSERT INTO shares VALUES ('d', 2, 1);")
-        self.await_answer(view, ["17"])
-        self.await_answer("SELECT n FROM percent", ["100"])
-
-    def test_a_lost_fraction_warns(self):
-        self.start()
-        self.topic("--create", "prices", "--partitions", "1")
-        declare = "CREATE STREAM {} (price INT) WITH (kafka_topic='prices', value_format='JSON');"
-        self.platform.tool("console-producer", "--topic", "prices", input='{"price":5}\n{"price":1.0}\n')
-        self.assertEqual(self.ksql(declare.format("whole"))[0]["warnings"], [])
-        query = self.create("CREATE MATERIALIZED VIEW spent AS SELECT SUM(price) AS n FROM whole;")
-        self.await_answer("SELECT n FROM spent", ["6"])
-        self.platform.tool("console-producer", "--topic", "prices", input='{"price":19.99}\n{"price":1.5}\n')
-        eventually("the sum", lambda: self.read("SELECT n FROM spent")[0] == [["26"]])
-        self.assertIn("lost digits", self.read("SELECT n FROM spent")[1])
-        self.assertRegex(self.explain(query)["lastRecordError"]["message"], "lost its fraction .*PRICE")
-        self.assertIn("lost its fraction", str(self.ksql(declare.format("cut"))[0]["warnings"]))
 
 
 @needs_postgres

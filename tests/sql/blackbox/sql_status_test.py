@@ -12,7 +12,7 @@ TOTALS = "CREATE OR REPLACE TABLE {0} AS SELECT v, COUNT(*) AS n FROM {1} GROUP 
 
 
 class Status(ResultsTest):
-    def test_an_aggregate_of_a_table_is_exactly_once_unless_someone_has_chosen(self):
+    def test_a_query_is_exactly_once_unless_someone_has_chosen(self):
         self.start()
         careless = self.start({"ksql.streams.processing.guarantee": "at_least_once"})
         self.ksql(table("members") + stream("visits"))
@@ -23,9 +23,20 @@ class Status(ResultsTest):
                    self.create(TOTALS.format("by_file", "members"), server=careless),
                    self.create(TOTALS.format("by_file", "members"))]
         for server in (self.sql, careless):
-            self.assertEqual([self.explain(query, server)["processingGuarantee"] for query in queries], ["exactly_once_v2"] * 2 + ["at_least_once"] * 4)
+            self.assertEqual([self.explain(query, server)["processingGuarantee"] for query in queries], ["exactly_once_v2"] * 3 + ["at_least_once"] * 3)
         self.insert("members", [("a", 1), ("b", 1), ("a", 2)])
         self.assert_rows("SELECT * FROM of_table;", [[1, 1], [2, 1]])
+
+    def test_a_crash_repeats_no_result(self):
+        self.start({"ksql.streams.commit.interval.ms": 500})
+        self.ksql(stream("copied", 1) + "CREATE STREAM copies AS SELECT * FROM copied;")
+        self.insert("copied", [("a", n) for n in range(901)])
+        self.platform.tool("console-consumer", "--topic", "COPIES", "--from-beginning", "--max-messages", "1")
+        self.sql.stop(signal.SIGKILL)
+        self.sql = self.start()
+        self.insert("copied", [("a", 901)])
+        self.result("SELECT v FROM copies WHERE v = 901 EMIT CHANGES LIMIT 1;", EARLIEST)
+        self.assertEqual(self.rows("SELECT v FROM copies;"), [[n] for n in range(902)])
 
     def test_a_queries_file_gets_the_same_default_and_is_not_changed_by_it(self):
         path = Path(self.folder, "queries.sql")
@@ -99,14 +110,14 @@ class Status(ResultsTest):
 class WithoutTransactions(ResultsTest):
     secure = True
 
-    def test_an_aggregate_of_a_table_runs_if_the_server_has_no_right_to_transactions(self):
+    def test_a_query_needs_the_right_to_transactions_unless_it_may_repeat_results(self):
         name, password = self.platform.add_user("server")
         self.platform.allow(name, "All", "--topic", "*", "--group", "*", "--transactional-id", "_confluent-ksql-plain", "--cluster")
         login = f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{name}" password="{password}";'
         self.start({"ksql.service.id": "plain", "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": login})
-        query = self.create(table("members") + TOTALS.format("totals", "members"))
-        self.assertEqual(self.explain(query)["processingGuarantee"], "at_least_once")
-        self.assertIn("cannot be exactly-once", self.sql.output)
+        self.ksql(table("members"))
+        self.assertIn("SET 'processing.guarantee' = 'at_least_once'", self.refusal(TOTALS.format("totals", "members"), status=403))
+        self.create(TOTALS.format("totals", "members"), {"processing.guarantee": "at_least_once"})
         self.insert("members", [("a", 1)])
         self.assert_rows("SELECT * FROM totals;", [[1, 1]])
 

@@ -1,6 +1,6 @@
 """Five views over the captured Debian package index are read ten times a second, while the connector meets each kind of trouble.
 
-No answer may differ from PostgreSQL's for more than 15 s without a warning, and no partial count may lack one. Within 15 s of being
+No answer may differ from PostgreSQL's for more than 15 s without a warning, and none may be a partial count. Within 15 s of being
 right again, none may warn. A quiet database must cause no warning."""
 
 import argparse
@@ -162,10 +162,9 @@ class Trial(contextlib.ExitStack):
         silent = max(longest_run(each, lambda it: not it.is_right and not it.warning) for each in views)
         needless = max(longest_run(each, lambda it: it.time >= repaired and it.is_right and bool(it.warning)) for each in views)
         partial = [it for each in views for it in each if it.is_partial]
-        unmarked = sum(not it.warning for it in partial)
         print(f"{name}: {sum(map(len, views))} reads in {time.monotonic() - began:.0f} s; wrong without a warning for {silent:.1f} s, "
-              f"right with one for {needless:.1f} s; {len(partial)} partial counts, {unmarked} of them without a warning", flush=True)
-        return silent <= LIMIT_SECONDS and needless <= LIMIT_SECONDS and unmarked == 0
+              f"right with one for {needless:.1f} s; {len(partial)} partial counts", flush=True)
+        return silent <= LIMIT_SECONDS and needless <= LIMIT_SECONDS and not partial
 
     def with_change(self, action: Callable[[], object]) -> Callable[[], None]:
         def run() -> None:
@@ -205,7 +204,7 @@ class Trial(contextlib.ExitStack):
             self.event("the database is down", "cannot reach its database", self.database.stop, self.database.start),
             self.hang(),
             self.event("the worker is killed", "has lost its worker", self.with_change(self.worker.kill), lambda: self.worker.start().wait_ready()),
-            self.event("the table is rewritten", "again", lambda: self.change("ALTER TABLE packages ALTER rank TYPE bigint, ALTER bytes TYPE bigint USING bytes + 1")),
+            self.event("the table is rewritten", "", lambda: self.change("ALTER TABLE packages ALTER rank TYPE bigint, ALTER bytes TYPE bigint USING bytes + 1")),
             self.event("the SQL server restarts", "", restart_server)])
 
     def stay_quiet(self, seconds: float) -> bool:

@@ -52,7 +52,22 @@ class SqlTest(DocTest):
         return sorted(map(json.loads, response.text.splitlines()[1:]))
 
     def assert_rows(self, text, expected, server=None):
-        eventually(f"{text} = {expected}", lambda: self.rows(text, server) == sorted(expected))
+        """An answer that is refused for now is asked for again."""
+        last = [None]
+
+        def is_met():
+            try:
+                last[0] = self.rows(text, server)
+            except self.failureException as refusal:
+                if "The answer would be" not in str(refusal):
+                    raise
+                last[0] = refusal
+            return last[0] == sorted(expected)
+
+        try:
+            eventually(f"{text} = {expected}", is_met)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {last[0]}") from None
 
     def insert(self, name, rows):
         body = "\n".join(map(json.dumps, [{"target": name}, *({"k": key, "v": value} for key, value in rows)]))

@@ -40,9 +40,9 @@ const noticesOf = ({ notice, skipNotice, entities }: Result) =>
   [notice, skipNotice, ...warningsIn(entities)].filter((text): text is string => !!text);
 
 function badgeOf(result: Result): [Tone, string] {
-  const { state, isSilent, mayBeWrong } = result;
+  const { state, isSilent, mayBeWrong, notice } = result;
   if (state === "Live" && isSilent) return ["warn", "No response"];
-  if (state === "Live" && mayBeWrong) return ["warn", "May be wrong"];
+  if (state === "Live" && mayBeWrong) return ["warn", notice?.includes("may be wrong") ? "May be wrong" : "May be old"];
   return [state === "Done" && noticesOf(result).length ? "warn" : TONES[state], state];
 }
 

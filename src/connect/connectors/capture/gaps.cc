@@ -43,12 +43,13 @@ Gaps::Gaps(const Json& offset, const Options& options, TaskContext& context)
   if (keys.is_object() && !options.key_columns.empty()) key_gaps_ = keys;
   const Json stored = Json::parse(offset["gaps"].text()).value_or(Json());
   for (const Json& item : stored.items())
-    if (entries_.size() < max_gaps && (item.at(0).text() == all_tables || options.tables.admits(item.at(0).text())))
-      entries_.push_back({{item.at(0).text(), item.at(2).text()},
+    if (item.at(0).text() == all_tables || (entries_.size() < max_gaps && options.tables.admits(item.at(0).text())))
+      entries_.push_back({{item.at(0).text(), item.at(2).text(), item.at(4).text()},
                           static_cast<TableEvent>(item.at(1).as_int().value_or(0)),
                           item.at(3).as_bool().value_or(false),
-                          item.at(4).text(),
                           item.at(5).as_bool().value_or(false)});
+  // The gap outlasts the setting, since removing that brings no change back.
+  if (options.skips('c') || options.skips('u') || options.skips('d')) add_closed_for_all(TableEvent::skipped);
   publish();
 }
 
@@ -138,10 +139,10 @@ void Gaps::set_lasting(TableEvent cause, std::vector<TableGap> gaps) {
   publish();
 }
 
-void Gaps::set_left_out(std::vector<CaptureGap> gaps) {
+void Gaps::set_left_out(std::vector<cdc::Gap> gaps) {
   Json keys = Json::object();
-  for (const CaptureGap& one : gaps)
-    if (one.column.empty() && keys.size() < max_gaps) keys.set(one.gap.table, shortened_reason(one.gap.reason));
+  for (const cdc::Gap& one : gaps)
+    if (one.column.empty() && keys.size() < max_gaps) keys.set(one.table, shortened_reason(one.reason));
   if (keys != key_gaps_) {
     key_gaps_ = std::move(keys);
     has_changed_ = true;
@@ -152,17 +153,26 @@ void Gaps::set_left_out(std::vector<CaptureGap> gaps) {
   publish();
 }
 
-std::vector<CaptureGap> Gaps::listed() const {
-  std::vector<CaptureGap> all;
-  all.reserve(entries_.size());
-  for (const Entry& entry : entries_) all.push_back({entry.gap, entry.column});
+std::vector<cdc::Gap> Gaps::listed() const {
+  std::vector<cdc::Gap> all = left_out_;
+  for (const Entry& entry : entries_) {
+    all.push_back(entry.gap);
+    if (entry.event == TableEvent::skipped) all.back().cause = cdc::skipped_operations_cause;
+  }
+  // A foreign key that has acted leaves an entry. Until then, no change is missing.
   for (const auto& [cause, gaps] : lasting_)
-    for (const TableGap& gap : gaps) all.push_back({gap});
-  all.insert(all.end(), left_out_.begin(), left_out_.end());
+    for (const TableGap& gap : gaps)
+      if (cause != TableEvent::cascaded) all.push_back({gap.table, gap.reason});
   // Consumers would not find a column whose field has another name.
-  for (CaptureGap& one : all)
+  for (cdc::Gap& one : all)
     if (options_.field_name_mode != "none" && !is_plain_field(one.column, options_.field_name_mode)) one.column.clear();
   return all;
+}
+
+std::vector<cdc::Gap> Gaps::unaccepted() const {
+  std::vector<cdc::Gap> gaps = listed();
+  std::erase_if(gaps, [this](const cdc::Gap& gap) { return options_.incomplete_tables.matches(gap.table); });
+  return gaps;
 }
 
 void Gaps::add_to(Json& offset) const {
@@ -172,8 +182,9 @@ void Gaps::add_to(Json& offset) const {
 
 // The first reason stays, since it tells from when on a copy is incomplete.
 void Gaps::add(const std::string& table, TableEvent event, const std::string& problem, const std::string& column) {
-  const auto known = std::ranges::find_if(
-      entries_, [&](const Entry& one) { return one.event == event && one.gap.table == table && one.column == column; });
+  const auto known = std::ranges::find_if(entries_, [&](const Entry& one) {
+    return one.event == event && one.gap.table == table && one.gap.column == column;
+  });
   const bool is_after_read_start = table == reading_ && closes_gap(Reread::replace, event);
   if (!recurs(event)) log().warn("{}", problem);
   if (known != entries_.end()) {
@@ -183,25 +194,33 @@ void Gaps::add(const std::string& table, TableEvent event, const std::string& pr
     has_changed_ = true;
     return publish();
   }
-  if (entries_.size() == max_gaps) {
+  if (entries_.size() >= max_gaps) {
     // Gaps that recur would displace each other at every event.
-    const auto oldest = std::ranges::find_if(
-        entries_, [&](const Entry& one) { return !recurs(event) || !recurs(one.event) || one.is_closed; });
+    const auto oldest = std::ranges::find_if(entries_, [&](const Entry& one) {
+      return one.gap.table != all_tables && (!recurs(event) || !recurs(one.event) || one.is_closed);
+    });
     if (oldest == entries_.end()) return widen(table);
     entries_.erase(oldest);
+    add_closed_for_all(TableEvent::unrecoverable);
   }
   if (recurs(event)) log().warn("{}", problem);
-  entries_.push_back({{table, shortened_reason(problem)}, event, is_after_read_start, column});
+  entries_.push_back({{table, shortened_reason(problem), column}, event, is_after_read_start});
   has_changed_ = true;
   publish();
+}
+
+// Only readers of the topics get such a gap, and only a reset of the offsets ends it.
+void Gaps::add_closed_for_all(TableEvent event) {
+  if (std::ranges::none_of(entries_, [&](const Entry& it) { return it.event == event && it.gap.table == all_tables; }))
+    entries_.push_back({.gap = {all_tables}, .event = event, .is_closed = true});
 }
 
 // Without room for another gap, those of the table must stand for it.
 void Gaps::widen(const std::string& table) {
   bool has_widened = false;
   for (Entry& entry : entries_)
-    if (entry.gap.table == table && !entry.column.empty()) {
-      entry.column.clear();
+    if (entry.gap.table == table && !entry.gap.column.empty()) {
+      entry.gap.column.clear();
       entry.is_closed = false;
       entry.gap.reason += ". The table has further gaps";
       has_changed_ = has_widened = true;
@@ -220,15 +239,15 @@ void Gaps::publish() {
   std::vector<TableGap> shown;
   for (const Entry& entry : entries_) {
     Json item = Json::array({entry.gap.table, static_cast<std::int64_t>(entry.event), entry.gap.reason});
-    if (entry.is_after_read_start || !entry.column.empty() || entry.is_closed) item.push(entry.is_after_read_start);
-    if (!entry.column.empty() || entry.is_closed) item.push(entry.column);
+    if (entry.is_after_read_start || !entry.gap.column.empty() || entry.is_closed) item.push(entry.is_after_read_start);
+    if (!entry.gap.column.empty() || entry.is_closed) item.push(entry.gap.column);
     if (entry.is_closed) item.push(true);
     stored.push(std::move(item));
-    if (!entry.is_closed) shown.push_back(entry.gap);
+    if (!entry.is_closed) shown.push_back({entry.gap.table, entry.gap.reason});
   }
   for (const auto& [cause, gaps] : lasting_) shown.insert(shown.end(), gaps.begin(), gaps.end());
-  for (const CaptureGap& one : left_out_)
-    if (options_.is_copy || !one.column.empty()) shown.push_back(one.gap);
+  for (const cdc::Gap& one : left_out_)
+    if (options_.is_copy || !one.column.empty()) shown.push_back({one.table, one.reason});
   // Sinks find the gaps in the committed offset.
   if (std::string text = stored.dump(); std::exchange(stored_, text) != text && has_changed_) context_.request_commit();
   context_.report_gaps(shown);

@@ -17,7 +17,7 @@ namespace highwater::connect::capture {
 
 class Gaps {
  public:
-  // Beyond these, the oldest gap is forgotten and a reason is cut.
+  // Beyond these, the oldest gap becomes a closed one of all tables, and a reason is cut.
   static constexpr std::size_t max_gaps = 200;
   static constexpr std::size_t max_reason_bytes = 400;
   static constexpr const char* all_tables = any_table;
@@ -31,7 +31,7 @@ class Gaps {
   // For what the source cannot heal: a failure or a gap. `left_by` tells which read would close that gap.
   TaskResult<> report(const std::string& table, const std::string& problem,
                       TableEvent left_by = TableEvent::unrecoverable, const std::string& column = {});
-  // A gap that stops no connector. `column` is as in CaptureGap.
+  // A gap that stops no connector. `column` is as in cdc::Gap.
   void add(const std::string& table, TableEvent event, const std::string& problem, const std::string& column = {});
   // As CaptureTask::on_unsent().
   void on_unsent(const std::string& table, const std::string& problem, std::span<SourceOffset> offsets = {});
@@ -55,10 +55,12 @@ class Gaps {
   void set_lasting(TableEvent cause, std::vector<TableGap> gaps);
   // The same for the columns that events lack. One without a column is for a key that does not identify rows, which
   // the status of an event stream does not show. The offset has it for the sinks that depend on the key.
-  void set_left_out(std::vector<CaptureGap> gaps);
+  void set_left_out(std::vector<cdc::Gap> gaps);
 
-  // For readers that apply the topics themselves, as SQL does.
-  std::vector<CaptureGap> listed() const;
+  // All gaps, also the closed ones.
+  std::vector<cdc::Gap> listed() const;
+  // For readers that apply the topics themselves, as SQL does: without the gaps that the user has accepted.
+  std::vector<cdc::Gap> unaccepted() const;
   const Options& options() const { return options_; }
   const Logger& log() const { return context_.log(); }
   // Whether the offset's part has changed since the last call.
@@ -67,14 +69,14 @@ class Gaps {
 
  private:
   struct Entry {
-    TableGap gap;
+    cdc::Gap gap;
     TableEvent event = TableEvent::unrecoverable;
     bool is_after_read_start = false;
-    std::string column = {};
     bool is_closed = false;
   };
 
   void remove(const std::function<bool(const Entry&)>& is_healed);
+  void add_closed_for_all(TableEvent event);
   void widen(const std::string& table);
   void publish();
 
@@ -83,7 +85,7 @@ class Gaps {
   std::vector<Entry> entries_;  // oldest first; at most one for a table, an event and a column
   std::string stored_;          // their text in the offset
   std::map<TableEvent, std::vector<TableGap>> lasting_;
-  std::vector<CaptureGap> left_out_;
+  std::vector<cdc::Gap> left_out_;
   Json key_gaps_;        // the reasons of those without a column, by table; at first as the offset has them
   std::string reading_;  // the table of on_reading()
   bool has_changed_ = false;

@@ -92,7 +92,7 @@ TEST_CASE("the offset of 1.4.0 has a gap in one column, and one that the paused 
   QueueTask task({{"table.include.list", "public.t,public.signals"}}, offset);
   CHECK(task.offset()["gaps"] == offset["gaps"]);
   task.gaps.on_reread("public.t", Reread::replace);
-  const std::vector<CaptureGap> listed = task.gaps.listed();
+  const std::vector<cdc::Gap> listed = task.gaps.listed();
   REQUIRE(listed.size() == 2);
   CHECK(listed[0].column == "amount");
   CHECK(listed[1].column.empty());
@@ -132,6 +132,23 @@ TEST_CASE("a gap outlasts a restart, until the rows are read or the user closes 
   CHECK(second.context.shown.size() == 1);
   second.signal("close-gaps", "{}");
   CHECK(second.context.shown.empty());
+}
+
+TEST_CASE("readers of the topics keep the gap of skipped operations after the setting is gone, unless it is accepted") {
+  QueueTask skipping({{"skipped.operations", "d"}});
+  CHECK(skipping.context.shown.empty());
+  QueueTask later({}, skipping.offset());
+  later.gaps.on_read("s.a", Reread::replace);
+  CHECK(later.gaps.unaccepted() == std::vector<cdc::Gap>{{.table = "*", .cause = cdc::skipped_operations_cause}});
+  CHECK(QueueTask({{"highwater.incomplete.tables", ".*"}}, skipping.offset()).gaps.unaccepted().empty());
+}
+
+TEST_CASE("readers of the topics keep a gap that the list has no room for") {
+  QueueTask task({});
+  for (std::size_t i = 0; i <= Gaps::max_gaps; ++i) task.gaps.add("s.t" + std::to_string(i), TableEvent::truncated, "");
+  CHECK(task.context.shown.size() == Gaps::max_gaps);
+  CHECK(std::ranges::any_of(QueueTask({}, task.offset()).gaps.unaccepted(),
+                            [](const cdc::Gap& gap) { return cdc::has_gap({"s.t0"}, gap); }));
 }
 
 TEST_CASE("a closed gap is still told to readers of the topic, until the table is replaced") {

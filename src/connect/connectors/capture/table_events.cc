@@ -79,6 +79,7 @@ Decision decide(TableEvent event, HasKey key, const TablePolicy& policy) {
       // All truncate events precede all rows, so merged tables are right too.
       return policy.is_copy ? Decision{.truncates = true} : unhealed(policy);
     case TableEvent::unsent:
+    case TableEvent::skipped:
       return gap_decision;
     case TableEvent::repeated_rows:
       return on_repeated_rows(key, policy);
@@ -93,7 +94,7 @@ Decision decide(TableEvent event, HasKey key, const TablePolicy& policy) {
 }
 
 bool closes_gap(Reread read, TableEvent event) {
-  if (event == TableEvent::unsent) return false;
+  if (event == TableEvent::unsent || event == TableEvent::skipped) return false;
   if (read != Reread::add) return read != Reread::none;
   return event == TableEvent::gained_rows || event == TableEvent::altered_values ||
          event == TableEvent::altered_columns;

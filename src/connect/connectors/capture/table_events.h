@@ -26,6 +26,7 @@ enum class TableEvent : std::uint8_t {
   repeated_rows = 13,  // events may be sent a second time
   doubtful_rows = 14,  // rows may have changed or left without events, but more likely have not
   rebuilt = 15,        // the same where a migration has copied the rows into a new table or file
+  skipped = 16,        // skipped.operations leaves out inserts, updates or deletes
 };
 
 // Whether a key identifies and orders its rows. Otherwise a row that is sent twice is a second row.

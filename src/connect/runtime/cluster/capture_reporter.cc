@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "serde/cdc/skipped_changes.h"
-
 namespace highwater::connect {
 namespace {
 
@@ -14,6 +12,7 @@ using cdc::CaptureState;
 constexpr Milliseconds report_check{500};
 constexpr std::int64_t behind_limit_ms = 8000;  // a quiet database answers every two seconds
 constexpr std::int64_t outputs_interval_ms = 30'000;
+constexpr std::int64_t longest_restart_ms = 3000;  // of a connector that stays on this worker
 constexpr std::int64_t missing_topic_check_ms = 1500;
 constexpr std::int64_t known_topic_check_ms = 10'000;
 constexpr std::int64_t refused_topic_check_ms = 300'000;  // the brokers log each refusal
@@ -26,18 +25,6 @@ CaptureState capture_state_of(const CaptureJob& job) {
   if (job.status.is_retrying && !is_current) return CaptureState::retrying;
   if (job.facts.is_in_snapshot) return CaptureState::snapshot;
   return is_current ? CaptureState::current : CaptureState::behind;
-}
-
-// A transform may send a table's events to any topic.
-cdc::CaptureStatus::Topics with_times(const std::set<std::string>& topics, const cdc::CaptureStatus::Topics& before,
-                                      const CaptureJob& job, const std::set<std::string>& written) {
-  cdc::CaptureStatus::Topics result;
-  for (const std::string& topic : topics) {
-    const bool is_unknown = topics.size() > cdc::max_status_items || (job.has_transforms && !written.contains(topic));
-    const std::string name = is_unknown ? cdc::every_topic : topic;
-    result.emplace(name, before.contains(name) ? before.at(name) : wall_clock_ms());
-  }
-  return result;
 }
 
 // `outputs` has the written topics, and `before` is the last report.
@@ -56,26 +43,10 @@ void add_captured(cdc::CaptureOutputs& outputs, const cdc::CaptureOutputs& befor
   for (const std::string& topic : outputs.topics) check(topic, wall_clock_ms());
 }
 
-// A skipped truncate is listed as a gap when it happens.
-bool skips_row_changes(const Properties& config) {
-  return std::ranges::any_of(split_at(trimmed_value(config, "skipped.operations"), ","), [](std::string_view item) {
-    return trim(item) == "c" || trim(item) == "u" || trim(item) == "d";
-  });
-}
-
-cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job, const Properties& config,
-                               const std::set<std::string>& written) {
+cdc::CaptureStatus next_status(const cdc::CaptureStatus& before, const CaptureJob& job) {
   const std::int64_t now = wall_clock_ms();
-  cdc::CaptureStatus status{job.connector,
-                            capture_state_of(job),
-                            before.since_ms,
-                            before.started_ms == 0 ? now : before.started_ms,
-                            with_times(job.facts.rereads, before.rereads, job, written),
-                            with_times(job.facts.gaps, before.gaps, job, written)};
-  for (const std::string& key : job.facts.column_gaps)
-    status.column_gaps.emplace(key, before.column_gaps.contains(key) ? before.column_gaps.at(key) : now);
-  if (const std::string key = cdc::skipped_changes_key; skips_row_changes(config))
-    status.gaps.emplace(key, before.gaps.contains(key) ? before.gaps.at(key) : now);
+  cdc::CaptureStatus status{job.connector, capture_state_of(job), before.since_ms,
+                            before.started_ms == 0 ? now : before.started_ms};
   const auto is_late = [](CaptureState state) {
     return state == CaptureState::behind || state == CaptureState::retrying;
   };
@@ -107,6 +78,11 @@ Milliseconds CaptureReporter::step() {
   return reported_.empty() ? kafka::Task::until_woken : report_check;
 }
 
+// A connector that has run on another worker meanwhile may have other gaps.
+void CaptureReporter::forget_outdated_gaps(Reported& reported) {
+  if (monotonic_ms() > reported.status_due_ms + longest_restart_ms) reported.gaps.reset();
+}
+
 // Also of a connector that has moved, since its new worker may be lost.
 void CaptureReporter::report_deletions() {
   for (auto entry = reported_.begin(); entry != reported_.end();) {
@@ -114,34 +90,57 @@ void CaptureReporter::report_deletions() {
       ++entry;
       continue;
     }
+    forget_outdated_gaps(entry->second);
+    if (std::optional<std::vector<cdc::Gap>>& gaps = entry->second.gaps) {
+      for (cdc::Gap& gap : *gaps) add_ends(gap);
+      send(entry->second, cdc::gaps_key_prefix, id_of(entry->first), cdc::gaps_to_text(*gaps));
+    }
     const cdc::CaptureStatus deleted{entry->first, CaptureState::deleted, wall_clock_ms()};
     send(entry->second, cdc::state_key_prefix, id_of(entry->first), deleted.to_text());
     entry = reported_.erase(entry);
   }
 }
 
+// The gap of a deleted connector stops growing. With its offsets, it lasts for each reader until a later snapshot,
+// whichever connector sends that.
+void CaptureReporter::add_ends(cdc::Gap& gap) {
+  if (!admin_ || gap.table.ends_with(cdc::every_topic)) return;
+  const auto facts = admin_->describe_topic(gap.table);
+  if (!facts) return;
+  kafka::Partitions partitions;
+  for (const kafka::PartitionFacts& partition : facts->partitions) partitions.insert({gap.table, partition.index});
+  cdc::PartitionEnds ends{facts->id, {}};
+  for (const auto& [partition, end] : admin_->list_offsets(partitions, kafka::latest)) {
+    if (!end) return;
+    ends.offsets.push_back(*end);
+  }
+  gap.ends = std::move(ends);
+}
+
 void CaptureReporter::report(const CaptureJob& job) {
-  const ConnectorPtr state = environment_.configs.find(job.connector);
-  if (!state) return;
+  if (!environment_.configs.find(job.connector)) return;
   Reported& reported = reported_[job.connector];
+  forget_outdated_gaps(reported);
   cdc::CaptureOutputs outputs{job.prefix, environment_.statuses.topics(job.connector),
                               job.facts.collations.value_or(reported.outputs.collations)};
   // A deletion resets the topics first.
   outputs.topics.insert(reported.outputs.topics.begin(), reported.outputs.topics.end());
   add_captured(outputs, reported.outputs, job);
-  cdc::CaptureStatus status = next_status(reported.status, job, state->config, outputs.topics);
+  cdc::CaptureStatus status = next_status(reported.status, job);
   std::set<std::string> destinations = find_destinations(outputs);
   if (destinations != reported.destinations) {
     reported.status_due_ms = reported.outputs_due_ms = 0;
     reported.claimed.clear();
   }
   if (status != reported.status) reported.status_due_ms = 0;
-  if (outputs != reported.outputs) reported.outputs_due_ms = 0;
+  if (outputs != reported.outputs || (job.facts.gaps && job.facts.gaps != reported.gaps)) reported.outputs_due_ms = 0;
+  if (job.facts.gaps) reported.gaps = job.facts.gaps;
   reported.destinations = std::move(destinations);
   reported.status = std::move(status);
   reported.outputs = std::move(outputs);
   const std::int64_t now = monotonic_ms();
   if (now >= reported.outputs_due_ms) {
+    if (reported.gaps) send(reported, cdc::gaps_key_prefix, id_of(job.connector), cdc::gaps_to_text(*reported.gaps));
     send(reported, cdc::outputs_key_prefix, id_of(job.connector), reported.outputs.to_text());
     claim_topics(reported);
     reported.outputs_due_ms = now + outputs_interval_ms;

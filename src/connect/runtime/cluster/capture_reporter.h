@@ -6,9 +6,11 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "connect/runtime/cluster/local_jobs.h"
 #include "serde/cdc/capture_status.h"
+#include "serde/cdc/gap.h"
 
 namespace highwater::connect {
 
@@ -26,7 +28,9 @@ class CaptureReporter {
   struct Reported {
     cdc::CaptureStatus status;
     cdc::CaptureOutputs outputs;
-    std::set<std::string> destinations;  // that have both
+    // Unknown until a task has polled on this worker. Meanwhile, the last record of an earlier worker stays in force.
+    std::optional<std::vector<cdc::Gap>> gaps;
+    std::set<std::string> destinations;  // that have these
     std::set<std::string> claimed;       // the topics whose writer they know it to be
     std::int64_t status_due_ms = 0;
     std::int64_t outputs_due_ms = 0;
@@ -37,7 +41,9 @@ class CaptureReporter {
   };
 
   Milliseconds step();
+  static void forget_outdated_gaps(Reported& reported);
   void report_deletions();
+  void add_ends(cdc::Gap& gap);
   void report(const CaptureJob& job);
   void claim_topics(Reported& reported);
   std::set<std::string> find_destinations(const cdc::CaptureOutputs& outputs);

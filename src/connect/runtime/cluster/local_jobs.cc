@@ -118,7 +118,7 @@ LocalJobs::JobPtr LocalJobs::start(const JobId& id, const ConnectorState& state,
   job->failure = config->error_text();
   job->target = state.target;
   if (config->type != nullptr && !config->type->is_sink() && config->type->name.starts_with("io.debezium."))
-    job->capture = {id.connector, written_prefix(*config), !config->transforms.empty()};
+    job->capture = {id.connector, written_prefix(*config)};
   if (!id.is_task()) {
     for (const auto& entry : config->warnings) log_.warn("Connector {}: {}", id.connector, entry.second);
     if (!job->failure.empty()) log_.error("Connector {} cannot run: {}", id.connector, job->failure);

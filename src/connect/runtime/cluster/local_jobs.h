@@ -26,8 +26,7 @@ std::string_view plugin_version();
 struct CaptureJob {
   std::string connector;
   std::string prefix;
-  bool has_transforms = false;
-  JobStatus status;
+  JobStatus status = {};
   CaptureFacts::Snapshot facts = {};
 };
 

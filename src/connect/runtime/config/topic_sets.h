@@ -15,6 +15,8 @@ struct TopicSet {
   std::string name;
   bool is_prefix = false;  // all topics that begin with the name
 
+  // As the table of a cdc::Gap.
+  std::string pattern() const { return is_prefix ? name + '*' : name; }
   auto operator<=>(const TopicSet&) const = default;
 };
 using TopicSets = std::set<TopicSet>;

@@ -7,7 +7,7 @@
 namespace highwater::connect {
 namespace {
 
-constexpr std::int64_t read_linger_ms = 1000;    // the last rows of a read are still on their way to Kafka
+constexpr std::int64_t gap_linger_ms = 1000;     // the events that end a gap are still on their way to Kafka
 constexpr std::int64_t gaps_interval_ms = 1000;  // the task also has gaps that its status does not show
 
 std::set<std::string> captured_topics(const CaptureTask& task, const ConnectorConfig& config,
@@ -17,20 +17,24 @@ std::set<std::string> captured_topics(const CaptureTask& task, const ConnectorCo
   sets = routed_topics(config, std::move(sets));
   if (sets.size() > cdc::max_status_items) sets = data_topics(config);
   std::set<std::string> topics;
-  for (const auto& [name, is_prefix] : sets) topics.insert(is_prefix ? name + cdc::every_topic : name);
+  for (const TopicSet& set : sets) topics.insert(set.pattern());
   return topics;
 }
 
-// Empty if the gap concerns the whole table, or if a transform may give the column another name or topic.
-std::string column_key_of(const CaptureGap& gap, const CaptureTask& task, const ConnectorConfig& config) {
+// The gaps of the topics to which the transforms may send the table's events.
+std::vector<cdc::Gap> routed_gaps(cdc::Gap gap, const CaptureTask& task, const ConnectorConfig& config) {
   const auto only_routes = [](const TransformConfig& step) {
     return step.transform.type->name.ends_with(".RegexRouter") ||
            step.transform.type->name.ends_with(".ByLogicalTableRouter");
   };
-  if (gap.column.empty() || !std::ranges::all_of(config.transforms, only_routes)) return {};
-  const TopicSets topics = routed_topics(config, {{task.topic_of(gap.gap.table)}});
-  if (topics.size() != 1 || topics.begin()->is_prefix) return {};
-  return cdc::Collations::column_key(topics.begin()->name, gap.column);
+  // Another transform may rename the column.
+  if (!std::ranges::all_of(config.transforms, only_routes)) gap.column.clear();
+  gap.since_ms = wall_clock_ms();
+  if (gap.table == any_table) return {gap};
+  std::vector<cdc::Gap> gaps;
+  for (const TopicSet& set : routed_topics(config, {{task.topic_of(gap.table)}}))
+    gaps.emplace_back(gap).table = set.pattern();
+  return gaps;
 }
 
 }  // namespace
@@ -41,48 +45,49 @@ void CaptureFacts::on_started(const CaptureTask& task) {
 }
 
 bool CaptureFacts::on_polled(const CaptureTask& task, const ConnectorConfig& config, const GapList& gaps) {
-  const CaptureProgress progress = task.progress();
+  CaptureProgress progress = task.progress();
   const std::int64_t now = monotonic_ms();
   const MutexLock lock(mutex_);
   facts_.current_ms = progress.current_ms;
-  if (gaps != gaps_ || now >= gaps_due_ms_) {
-    gaps_ = gaps;
-    gaps_due_ms_ = now + gaps_interval_ms;
-    facts_.gaps.clear();
-    facts_.column_gaps.clear();
-    for (const CaptureGap& one : task.gaps()) {
-      std::string key = facts_.column_gaps.size() < cdc::max_status_items ? column_key_of(one, task, config) : "";
-      if (key.empty()) {
-        facts_.gaps.insert(one.gap.table == any_table ? cdc::every_topic : task.topic_of(one.gap.table));
-      } else {
-        facts_.column_gaps.insert(std::move(key));
-      }
-    }
-  }
   if (progress.tables && progress.tables != tables_) {
     tables_ = progress.tables;
     facts_.captured = std::make_shared<const std::set<std::string>>(captured_topics(task, config, *tables_));
   }
-  std::erase_if(reads_, [&](const auto& read) { return read.second <= now; });
-  const std::size_t known = reads_.size();
-  for (auto& [topic, until] : reads_) until = std::min(until, now + read_linger_ms);
-  if (progress.is_in_snapshot) reads_[cdc::every_topic] = INT64_MAX;
-  for (const std::string& table : progress.unread_tables) reads_[task.topic_of(table)] = INT64_MAX;
-  return reads_.size() > known;
+  facts_.is_in_snapshot = progress.is_in_snapshot;
+  if (progress.is_in_snapshot) progress.unread_tables = {any_table};
+  if (gaps == shown_gaps_ && progress.unread_tables == unread_tables_ && now < gaps_due_ms_) return false;
+  shown_gaps_ = gaps;
+  unread_tables_ = std::move(progress.unread_tables);
+  gaps_due_ms_ = now + gaps_interval_ms;
+  facts_.gaps.emplace();
+  std::erase_if(gaps_, [&](const auto& entry) { return entry.second.until_ms <= now; });
+  const std::size_t known = gaps_.size();
+  for (auto& [key, reported] : gaps_) reported.until_ms = std::min(reported.until_ms, now + gap_linger_ms);
+  std::vector<cdc::Gap> present = task.gaps();
+  for (const std::string& table : unread_tables_) present.push_back({.table = table, .cause = cdc::unsent_rows_cause});
+  for (const cdc::Gap& of_table : present)
+    for (const cdc::Gap& gap : routed_gaps(of_table, task, config))
+      gaps_.try_emplace({gap.table, gap.column, gap.cause}, ReportedGap{gap}).first->second.until_ms = INT64_MAX;
+  return gaps_.size() > known;
 }
 
 void CaptureFacts::on_released() {
   const MutexLock lock(mutex_);
   facts_.current_ms.reset();
-  reads_.erase(cdc::every_topic);
+  facts_.is_in_snapshot = false;
 }
 
 CaptureFacts::Snapshot CaptureFacts::get() const {
   const MutexLock lock(mutex_);
   Snapshot facts = facts_;
-  for (const auto& [topic, until] : reads_)
-    if (until > monotonic_ms()) facts.rereads.insert(topic);
-  facts.is_in_snapshot = facts.rereads.erase(cdc::every_topic) > 0;
+  if (!facts.gaps) return facts;
+  for (const auto& [key, reported] : gaps_)
+    if (reported.until_ms > monotonic_ms()) facts.gaps->push_back(reported.gap);
+  // One gap of all topics stands for those that a record has no room for.
+  if (facts.gaps->size() > cdc::max_status_items) {
+    facts.gaps->resize(cdc::max_status_items);
+    facts.gaps->back() = {.table = cdc::every_topic, .since_ms = facts.gaps->back().since_ms};
+  }
   return facts;
 }
 

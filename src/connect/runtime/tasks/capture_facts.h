@@ -7,6 +7,8 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
+#include <vector>
 
 #include "common/foundation/base/mutex.h"
 #include "connect/api/capture_task.h"
@@ -20,26 +22,32 @@ class CaptureFacts {
   struct Snapshot {
     bool is_in_snapshot = false;
     std::optional<std::int64_t> current_ms;                 // see CaptureProgress
-    std::set<std::string> rereads, gaps;                    // topics before the transforms
-    std::set<std::string> column_gaps;                      // as in cdc::CaptureStatus
+    std::optional<std::vector<cdc::Gap>> gaps;              // by topic, once a task has polled
     std::shared_ptr<const std::set<std::string>> captured;  // as in cdc::CaptureOutputs
     std::optional<cdc::Collations> collations;              // once a task has started
   };
 
   void on_started(const CaptureTask& task);
-  // After each poll. Returns whether the task has begun to read a table.
+  // After each poll. Returns whether the task has a new gap, which readers must learn of before its later events.
   bool on_polled(const CaptureTask& task, const ConnectorConfig& config, const GapList& gaps);
   void on_released();
   Snapshot get() const;
 
  private:
+  struct ReportedGap {
+    cdc::Gap gap;
+    std::int64_t until_ms = 0;  // in monotonic_ms()
+  };
+
   mutable Mutex mutex_;
-  Snapshot facts_ HW_GUARDED_BY(mutex_);  // without the first member and `rereads`
-  GapList gaps_ HW_GUARDED_BY(mutex_);
-  std::int64_t gaps_due_ms_ HW_GUARDED_BY(mutex_) = 0;
+  Snapshot facts_ HW_GUARDED_BY(mutex_);     // its list of gaps stays empty
   TableNames tables_ HW_GUARDED_BY(mutex_);  // that facts_.captured follows from
-  // Until when each read is reported, in monotonic_ms(). cdc::every_topic stands for the snapshot.
-  std::map<std::string, std::int64_t> reads_ HW_GUARDED_BY(mutex_);
+  // By topic, column and cause.
+  std::map<std::tuple<std::string, std::string, std::string>, ReportedGap> gaps_ HW_GUARDED_BY(mutex_);
+  // The gaps are listed again when one of these two changes, and when that is due.
+  GapList shown_gaps_ HW_GUARDED_BY(mutex_);
+  std::vector<std::string> unread_tables_ HW_GUARDED_BY(mutex_);
+  std::int64_t gaps_due_ms_ HW_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace highwater::connect

@@ -34,7 +34,7 @@ bool is_tolerated(const ConnectorConfig& sink, std::string_view cause) {
 bool is_of_dropped_topic(const ConnectorConfig& sink, const SinkGaps::Gap& gap) {
   const auto topics = sink.common.list("topics");
   const bool names_topic = gap.cause == topic_gap || gap.cause == unread_gap || gap.cause == "source";
-  return names_topic && !topics.empty() && std::ranges::count(topics, gap.shown.table) == 0;
+  return names_topic && !topics.empty() && std::ranges::count(topics, gap.table) == 0;
 }
 
 bool may_reach(const ConnectorConfig& source, const std::string& table, const std::string& topic) {
@@ -43,9 +43,8 @@ bool may_reach(const ConnectorConfig& source, const std::string& table, const st
   std::erase_if(name, [](char byte) { return (byte & 0xc0) == 0x80; });
   std::ranges::replace_if(
       name, [](unsigned char byte) { return std::isalnum(byte) == 0 && byte != '.' && byte != '-'; }, '_');
-  return std::ranges::any_of(routed_topics(source, {{name, table == any_table}}), [&](const TopicSet& set) {
-    return set.is_prefix ? topic.starts_with(set.name) : topic == set.name;
-  });
+  return std::ranges::any_of(routed_topics(source, {{name, table == any_table}}),
+                             [&](const TopicSet& set) { return cdc::has_gap({topic}, {set.pattern()}); });
 }
 
 // Other sinks take the key of a row from its value, so several rows may share the key of their records.
@@ -59,9 +58,9 @@ std::string as_clause(const std::string& reason) { return reason.substr(0, reaso
 
 // Only the gaps in a source's offset stand for changes that it has missed. Its status also lists what it leaves out for
 // good, such as a generated column, which the copy may compute itself.
-TaskResult<std::vector<TableGap>> stored_gaps(const TaskEnvironment& environment, const std::string& name,
+TaskResult<std::vector<cdc::Gap>> stored_gaps(const TaskEnvironment& environment, const std::string& name,
                                               const ConnectorConfig& source, bool needs_unique_keys) {
-  std::vector<TableGap> gaps;
+  std::vector<cdc::Gap> gaps;
   const auto add = [&](const std::string& table, const std::string& reason) -> TaskResult<> {
     HW_ASSIGN(const bool is_accepted, lists_as_incomplete(source, table));
     if (!is_accepted) gaps.push_back({table, source.secrets.redact(reason)});
@@ -87,9 +86,9 @@ TaskResult<std::vector<TableGap>> stored_gaps(const TaskEnvironment& environment
 }
 
 // By topic.
-TaskResult<std::vector<TableGap>> gaps_of_sources(const TaskEnvironment& environment, const ConnectorConfig& sink,
+TaskResult<std::vector<cdc::Gap>> gaps_of_sources(const TaskEnvironment& environment, const ConnectorConfig& sink,
                                                   const std::set<std::string>& topics) {
-  std::vector<TableGap> found;
+  std::vector<cdc::Gap> found;
   for (const auto& [name, state] : environment.configs.snapshot().connectors) {
     if (!state->config.contains("database.hostname")) continue;
     // A source that is stopped or has failed may show none.
@@ -102,8 +101,8 @@ TaskResult<std::vector<TableGap>> gaps_of_sources(const TaskEnvironment& environ
     const ConnectorConfig source = parse_connector_config(state->config, environment.worker);
     const auto is_fed = [&](const std::string& topic) { return may_reach(source, any_table, topic); };
     if (!source.errors.empty() || source.type->is_sink() || std::ranges::none_of(topics, is_fed)) continue;
-    HW_ASSIGN(const std::vector<TableGap> gaps, stored_gaps(environment, name, source, needs_unique_keys));
-    for (const TableGap& gap : gaps)
+    HW_ASSIGN(const std::vector<cdc::Gap> gaps, stored_gaps(environment, name, source, needs_unique_keys));
+    for (const cdc::Gap& gap : gaps)
       for (const std::string& topic : topics)
         if (may_reach(source, gap.table, topic)) found.push_back({topic, gap.reason});
   }
@@ -118,10 +117,10 @@ bool stops_at_gaps(const ConnectorConfig& sink) {
 
 TaskResult<std::string> reason_to_stop(const TaskEnvironment& environment, const ConnectorConfig& sink,
                                        std::span<const SinkGaps::Gap> own, const std::set<std::string>& topics) {
-  HW_ASSIGN(std::vector<TableGap> gaps, gaps_of_sources(environment, sink, topics));
+  HW_ASSIGN(std::vector<cdc::Gap> gaps, gaps_of_sources(environment, sink, topics));
   for (const SinkGaps::Gap& gap : own)
-    if (!is_tolerated(sink, gap.cause) && !is_of_dropped_topic(sink, gap)) gaps.push_back(gap.shown);
-  for (TableGap& gap : gaps) {
+    if (!is_tolerated(sink, gap.cause) && !is_of_dropped_topic(sink, gap)) gaps.push_back(gap);
+  for (cdc::Gap& gap : gaps) {
     std::erase_if(gap.table, [](char letter) { return letter == '"' || letter == '`'; });
     HW_ASSIGN(const bool is_accepted, lists_as_incomplete(sink, gap.table));
     if (is_accepted) continue;

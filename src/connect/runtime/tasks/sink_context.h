@@ -55,16 +55,19 @@ class WorkerSinkContext : public TaskRunner, public TableSinkContext {
   }
 
   TaskResult<> set_gap(const std::string& table, std::string_view cause, const std::string& reason) override {
-    const TableGap gap{table, config().secrets.redact(with_connector_named(reason, config()))};
+    const cdc::Gap gap{.table = table,
+                       .reason = config().secrets.redact(with_connector_named(reason, config())),
+                       .cause = std::string(cause),
+                       .since_ms = wall_clock_ms()};
     if (!is_under_repair_) stored_gaps_.reset();
-    return task_result("Storing a gap", gaps_.set({gap, std::string(cause), task_index(), wall_clock_ms()}));
+    return task_result("Storing a gap", gaps_.set({gap, task_index()}));
   }
 
   TaskResult<bool> show_gaps() override {
     HW_ASSIGN(SinkGaps::Stored stored, task_result("Reading the gaps", gaps_.read_all()));
     std::vector<TableGap> own;
     for (const SinkGaps::Gap& gap : stored.gaps)
-      if (gap.task % task_count() == task_index()) own.push_back(gap.shown);
+      if (gap.task % task_count() == task_index()) own.push_back({gap.table, gap.reason});
     report_gaps(own);
     if (!stored_gaps_ || stored_gaps_->gaps != stored.gaps) gap_check_ms_ = 0;
     stored_gaps_ = std::move(stored);

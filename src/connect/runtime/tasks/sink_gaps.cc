@@ -9,7 +9,7 @@
 namespace highwater::connect {
 namespace {
 
-Json key_of_gap(const SinkGaps::Gap& gap) { return Json::object({{"cause", gap.cause}, {"table", gap.shown.table}}); }
+Json key_of_gap(const SinkGaps::Gap& gap) { return Json::object({{"cause", gap.cause}, {"table", gap.table}}); }
 
 Json key_of_repair() { return Json::object({{"repair", true}}); }
 
@@ -20,11 +20,12 @@ Result<SinkGaps::Stored> SinkGaps::read_all() {
   std::vector<Gap> gaps;
   for (const auto& [id, entry] : stored)
     if (!entry.offset["reason"].text().empty())
-      gaps.push_back({{entry.partition["table"].text(), entry.offset["reason"].text()},
-                      entry.partition["cause"].text(),
+      gaps.push_back({{.table = entry.partition["table"].text(),
+                       .reason = entry.offset["reason"].text(),
+                       .cause = entry.partition["cause"].text(),
+                       .since_ms = entry.offset["time_ms"].as_int().value_or(0)},
                       static_cast<int>(std::clamp<std::int64_t>(entry.offset["task"].as_int().value_or(0), 0,
-                                                                max_tasks_per_connector)),
-                      entry.offset["time_ms"].as_int().value_or(0)});
+                                                                max_tasks_per_connector))});
   const auto repair = stored.find(partition_id(key_of_repair()));
   return Stored{std::move(gaps), repair == stored.end() ? 0 : repair->second.offset["until_ms"].as_int().value_or(0)};
 }
@@ -40,10 +41,8 @@ Result<void> SinkGaps::set_repair(std::int64_t until_ms) {
 }
 
 Result<void> SinkGaps::set(const Gap& gap) {
-  const auto is_same = [&](const Gap& other) {
-    return other.shown.table == gap.shown.table && other.cause == gap.cause;
-  };
-  if (gap.shown.reason.empty()) return remove_if(is_same);
+  const auto is_same = [&](const Gap& other) { return other.table == gap.table && other.cause == gap.cause; };
+  if (gap.reason.empty()) return remove_if(is_same);
   if (gap.cause == adopted_gap) {
     HW_ASSIGN(const SourceOffsets stored, store_.read(name_));
     if (stored.contains(partition_id(key_of_gap(gap)))) return {};
@@ -51,7 +50,7 @@ Result<void> SinkGaps::set(const Gap& gap) {
   HW_ASSIGN(const std::vector<Gap> gaps, read());
   if (std::ranges::any_of(gaps, is_same) ? recurs_in_backlog(gap.cause) : gaps.size() >= max_gaps) return {};
   const SourceOffset entry{key_of_gap(gap),
-                           Json::object({{"reason", gap.shown.reason}, {"task", gap.task}, {"time_ms", gap.time_ms}})};
+                           Json::object({{"reason", gap.reason}, {"task", gap.task}, {"time_ms", gap.since_ms}})};
   return store_.write(name_, {&entry, 1});
 }
 

@@ -8,6 +8,7 @@
 
 #include "connect/runtime/config/connector_config.h"
 #include "connect/runtime/storage/offset_store.h"
+#include "serde/cdc/gap.h"
 
 namespace highwater::connect {
 
@@ -15,11 +16,9 @@ class SinkGaps {
  public:
   static constexpr std::size_t max_gaps = 1000;  // further ones are left out
 
-  struct Gap {
-    TableGap shown;
-    std::string cause;  // a table has one gap for each
+  // A table has one gap for each cause. Its time is when it last arose.
+  struct Gap : cdc::Gap {
     int task = 0;
-    std::int64_t time_ms = 0;  // when it last arose
 
     bool operator==(const Gap&) const = default;
   };

@@ -184,7 +184,7 @@ class SourceRunner final : public WorkerSourceContext {
       if (!has_backlog_) leave_turn();
       if (const CaptureTask* capture = writer_->capture_task();
           capture && capture_facts_.on_polled(*capture, config(), gaps()))
-        environment_.on_table_read();
+        environment_.on_new_gap();
       if (const auto lag_bytes = batch.lag_bytes) set_lag({}, lag_bytes);
       if (writer_->producer().waiting() == 0) progress_ms_ = monotonic_ms();
     }

@@ -36,7 +36,7 @@ struct TaskEnvironment {
   LogSink& log;
   std::function<void(const JobId&)> on_status_change;  // see TaskRunner::watch_status()
   std::function<void()> on_stopped;                    // a task with TargetState::stopped has ended
-  std::function<void()> on_table_read = [] {};         // a source of change events has begun to read a table
+  std::function<void()> on_new_gap = [] {};            // of a source of change events
   mutable SocketWatcher sockets = {};
   mutable MemberRemover old_members = MemberRemover(runtime);
 };

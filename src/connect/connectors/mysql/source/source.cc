@@ -95,7 +95,7 @@ class BinlogSource final : public CaptureTask {
     return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
             capture::tables_without_rows(incremental_->queue()), captured_names()};
   }
-  std::vector<CaptureGap> gaps() const override { return gaps_.listed(); }
+  std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
 
  private:
@@ -139,11 +139,11 @@ class BinlogSource final : public CaptureTask {
   void list_shared_keys() {
     if (options_.key_columns.empty()) return;
     if (std::string head = schemas_->history_head(); std::exchange(keys_head_, head) == head) return;
-    std::vector<CaptureGap> found;
-    const std::vector<CaptureGap> listed = gaps_.listed();
+    std::vector<cdc::Gap> found;
+    const std::vector<cdc::Gap> listed = gaps_.listed();
     for (const TableId& id : schemas_->captured_tables()) {
       const std::string name = id.to_string();
-      CaptureGap shared{{name, capture::describe_shared_key(name)}};
+      cdc::Gap shared{name, capture::describe_shared_key(name)};
       if (const auto table = schemas_->catalog().find(id); table && has_shared_key(*table, options_)) {
         found.push_back(std::move(shared));
       } else if (std::ranges::count(listed, shared) > 0) {

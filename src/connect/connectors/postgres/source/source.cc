@@ -149,7 +149,7 @@ class ChangeSource final : public CaptureTask {
     return {snapshot_.has_value(), stream_ ? stream_->current_ms() : std::nullopt,
             capture::tables_without_rows(incremental_.queue()), watch_.tables()};
   }
-  std::vector<CaptureGap> gaps() const override { return gaps_.listed(); }
+  std::vector<cdc::Gap> gaps() const override { return gaps_.unaccepted(); }
   std::string topic_of(const std::string& table) const override { return options_.topic_of(table); }
   cdc::Collations collations() const override { return collations_; }
 

@@ -327,7 +327,7 @@ void TableWatch::show(Check& check) {
   };
   for (const std::string& warning : check.warnings) log(warning);
   for (const TableGap& gap : check.lasting_gaps) log(gap.reason);
-  for (const CaptureGap& one : check.left_out) log(one.gap.reason);
+  for (const cdc::Gap& gap : check.left_out) log(gap.reason);
   logged_ = std::move(reasons);
   gaps_.set_lasting(TableEvent::gained_rows, std::move(check.lasting_gaps));
   gaps_.set_left_out(std::move(check.left_out));
@@ -407,7 +407,7 @@ TaskResult<> TableWatch::check_left_out(Check& check, const CapturedTable& table
     known = {xmin_hash, table.published_columns, std::move(columns)};
   }
   for (const LeftOutColumn& column : known.columns)
-    if (!column.problem.empty()) check.left_out.push_back({{full_name(table.relation), column.problem}, column.name});
+    if (!column.problem.empty()) check.left_out.push_back({full_name(table.relation), column.problem, column.name});
   return {};
 }
 

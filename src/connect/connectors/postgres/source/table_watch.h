@@ -75,7 +75,7 @@ class TableWatch {
     std::optional<Lsn> streamed;  // nothing while the task starts
     std::vector<Record>& records;
     std::vector<TableGap> lasting_gaps = {};
-    std::vector<CaptureGap> left_out = {};
+    std::vector<cdc::Gap> left_out = {};
     std::vector<std::string> warnings = {};
     std::map<std::uint32_t, int> unpublished = {};
     std::size_t described_tables = 0;
