@@ -357,6 +357,8 @@ class RecordReader {
     if (slot.message == nullptr) {
       Value value = scalar(slot, found);
       if ((slot.is_key || slot.is_quoted) && value.type() != Type::string) return Value::string(to_json(value));
+      if (value.type() == Type::decimal && slot.item.type() == Type::int64)
+        return record_error("the number is out of range for int64; declare the field as DECIMAL(20, 0)");
       return as_target(std::move(value), slot.item);
     }
     if (slot.has_json_form && slot.message->message->well_known_type() == pb::Descriptor::WELLKNOWNTYPE_ANY) {

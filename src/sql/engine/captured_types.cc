@@ -13,7 +13,7 @@
 #include "sql/plan/change_events.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/sort_keys.h"
 
 namespace highwater::sql {
@@ -83,7 +83,7 @@ std::vector<std::string> column_warnings(const Source& table, const Columns& col
         declared != nullptr && is_captured_type(declared->type) && !is_captured_type(column.type))
       difference =
           "the database compares these values by their type, but this query compares them as text. To compare them as "
-          "the database does, create a new materialized view. A replaced view keeps the rules of its release.";
+          "the database does, create a new materialized view.";
     names[difference] += ", " + quote_identifier(column.name);
   }
   std::vector<std::string> warnings;
@@ -111,17 +111,21 @@ SqlResult<void> add_database_types(Source& table, const Source* existing, Enviro
     if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
         before != nullptr && !column.type.database_type().is_computable())
       column.type = column.type.with_database_type(before->type.database_type());
+  // A time that has had microseconds keeps them.
   for (Column& column : table.columns)
     if (const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
-        before != nullptr && is_precise_time(before->type) && column.type.is(TypeKind::timestamp))
-      column.type = before->type;
+        before != nullptr && (is_precise_time(before->type) || contains_microseconds(before->type)) &&
+        with_microseconds(before->type) == with_microseconds(column.type))
+      column.type = with_microseconds(before->type);
   HW_ASSIGN(const std::optional<Columns> sampled, environment.captured_columns(table));
   table.columns = sampled.value_or(table.columns);
+  for (Column& column : table.columns)
+    if (!sampled) column.type = with_microseconds(column.type);
   for (Column& column : table.columns)
     if (!sampled && column.type.contains(TypeKind::string) &&
         (existing == nullptr || existing->find(column.name) == nullptr))
       column.type = column.type.with_database_type({DatabaseType::Kind::unknown});
-  // Clients have read such a column of an earlier release as text or as an integer, so it stays one.
+  // Clients have read such a column as text or as an integer, so it stays one.
   for (Column& column : table.columns) {
     const Column* before = existing != nullptr ? existing->find(column.name) : nullptr;
     const Type plain = without_captured_type(column.type);
@@ -143,13 +147,16 @@ void add_declared_types(Source& table, const std::vector<ColumnDefinition>& decl
   }
 }
 
-std::optional<Source> with_new_labels(const Source& table, const Columns& sampled) {
+std::optional<Source> with_new_types(const Source& table, const Columns& sampled) {
   std::optional<Source> changed;
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     const Column& column = table.columns[i];
     const auto now = std::ranges::find(sampled, column.name, &Column::name);
-    if (now == sampled.end() || !is_enum(column.type) || !is_enum(now->type)) continue;
-    if (orders_all_labels(column.type, now->type.database_type().labels)) continue;
+    if (now == sampled.end()) continue;
+    const bool has_new_labels =
+        is_enum(column.type) && is_enum(now->type) && !orders_all_labels(column.type, now->type.database_type().labels);
+    // The store of a SOURCE TABLE has its columns' types.
+    if (!has_new_labels && (table.read_only || !is_finer(column.type, now->type))) continue;
     if (!changed) changed = table;
     changed->columns[i].type = now->type;
   }
@@ -159,8 +166,7 @@ std::optional<Source> with_new_labels(const Source& table, const Columns& sample
 std::string rounded_keys(const Source& table) {
   std::string names;
   for (const Column& key : table.columns_of(RecordPart::key))
-    if (key.type.is(TypeKind::timestamp) || key.type.is(TypeKind::time) || has_varying_scale(key.type))
-      names += (names.empty() ? "" : ", ") + quote_identifier(key.name);
+    if (has_varying_scale(key.type)) names += (names.empty() ? "" : ", ") + quote_identifier(key.name);
   return names;
 }
 
@@ -191,13 +197,10 @@ std::vector<std::string> captured_table_warnings(const Source& table) {
   if (has_type(TypeKind::bytes))
     warnings.emplace_back(
         "BYTES are ordered as signed numbers. For the database's order, use FROM_BYTES(column, 'hex').");
-  if (has_type(TypeKind::timestamp) || has_type(TypeKind::time))
-    warnings.emplace_back("Times are rounded down to milliseconds, so those within one millisecond are equal.");
   if (const std::string keys = rounded_keys(table); !keys.empty())
     warnings.push_back(
-        fmt::format("A row is skipped if its key has more digits than {} can hold (for example, a timestamp with "
-                    "microseconds). To keep such rows, "
-                    "declare that column as STRING.",
+        fmt::format("A row is skipped if its key has more digits than {} can hold. To keep such rows, declare that "
+                    "column as STRING.",
                     keys));
   return warnings;
 }

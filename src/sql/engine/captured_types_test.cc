@@ -83,10 +83,10 @@ TEST_CASE("a new label renews the readers of an enum, and rebuilds only those th
     fixture.apply(fixture.prepare(text).to_json());
   CHECK(fixture.count_captured("BEST") == 2);
   const Source table = *fixture.engine.catalog().find_source("T");
-  CHECK(!with_new_labels(table, {{"MOOD", enum_of("sad")}}));
-  CHECK(!with_new_labels(table, table.columns));
-  CHECK(with_new_labels(table, {{"MOOD", enum_of("glad,sad")}}));
-  const auto changed = std::make_shared<Source>(with_new_labels(table, {{"MOOD", enum_of("sad,calm,glad")}}).value());
+  CHECK(!with_new_types(table, {{"MOOD", enum_of("sad")}}));
+  CHECK(!with_new_types(table, table.columns));
+  CHECK(with_new_types(table, {{"MOOD", enum_of("glad,sad")}}));
+  const auto changed = std::make_shared<Source>(with_new_types(table, {{"MOOD", enum_of("sad,calm,glad")}}).value());
   fixture.apply(Command{.source = changed}.to_json());
   for (const std::string name : {"COUNTS", "BEST"}) {
     const PersistentQuery& query = *fixture.engine.query_of(name);

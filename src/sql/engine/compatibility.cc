@@ -6,6 +6,7 @@
 
 #include "sql/plan/final_group.h"
 #include "sql/types/database_type.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -51,6 +52,7 @@ bool is_sum_with_larger_scale(const Type& before, const Type& after) {
 // A query must write each key with the same bytes as before, or its table would have the row twice.
 bool is_same_key(const Column& before, const Column& after, const Source& source) {
   const FormatKind format = source.key_format.kind;
+  if (source.has_envelope && is_finer(before.type, after.type)) return before.name == after.name;
   const bool may_widen = before.type.is(TypeKind::integer) && !(source.derived && uses_registry(format));
   return before.name == after.name &&
          (may_widen ? is_readable_as(before.type, after.type, format) : before.type == after.type);
@@ -113,6 +115,7 @@ SqlResult<void> check_compatible_columns(const Source& existing, const Source& r
     if (after == nullptr || after->role != before.role || after->header_key != before.header_key ||
         (static_cast<std::size_t>(after - replacement.columns.data()) != i && !(may_move && existing.is_view)))
       return invalid("only value columns may be added, after the existing columns " + schema_text(existing.columns));
+    if (existing.has_envelope && is_finer(before.type, after->type)) continue;
     if (existing.is_view && existing.kind == SourceKind::table && is_sum_with_larger_scale(before.type, after->type))
       continue;
     if (before.role != ColumnRole::key && !is_readable_as(before.type, after->type, format))
@@ -135,6 +138,7 @@ bool has_wider_number(const Type& before, const Type& after) {
 }
 
 bool follows_type(const Plan& plan, const Type& before, const Type& after) {
+  if (is_finer(before, after)) return false;
   return has_wider_number(before, after) ||
          (plan.rules.expressions.has_ordered_enum && has_other_labels(before, after));
 }
@@ -164,6 +168,17 @@ std::string widened_column(const Plan& plan, const Source& current) {
   for (const Column& column : columns_read(plan, current.name))
     if (const Column* now = current.find(column.name); now != nullptr && follows_type(plan, column.type, now->type))
       return column.name;
+  return {};
+}
+
+std::string rounded_column(const Plan& plan, const Source& current) {
+  for (const Step& step : plan.steps) {
+    const auto* read = std::get_if<ReadStep>(&step.operation);
+    if (read == nullptr || read->source->name != current.name) continue;
+    for (const Column& column : read->columns)
+      if (const Column* now = current.find(column.name); now != nullptr && is_finer(column.type, now->type))
+        return column.name;
+  }
   return {};
 }
 

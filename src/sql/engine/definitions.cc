@@ -8,7 +8,10 @@
 #include "sql/engine/captured_types.h"
 #include "sql/engine/source_rules.h"
 #include "sql/engine/with_clause.h"
+#include "sql/formats/view_format.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -98,6 +101,23 @@ Columns with_earlier_columns(const Source& existing, const Source& inferred) {
   return all;
 }
 
+// Producers write times in milliseconds. Those of a captured table get the precision of its events.
+SqlResult<Columns> declared_columns(const Statement& statement, const Catalog& catalog) {
+  HW_ASSIGN(Columns columns, catalog.resolve(statement.columns));
+  for (Column& column : columns) column.type = with_milliseconds(column.type);
+  return columns;
+}
+
+// The columns in whose form a replacement must go on writing.
+Columns time_columns_of(const Source& replaced) {
+  Columns columns = replaced.columns;
+  std::erase_if(columns, [](const Column& it) {
+    return with_microseconds(it.type) == with_milliseconds(it.type) && !is_interval_type(it.type) &&
+           !is_interval_text(it.type);
+  });
+  return columns;
+}
+
 class SourceBuilder {
  public:
   SourceBuilder(const Statement& statement, const WithClause& with, const DefinitionContext& context)
@@ -117,7 +137,7 @@ class SourceBuilder {
     if (statement_.read_only && statement_.or_replace && !(existing && existing->read_only))
       return invalid("A SOURCE stream or table can be created with OR REPLACE only if it already exists as a SOURCE.");
     if (source_.topic.empty()) return invalid("The WITH clause must set KAFKA_TOPIC.");
-    HW_ASSIGN(source_.columns, context_.catalog.resolve(statement_.columns));
+    HW_ASSIGN(source_.columns, declared_columns(statement_, context_.catalog));
     HW_ASSIGN(source_.window, read_source_window(with_));
     for (const RecordPart part : {RecordPart::key, RecordPart::value}) HW_TRY(choose_format(part, nullptr));
     HW_TRY(read_envelope());
@@ -129,11 +149,8 @@ class SourceBuilder {
       source_.columns = with_earlier_columns(*existing, source_);
     if (source_.has_envelope) HW_TRY(add_database_types(source_, existing.get(), context_.environment));
     if (source_.has_envelope) add_declared_types(source_, statement_.columns, context_.catalog);
-    if (source_.has_envelope && !existing && !rounded_keys(source_).empty()) {
-      const auto unseen =
-          statement_.columns.empty() && !with_.has("TIMESTAMP") ? UnseenKeys::precise : UnseenKeys::unchanged;
-      HW_ASSIGN(source_.columns, context_.environment.fit_captured_keys(source_, unseen));
-    }
+    if (source_.has_envelope && !existing && !rounded_keys(source_).empty())
+      HW_TRY(context_.environment.check_captured_keys(source_));
     return finish();
   }
 
@@ -141,6 +158,7 @@ class SourceBuilder {
     const SourcePtr replaced = statement_.or_replace ? context_.catalog.find_source(source_.name) : nullptr;
     // The readers of a view rely on the names and the order of its columns.
     if (source_.is_view && (!replaced || replaced->shown)) source_.shown.emplace();
+    if (replaced) source_.columns = time_columns_of(*replaced);
     HW_ASSIGN(const auto plan, plan_query(*statement_.query, context_.catalog, context_.properties,
                                           QueryUse::persistent, &source_, context_.layout));
     const Source& input = *plan->analysis.sources[0].source;
@@ -160,6 +178,8 @@ class SourceBuilder {
     if (inherited->retention_ms > 0) extend_retention(*plan, *inherited->retention_ms);
     HW_ASSIGN(inherited->history_ms, needed_history(*plan));
     HW_TRY(choose_topic(inherited));
+    const ViewOrigin origin{replaced.get(), new_topic_.has_value(), with_.has("VALUE_FORMAT")};
+    if (source_.is_view) HW_TRY(keep_nulls(source_, origin, context_.environment.registry()));
     return finish();
   }
 
@@ -383,7 +403,7 @@ SqlResult<Definition> altered(const Statement& statement, const DefinitionContex
                                quote_identifier(existing->name), to_sql(existing->kind)));
   if (existing->value_format.unwrapped)
     return invalid("Cannot add a column: an unwrapped value (WRAP_SINGLE_VALUE=false) cannot hold a second column.");
-  HW_ASSIGN(const Columns added, catalog.resolve(statement.columns));
+  HW_ASSIGN(const Columns added, declared_columns(statement, catalog));
   Source source = *existing;
   source.columns.insert(source.columns.end(), added.begin(), added.end());
   source.value_format.schema_id.reset();

@@ -19,7 +19,7 @@
 #include "sql/plan/shared_topics.h"
 #include "sql/plan/step_order.h"
 #include "sql/syntax/parser.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -71,10 +71,12 @@ SqlResult<void> check_query_limit(std::size_t count, const Properties& propertie
 }
 
 // Lets `query` go on with the state of `running`. `number` is that of the command.
-SqlResult<void> take_over(const PersistentQuery& running, std::uint64_t number, PersistentQuery& query) {
+SqlResult<void> take_over(const PersistentQuery& running, const Command& command, std::uint64_t number,
+                          PersistentQuery& query) {
   const std::set<std::string> redefined = redefined_functions(running.functions, query.functions);
   HW_TRY(check_upgrade(*running.plan, *query.plan, redefined));
-  const bool is_revised = changes_stored_results(*running.plan, *query.plan, redefined);
+  const bool is_revised =
+      !command.layout.lacks_revisions && changes_stored_results(*running.plan, *query.plan, redefined);
   const auto revised = std::make_shared<Plan>(*query.plan);
   revised->revision = is_revised ? number : running.plan->revision;
   query.plan = revised;
@@ -322,6 +324,7 @@ SqlResult<Command> Engine::complete(Command command, const Statement& statement,
     const auto source = std::make_shared<Source>(*latest_source(statement.name));
     HW_ASSIGN(const auto topic, environment.describe_topic(source->topic));
     if (topic) source->partitions = topic->partitions;
+    if (source->has_envelope) HW_TRY(add_database_types(*source, latest_source(statement.name).get(), environment));
     command.source = source;
   } else if (defines_source(statement)) {
     const Catalog current = catalog_for(command);
@@ -393,7 +396,7 @@ SqlResult<Applied> Engine::apply(const Command& command) {
   if (command.changes_owner) return change_owner(command);
   if (command.stage) return advance(command);
   if (!command.routes.empty()) return add_routes(command);
-  if (command.statement.empty() && command.source) return take_labels(*command.source);
+  if (command.statement.empty() && command.source) return take_types(*command.source);
   HW_ASSIGN(Statement statement, parse_statement({command.statement}));
   if (command.replaces) make_replacing(statement);
   std::vector<std::string> topics = topics_named_by(statement);
@@ -530,7 +533,7 @@ SqlResult<Applied> Engine::start_query(const Statement& statement, const Command
   if (running == queries_.end() && command.rebuilds) return invalid(fmt::format("Unknown query id {}.", query.id));
   if (running != queries_.end() && !command.rebuilds) {
     if (!statement.or_replace) return invalid(fmt::format("A query with the id {} already exists.", query.id));
-    HW_TRY(take_over(running->second, applied_, query));
+    HW_TRY(take_over(running->second, command, applied_, query));
     if (std::string warning = earlier_rows_warning(running->second, query); !warning.empty())
       applied.warnings.push_back(std::move(warning));
   }

@@ -38,7 +38,7 @@ enum class QueryStage : std::uint8_t {
   building,    // beside the earlier query, into a staging topic
   publishing,  // it answers pull queries, and is paused until the table's topic has its rows
 };
-enum class RenewalCause : std::uint8_t { wider_column, added_partitions };
+enum class RenewalCause : std::uint8_t { wider_column, finer_time, added_partitions };
 
 struct Command {
   // A release that cannot apply a command must stop there, because skipping it would change the ids of later queries.
@@ -47,7 +47,7 @@ struct Command {
 
   std::string statement;
   Properties properties;
-  SourcePtr source;            // what a CREATE or ALTER defines; without a statement, a table with new labels
+  SourcePtr source;            // what a CREATE or ALTER defines; without a statement, a table with new types
   std::string query_id;        // of the query that it starts or replaces
   std::string user;            // who sent it, as "User:alice"; empty without login
   Json grants;                 // that user's services::OwnerGrants for the query; null if no loss can be detected
@@ -181,7 +181,7 @@ class Engine {
   Catalog catalog_for(const Command& command) const;
   SqlResult<Applied> advance(const Command& command);
   SqlResult<Applied> add_routes(const Command& command);
-  SqlResult<Applied> take_labels(const Source& sampled);
+  SqlResult<Applied> take_types(const Source& sampled);
 
   SqlResult<void> check_new_name(const Statement& statement) const;
   SqlResult<std::string> choose_query_id(const Statement& statement) const;

@@ -64,10 +64,10 @@ TEST_CASE("a replacement in place keeps the layout of a view's state, and a rebu
     return fmt::format("CREATE OR REPLACE MATERIALIZED VIEW a AS SELECT k, MAX(v) AS n{} FROM s GROUP BY k;", more);
   };
   Command earlier = fixture.prepare(view("")).value();
-  earlier.layout.has_ksql_types = true;
+  earlier.layout.has_text_types = true;
   REQUIRE(fixture.engine.apply(earlier));
   REQUIRE(fixture.run(view(", ROUND(MAX(v)) AS m")) == "ok");
-  CHECK(fixture.engine.query_of("A")->latest().target->find("M")->type.is(TypeKind::integer));
+  CHECK(fixture.engine.query_of("A")->latest().plan->rules.layout == earlier.layout);
   REQUIRE(fixture.run(view(", AVG(v) AS mean")) == "ok");
   CHECK(fixture.engine.query_of("A")->latest().plan->rules.layout == StateLayout());
   CHECK(fixture.engine.query_of("A")->latest().target->find("MEAN")->type.is(TypeKind::decimal));

@@ -29,9 +29,6 @@ struct TopicExtent {
   bool has_newer = false;
 };
 
-// What the timestamps of a captured key become while the topic has no event.
-enum class UnseenKeys : std::uint8_t { unchanged, precise };
-
 class Environment {
  public:
   virtual ~Environment() = default;
@@ -49,9 +46,8 @@ class Environment {
   virtual std::int64_t event_time_delay_ms(const Source&) { return 0; }
   // The columns of a captured table with the database types of its latest event. Nothing if its topic has no record.
   virtual SqlResult<std::optional<Columns>> captured_columns(const Source&) { return std::nullopt; }
-  // The columns of a captured table, with microseconds in the timestamps of its key if its latest events need them.
-  // Fails if another column would round one of their keys.
-  virtual SqlResult<Columns> fit_captured_keys(const Source& source, UnseenKeys) { return source.columns; }
+  // Fails if a column of a captured table would round a key of its latest events.
+  virtual SqlResult<void> check_captured_keys(const Source&) { return {}; }
   // Null if no registry is configured.
   virtual RegistryPtr registry() = 0;
 };

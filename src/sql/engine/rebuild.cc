@@ -8,6 +8,7 @@
 #include "sql/engine/captured_types.h"
 #include "sql/engine/compatibility.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -116,6 +117,24 @@ std::string find_widened_input(const PersistentQuery& query, const Engine& engin
   return {};
 }
 
+std::string find_rounded_input(const PersistentQuery& query, const Engine& engine) {
+  const bool is_source_table = query.kind == PersistentQuery::Kind::source_table;
+  if (query.target->kind != SourceKind::table ||
+      !(is_source_table ? query.plan->rules.layout.has_millisecond_times : query.target->is_view))
+    return {};
+  for (const auto& [alias, source] : query.plan->analysis.sources) {
+    const SourcePtr latest = engine.latest_source(source->name);
+    if (!latest || !latest->has_envelope) continue;
+    // The columns of a SOURCE TABLE change only with its rebuild.
+    Source current = *latest;
+    for (Column& column : current.columns)
+      if (is_source_table) column.type = with_microseconds(column.type);
+    if (const std::string column = rounded_column(*query.plan, current); !column.empty())
+      return fmt::format("{} of {}", quote_identifier(column), quote_identifier(source->name));
+  }
+  return {};
+}
+
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment) {
   if (query.target->kind != SourceKind::table)
     return invalid("The query writes a stream. A stream cannot retract its earlier results, so it cannot be rebuilt.");
@@ -150,22 +169,33 @@ Catalog Engine::latest_catalog() const {
   return latest;
 }
 
-// A renewal keeps the meaning of `*`, and of the functions and types that the statement names.
+// A renewal keeps the meaning of `*`, and of the functions and types that the statement names. State that goes on, or
+// whose layout does, keeps the precision of its times.
 Catalog Engine::catalog_for(const Command& command) const {
   Catalog catalog = with_partitions(latest_catalog(), command.partitions);
   const auto found = queries_.find(command.query_id);
-  if (!command.renews || found == queries_.end()) return catalog;
-  const PersistentQuery& query = found->second.latest();
-  catalog.functions = query.functions;
-  catalog.types = query.types;
+  const bool keeps_precision = !command.rebuilds || command.keeps_layout;
+  if (found == queries_.end() || !(command.renews || keeps_precision)) return catalog;
+  const PersistentQuery& query = command.renews ? found->second.latest() : found->second;
+  if (command.renews) {
+    catalog.functions = query.functions;
+    catalog.types = query.types;
+  }
   for (const auto& [alias, read] : query.plan->analysis.sources) {
     const SourcePtr current = catalog.find_source(read->name);
     if (!current) continue;
     const auto source = std::make_shared<Source>(*current);
     source->columns.clear();
-    for (const Column& column : read->columns)
-      if (const Column* now = current->find(column.name))
-        source->columns.push_back(follows_type(*query.plan, column.type, now->type) ? *now : column);
+    for (const Column& column : (command.renews ? read : current)->columns) {
+      const Column* before = read->find(column.name);
+      const Column* now = current->find(column.name);
+      if (now == nullptr) continue;
+      const bool stays =
+          before != nullptr &&
+          (is_finer(before->type, now->type) ? keeps_precision
+                                             : command.renews && !follows_type(*query.plan, before->type, now->type));
+      source->columns.push_back(stays ? *before : *now);
+    }
     catalog.sources[source->name] = source;
   }
   return catalog;
@@ -195,15 +225,16 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
   HW_ASSIGN(Statement statement, parse_statement({query.statement}));
   statement.or_replace = true;
   statement.conditional = false;
-  Command command{.statement = query.statement,
-                  .properties = query.properties,
-                  .query_id = query_id,
-                  .user = query.creator,
-                  .grants = query.grants,
-                  .replaces = true,
-                  .keeps_layout = query.kind != PersistentQuery::Kind::source_table,
-                  .rebuilds = cause == RenewalCause::added_partitions,
-                  .renews = true};
+  Command command{
+      .statement = query.statement,
+      .properties = query.properties,
+      .query_id = query_id,
+      .user = query.creator,
+      .grants = query.grants,
+      .replaces = true,
+      .keeps_layout = query.kind != PersistentQuery::Kind::source_table && cause != RenewalCause::finer_time,
+      .rebuilds = cause != RenewalCause::wider_column,
+      .renews = true};
   note_widened_columns(*query.plan, *this, command.properties);
   const auto has_new_labels = [&](const AliasedSource& read) {
     const SourcePtr current = latest_source(read.source->name);
@@ -216,7 +247,7 @@ SqlResult<Command> Engine::prepare_renewal(const std::string& query_id, RenewalC
     return complete(std::move(command), statement, environment, effects);
   }
   if (!command.rebuilds) return choose_replacement(std::move(command), statement, environment, effects);
-  HW_TRY(check_added_partitions(query, environment));
+  if (cause == RenewalCause::added_partitions) HW_TRY(check_added_partitions(query, environment));
   return complete(std::move(command), statement, environment, effects);
 }
 
@@ -275,11 +306,11 @@ SqlResult<void> Engine::check_history(const Plan& plan, Environment& environment
                              quote_identifier(target->name), *command.expired.begin(), loss_remedy()));
 }
 
-SqlResult<Applied> Engine::take_labels(const Source& sampled) {
+SqlResult<Applied> Engine::take_types(const Source& sampled) {
   for (auto* sources : {&catalog_.sources, &next_sources_}) {
     const auto found = sources->find(sampled.name);
     if (found == sources->end()) continue;
-    if (std::optional<Source> table = with_new_labels(*found->second, sampled.columns))
+    if (std::optional<Source> table = with_new_types(*found->second, sampled.columns))
       found->second = std::make_shared<Source>(std::move(*table));
   }
   return Applied{};

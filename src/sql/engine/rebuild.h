@@ -21,6 +21,9 @@ SqlResult<std::string> choose_rebuild_starts(const PersistentQuery& running, con
 // Says which column of the query's sources has become wider than it reads it, or nothing.
 std::string find_widened_input(const PersistentQuery& query, const Engine& engine);
 
+// The same for a column whose microseconds a view or a SOURCE TABLE would get by a rebuild.
+std::string find_rounded_input(const PersistentQuery& query, const Engine& engine);
+
 // Whether a rebuild repairs a query whose keys have moved.
 SqlResult<void> check_added_partitions(const PersistentQuery& query, Environment& environment);
 

@@ -7,6 +7,7 @@
 
 #include "serde/datetime/date_pattern.h"
 #include "sql/catalog/catalog.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -122,7 +123,7 @@ SqlResult<streams::TimestampExtractor> timestamp_extractor(const Source& source,
   const auto pattern = datetime::DatePattern::compile(source.timestamp_format);
   if (formatted && !pattern) return invalid("TIMESTAMP_FORMAT is invalid: " + pattern.error().text);
   const ColumnReader reader(source.columns_of(RecordPart::key), decoded, *column);
-  return [subject, formatted, pattern, reader,
+  return [subject, formatted, pattern, reader, is_fine = column->type.has_microseconds(),
           kind = source.kind](const streams::Event& event) -> streams::Result<std::int64_t> {
     Value time = reader.read(event);
     if (time.is_null()) {
@@ -135,7 +136,7 @@ SqlResult<streams::TimestampExtractor> timestamp_extractor(const Source& source,
       time = Value::int64(*parsed);
     }
     if (time.as_int() < 0) return bad_record(subject + " is before 1970.");
-    return time.as_int();
+    return is_fine ? time_of(time).milliseconds : time.as_int();
   };
 }
 

@@ -91,7 +91,7 @@ SqlResult<StepOutput> read_topic(const PlanGraph& part, const ReadStep& read, co
   if (read.ignores_time) timestamp = [](const Event&) { return std::int64_t{0}; };
   const ExtraDigits digits = plan.is_relational ? ExtraDigits::rounded : ExtraDigits::refused;
   const streams::Format format =
-      is_captured ? change_event_format(source, registry, decoded, part.shared.context.on_rounded_time)
+      is_captured ? change_event_format(source, registry, decoded)
                   : with_pass_through(topic_format(source, registry, &decoded, digits,
                                                    [log = part.log, topic = source.topic](std::string_view text) {
                                                      log({.text = text, .topic = topic, .is_of_value = true});

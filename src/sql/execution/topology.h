@@ -44,7 +44,6 @@ struct ExecutionContext {
   ProcessingLog log = [](const ProcessingError&) {};
   std::string sink_topic = {};               // instead of the target's, whose subjects still apply
   std::shared_ptr<FaultLedger> faults = {};  // of a persistent query that runs on a server
-  OnRoundedTime on_rounded_time = {};
 };
 
 SqlResult<Topology> persistent_topology(const Plan& plan, const Source& target, const ExecutionContext& context);

@@ -12,7 +12,7 @@
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
-#include "sql/expression/precise_times.h"
+#include "sql/expression/time_precision.h"
 #include "sql/functions/exact_sums.h"
 #include "sql/functions/postgres_aggregates.h"
 #include "sql/functions/registry.h"
@@ -21,6 +21,7 @@
 #include "sql/functions/system_functions.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
 #include "sql/types/sort_keys.h"
 
@@ -34,6 +35,14 @@ constexpr const char* misplaced_months = "An INTERVAL of months can only be adde
 
 // Only the planner calls it.
 constexpr std::string_view sort_key_function = "SORT KEY";
+
+// In PostgreSQL's order, -0 and 0 tie.
+NodePtr without_negative_zero(const NodePtr& number) {
+  return make_node(TypeKind::float64, [number](EvalFrame& frame) {
+    const Value value = number->evaluate(frame);
+    return value.is_null() ? value : Value::float64(value.as_double() + 0.0);
+  });
+}
 
 bool is_constant_node(const NodePtr& node) { return node->constant() != nullptr; }
 
@@ -211,13 +220,24 @@ class Binder {
       return make_node(expr.outer->type, [outer = expr.outer](EvalFrame& /*frame*/) { return outer->value; });
     if (const auto slot = scope_.find && !is_literal(expr) ? scope_.find(expr) : std::nullopt) {
       const NodePtr column = make_column_node(type_under_rules(slot->type, rules_), slot->index);
-      return read_interval_column(column, rules_);
+      return read_interval_column(read_time_column(column), rules_);
     }
     auto node = expr.kind == ExprKind::call ? bind_scalar_call(expr) : bind_operator(expr);
     if (!node && node.error().position.line == 0) node.error().position = expr.position;
     if (node) HW_TRY((*node)->type().check_limits(expr.position));
+    if (node && expr.kind == ExprKind::cast && is_planner_cast(expr.type->name)) return node;
+    if (node) node = with_result_precision(expr, *node, rules_);
     if (!node || (rules_.is_postgres && (*node)->type().database_type().is_computable())) return node;
     return is_enum((*node)->type()) ? *node : without_database_type(*node);
+  }
+
+  // For a value that may be stored.
+  SqlResult<NodePtr> bind_result(const Expr& expr) {
+    HW_ASSIGN(const NodePtr node, bind(expr));
+    if (!rules_.has_millisecond_times || !contains_microseconds(node->type())) return node;
+    if (node->constant() != nullptr) return whole_milliseconds(node);
+    const std::optional<Slot> slot = scope_.find ? scope_.find(expr) : std::nullopt;
+    return slot ? make_column_node(slot->type, slot->index) : as_precise_time(node);
   }
 
   SqlResult<Nodes> bind_all(std::span<const ExprPtr> expressions) {
@@ -365,7 +385,7 @@ class Binder {
     HW_ASSIGN(Nodes operands, bind_all(call.args));
     for (std::size_t i = 0; i < operands.size(); ++i) {
       const auto& [name, type] = function.parameters[i];
-      operands[i] = without_calendar(without_microseconds(operands[i]));
+      operands[i] = without_calendar(operands[i]);
       HW_ASSIGN(const NodePtr assigned,
                 assign_to(operands[i], type, "Argument " + quote_identifier(name) + " of " + function.name,
                           call.args[i]->position));
@@ -435,7 +455,7 @@ class Binder {
   Overflow overflow() const { return rules_.is_standard ? Overflow::fail : Overflow::wrap; }
 
   SqlResult<DatabaseType> adapt_to_postgres(const Expr& expr, Nodes& operands) const {
-    adapt_precise_operands(expr, operands, rules_);
+    adapt_time_operands(expr, operands, rules_);
     HW_TRY(adapt_interval_operands(expr, operands, rules_));
     if (!rules_.is_postgres) return DatabaseType();
     return adapt_postgres_operands(expr, operands, rules_.zone);
@@ -451,7 +471,7 @@ class Binder {
   }
 
   SqlResult<NodePtr> build(const Expr& expr, const Nodes& args) {
-    for (const auto bind_own : {bind_interval_operator, bind_precise_cast})
+    for (const auto bind_own : {bind_interval_operator, bind_precision_cast})
       if (SqlResult<NodePtr> node = bind_own(expr, args, rules_); !node || *node) return node;
     switch (expr.kind) {
       case ExprKind::null_literal:
@@ -569,9 +589,11 @@ class Binder {
     if (scope_.functions != nullptr && scope_.functions->contains(call.text) &&
         std::ranges::count(call.names, "&") == 0)
       return bind_defined_call(*without_time_unit(call), *scope_.functions->at(call.text));
+    if (rules_.is_postgres && call.text == "TIMESTAMPTZ" && call.args.size() == 1 && is_literal(*call.args[0]))
+      return bind(*cast_by_name(call.args[0], "TIMESTAMPTZ"));
     if (call.text == sort_key_function && call.args.size() == 1) {
       HW_ASSIGN(const NodePtr value, bind(*call.args[0]));
-      return sort_key_node(value, rules_);
+      return value->type().is(TypeKind::float64) ? without_negative_zero(value) : sort_key_node(value, rules_);
     }
     if (const std::string_view op = any_operator(call); !op.empty()) return bind_any(call, op);
     if (is_system_call(call, scope_.system) || is_postgres_call(call.text)) return bind_function(call);
@@ -677,7 +699,7 @@ bool BoundExpr::test(std::span<const Value> row, std::string& error) const { ret
 Truths BoundExpr::test_rows(RowBatch rows, RowSet wanted) const { return root_->test_rows(rows, wanted); }
 
 SqlResult<BoundExpr> bind_expression(const Expr& expr, const Scope& scope) {
-  return finish_binding(expr, Binder(scope).bind(expr));
+  return finish_binding(expr, Binder(scope).bind_result(expr));
 }
 
 SqlResult<BoundExpr> bind_table_function(const Expr& call, const Scope& scope) {
@@ -693,7 +715,11 @@ SqlResult<BoundExpr> bind_predicate(const Expr& expr, const Scope& scope, std::s
 SqlResult<ExprPtr> sort_expression(const ExprPtr& expr, const Scope& scope) {
   HW_ASSIGN(const NodePtr node, Binder(scope).bind(*expr));
   if (is_calendar_interval(node->type())) return cast_by_name(expr, interval_length_cast);
-  return has_sort_key(node->type()) ? make_call(std::string(sort_key_function), {expr}, expr->position) : expr;
+  // The stores of earlier layouts have the number itself in their keys.
+  const bool is_float =
+      node->type().is(TypeKind::float64) && scope.rules.is_postgres && !scope.rules.has_millisecond_times;
+  return is_float || has_sort_key(node->type()) ? make_call(std::string(sort_key_function), {expr}, expr->position)
+                                                : expr;
 }
 
 SqlResult<Value> evaluate_as(const Expr& expr, const Type& type, const Scope& scope) {
@@ -739,7 +765,14 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   const bool is_standard = scope.rules.is_standard;
   if (is_standard) full.text = standard_aggregate_name(call.text);
   if (full.args.empty() && full.text != "COUNT") full.args.push_back(make_column("", "ROWTIME", call.position));
-  HW_ASSIGN(Nodes operands, Binder(scope).bind_all(full.args));
+  Binder binder(scope);
+  Nodes operands;
+  for (const ExprPtr& argument : full.args) {
+    HW_ASSIGN(operands.emplace_back(), binder.bind_result(*argument));
+  }
+  const bool interpolates_intervals =
+      full.text == "PERCENTILE_CONT" && !scope.rules.has_millisecond_times && is_calendar_interval(operands[0]->type());
+  if (interpolates_intervals) operands[0] = bind_interval_cast(interval_length_cast, operands[0]);
   if (full.text == "SUM" || full.text == "AVG")
     for (NodePtr& operand : operands)
       if (is_system_type(operand->type())) operand = retyped(operand, {});
@@ -784,6 +817,7 @@ SqlResult<BoundAggregate> bind_aggregate(const Expr& call, const Scope& scope) {
   bound.function = null_below(is_standard ? values_needed(full.text) : 0, resolved.overload.aggregate->create(setup));
   if (scope.rules.is_postgres && full.text == "PERCENTILE_CONT" && is_duration(inputs[0]))
     bound.function = with_duration_result(bound.function);
+  if (interpolates_intervals) bound.function = with_interval_result(bound.function);
   if (has_sort_key(chosen)) bound.function = with_keyless_result(bound.function, chosen);
   return bound;
 }

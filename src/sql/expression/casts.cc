@@ -7,14 +7,14 @@
 #include "sql/expression/captured_operands.h"
 #include "sql/expression/intervals.h"
 #include "sql/expression/operators.h"
-#include "sql/expression/precise_times.h"
+#include "sql/expression/time_precision.h"
 #include "sql/functions/postgres_numbers.h"
 #include "sql/syntax/parser.h"
 #include "sql/types/array_text.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/postgres_output.h"
-#include "sql/types/precise_time.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -44,7 +44,9 @@ SqlResult<Type> cast_target(const TypeName& name, const Type& from, const Custom
     return is_exact ? Type::decimal(from.precision(), from.scale()) : Type::decimal(38, 9);
   }
   for (const auto& [synonym, kind] : type_synonyms)
-    if (name.name == synonym) return Type(kind);
+    if (name.name == synonym)
+      return kind == TypeKind::timestamp && name.parameters > std::vector<std::int64_t>{3} ? Type::in_microseconds(kind)
+                                                                                           : Type(kind);
   return type;
 }
 
@@ -91,6 +93,14 @@ NodePtr postgres_text_cast(const NodePtr& operand) {
 
 // -- With PostgreSQL's types --
 
+// A time without a written precision keeps all digits of its operand.
+Type with_written_precision(const Type& to, const TypeName& name, const Type& from) {
+  if (!to.is_temporal()) return to;
+  const bool has_more =
+      name.parameters.empty() ? from.has_microseconds() || from.is(TypeKind::string) : name.parameters[0] > 3;
+  return has_more ? with_microseconds(to) : to;
+}
+
 SqlResult<Type> postgres_target(const TypeName& name, const Type& from, const CustomTypes& types) {
   if (SqlResult<Type> type = resolve_type(name, types)) {
     const bool stays_in_utc = from.is(TypeKind::timestamp) && !from.database_type().is_computable();
@@ -128,12 +138,15 @@ std::optional<Value> read_postgres_text(const Value& value, const Type& to, cons
 }
 
 std::optional<Value> converted_time(const Value& value, const Type& from, const Type& to, const TimeZone& zone) {
-  if (from.is(TypeKind::time)) return value;
-  std::int64_t time = value.as_int() * (from.is(TypeKind::date) ? datetime::ms_per_day : 1);
+  auto [time, microseconds] = time_of(value);
   if (is_instant(to) && (from.is(TypeKind::date) || is_local_time(from))) time = instant_of(time, zone);
   if (is_instant(from) && !is_instant(to)) time = zone.to_local(time);
-  Result<Value> result = convert(Value::timestamp(time), TypeKind::timestamp, to, Conversion::cast);
-  return result ? std::optional(std::move(*result)) : std::nullopt;
+  if (to.is(TypeKind::date)) {
+    Result<Value> date = convert(Value::timestamp(time), TypeKind::timestamp, to, Conversion::cast);
+    return date ? std::optional(std::move(*date)) : std::nullopt;
+  }
+  if (to.is(TypeKind::time) && !from.is(TypeKind::time)) time = datetime::floor_mod(time, datetime::ms_per_day);
+  return time_value(PreciseTime{time, microseconds}.total() + (to.has_microseconds() ? 0 : 500), to);
 }
 
 std::optional<Value> converted_number(Value value, const Type& from, const Type& to) {
@@ -235,8 +248,9 @@ NodePtr postgres_conversion(const NodePtr& node, const Type& to, const TimeZone&
   const Type& from = node->type();
   if (from.is(TypeKind::null)) return make_constant(to, {});
   if (is_calendar_interval(to)) return to_calendar_interval(node);
-  if (is_precise_time(to) && !is_precise_time(from)) return text_to_precise_time(node, to, zone);
   if (keeps_values(from, to, zone)) return retyped(node, to.database_type());
+  if (is_precise_time(to) && !is_precise_time(from))
+    return as_precise_time(postgres_conversion(node, with_microseconds(to), zone));
   if (from.is(TypeKind::string) && is_plain_array(to))
     return convert_elements(split_array(node), postgres_conversion(make_column_node(from, 0), to.element(), zone));
   if ((is_postgres_json(from) && !to.is(TypeKind::string)) || to.is_nested())
@@ -268,6 +282,7 @@ SqlResult<NodePtr> bind_postgres_cast(const Expr& cast, const NodePtr& operand, 
   if (scope.rules.calendar_intervals && !(name == "INTERVAL" && resolve_type(*cast.type, scope.types)))
     if (NodePtr node = bind_interval_cast(name, operand)) return node;
   HW_ASSIGN(Type to, postgres_target(*cast.type, from, scope.types));
+  to = with_written_precision(to, *cast.type, from);
   if (to.is(TypeKind::string) && object_type_of(from))
     return postgres_conversion(with_object_names(operand, scope), to, zone);
   if (name == "NUMERIC" && from.is(TypeKind::string) && operand->constant() != nullptr) {

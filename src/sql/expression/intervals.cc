@@ -8,6 +8,7 @@
 #include "sql/expression/operators.h"
 #include "sql/expression/postgres_operands.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
@@ -74,22 +75,38 @@ NodePtr scaled_interval_node(const NodePtr& interval, char op, const NodePtr& fa
                              });
 }
 
-Value time_of_day_after(std::int64_t time, std::int64_t microseconds) {
-  return Value::time(datetime::floor_mod(time + datetime::floor_div(microseconds, 1000), datetime::ms_per_day));
+Value time_of_day(Microseconds time, const Type& type) {
+  return time_value(((time % us_per_day) + us_per_day) % us_per_day, type).value_or(Value());
+}
+
+// Whether its intervals are known to be whole milliseconds.
+bool is_coarse_interval(const NodePtr& interval) {
+  const std::optional<Interval> constant = constant_interval(interval);
+  return constant ? constant->microseconds % 1000 == 0 : !yields_calendar_interval(interval);
+}
+
+NodePtr time_difference_node(const NodePtr& left, const NodePtr& right) {
+  return make_node(calendar_interval_type(), [left, right](EvalFrame& frame) {
+    const Value end = left->evaluate(frame);
+    const Value start = right->evaluate(frame);
+    if (end.is_null() || start.is_null()) return frame.null_operand();
+    return checked_interval(frame, interval_of_length(time_of(end).total() - time_of(start).total()));
+  });
 }
 
 NodePtr moved_time_node(const NodePtr& time, int sign, const NodePtr& interval, const TimeZone& session) {
   const TypeKind kind = time->type().kind();
   const TimeZone zone = is_instant(time->type()) ? session : TimeZone();
-  return with_interval_parts(
-      kind == TypeKind::date ? local_time_type() : time->type(), interval, time,
-      [=](EvalFrame& frame, const Interval& parts, const Value& start) {
-        if (kind == TypeKind::time) return time_of_day_after(start.as_int(), sign * (parts.microseconds % us_per_day));
-        const std::optional<Interval> step = interval_sum({}, sign, parts);
-        const std::int64_t from = start.as_int() * (kind == TypeKind::date ? datetime::ms_per_day : 1);
-        const std::optional<std::int64_t> end = step ? time_after(from, *step, zone) : std::nullopt;
-        return end ? Value::timestamp(*end) : frame.fail("The time is out of range");
-      });
+  const Type own = kind == TypeKind::date ? local_time_type() : time->type();
+  const Type type = is_coarse_interval(interval) ? own : with_microseconds(own);
+  return with_interval_parts(type, interval, time, [=](EvalFrame& frame, const Interval& parts, const Value& start) {
+    if (kind == TypeKind::time)
+      return time_of_day(time_of(start).total() + (sign * Microseconds{parts.microseconds}), type);
+    const std::optional<Interval> step = interval_sum({}, sign, parts);
+    const std::optional<Microseconds> end = step ? time_after(time_of(start), *step, zone) : std::nullopt;
+    const std::optional<Value> value = end ? time_value(*end, type) : std::nullopt;
+    return value ? *value : frame.fail("The time is out of range");
+  });
 }
 
 // Null if PostgreSQL has no such operator on an interval.
@@ -198,7 +215,8 @@ class IntervalAdapter {
     for (std::size_t i = 0; i < operands_.size(); ++i)
       if (const Type& type = operands_[i]->type();
           is_quoted(i) || type.is(TypeKind::date) || type.is(TypeKind::timestamp))
-        operands_[i] = postgres_conversion(operands_[i], common, zone_);
+        operands_[i] = postgres_conversion(
+            operands_[i], is_quoted(i) ? with_microseconds(common) : with_precision_of(common, type), zone_);
   }
 
   SqlResult<void> adapt_call() {
@@ -230,6 +248,10 @@ class IntervalAdapter {
 
 NodePtr read_interval_column(const NodePtr& column, const ExpressionRules& rules) {
   if (!rules.calendar_intervals && yields_calendar_interval(column)) return without_calendar(column);
+  if (rules.calendar_intervals && !rules.has_millisecond_times && is_captured_duration(column->type()))
+    return map_values(column, calendar_interval_type(), [](EvalFrame& frame, const Value& length) {
+      return checked_interval(frame, interval_of_length(length.as_int()));
+    });
   if (rules.calendar_intervals && is_interval_text(column->type())) return to_calendar_interval(column);
   return rules.is_postgres ? in_one_interval_unit(column) : column;
 }
@@ -258,7 +280,7 @@ SqlResult<void> adapt_interval_operands(const Expr& expr, Nodes& operands, const
       (expr.text == "AGE" || expr.text == "MAKE_INTERVAL" || expr.text.starts_with("JUSTIFY_") ||
        (expr.text == "DATE_TRUNC" && std::ranges::any_of(operands, yields_interval)));
   if (gives_interval)
-    return invalid(expr.text + " gives an interval only in a new materialized view, or over PostgreSQL's protocol.");
+    return invalid(expr.text + " gives an interval only in PostgreSQL's dialect, as in a new materialized view.");
   if (expr.kind == ExprKind::cast && !expr.interval_text.empty())
     return invalid(
         "Here an interval must be written as in INTERVAL '1 hour 30 minutes', and must have either whole months or "
@@ -284,23 +306,38 @@ SqlResult<NodePtr> bind_interval_operator(const Expr& expr, const Nodes& operand
   }
   if (expr.kind != ExprKind::arithmetic) return nullptr;
   const auto has = [&](bool (*test)(const Type&)) { return std::ranges::any_of(operands, test, &ExprNode::type); };
+  const bool has_microseconds = has([](const Type& it) { return it.has_microseconds(); });
+  if (has_microseconds && expr.text == "-" && operands[0]->type().is_temporal() &&
+      operands[0]->type().kind() == operands[1]->type().kind())
+    return folded_interval(time_difference_node(operands[0], operands[1]), operands);
   // Where all days have 24 hours, the milliseconds of a duration are simply added.
-  if (has([](const Type& it) { return it.is_temporal(); }) && !has(is_calendar_interval) &&
+  if (has([](const Type& it) { return it.is_temporal(); }) && !has_microseconds && !has(is_calendar_interval) &&
       (!has(is_instant) || rules.zone.id() == "UTC") && months_in(expr) == nullptr)
     return nullptr;
-  return folded_interval(interval_arithmetic(expr.text[0], operands[0], operands[1], rules.zone), operands);
+  const NodePtr node = interval_arithmetic(expr.text[0], operands[0], operands[1], rules.zone);
+  if (!node && has_microseconds)
+    return invalid("Cannot compute " + operands[0]->type().text() + " " + expr.text + " " + operands[1]->type().text() +
+                   ".");
+  return folded_interval(node, operands);
 }
 
 NodePtr bind_interval_cast(std::string_view type, const NodePtr& operand) {
   const Type& from = operand->type();
   if (type == calendar_interval_cast) return to_calendar_interval(operand);
   if (type == interval_length_cast) return interval_length_node(operand);
-  if (type == "TIME" && yields_interval(operand))
-    return map_values(operand, TypeKind::time, [](EvalFrame& frame, const Value& value) {
+  if (type == interval_text_cast)
+    return retyped(postgres_conversion(operand, TypeKind::string, {}), {DatabaseType::Kind::interval});
+  if (type == "TIME" && yields_interval(operand)) {
+    const Type time = is_coarse_interval(operand) ? TypeKind::time : Type::in_microseconds(TypeKind::time);
+    return map_values(operand, time, [time](EvalFrame& frame, const Value& value) {
       const std::optional<Interval> interval = interval_of(value);
-      return interval ? time_of_day_after(0, interval->microseconds) : frame.fail(interval_out_of_range);
+      return interval ? time_of_day(interval->microseconds, time) : frame.fail(interval_out_of_range);
     });
+  }
   if (type != "INTERVAL") return nullptr;
+  if (from.is(TypeKind::time) && from.has_microseconds())
+    return map_values(operand, calendar_interval_type(),
+                      [](EvalFrame&, const Value& time) { return calendar_interval({.microseconds = time.as_int()}); });
   if (from.is(TypeKind::time))
     return map_values(operand, duration_type(),
                       [](EvalFrame&, const Value& time) { return Value::int64(time.as_int()); });

@@ -4,6 +4,7 @@
 
 #include "sql/functions/standard_aggregates.h"
 #include "sql/syntax/parser.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
@@ -34,7 +35,7 @@ SqlResult<OverFunction> bind_neighbour(const Expr& call, const Scope& scope) {
   for (const ExprPtr& value : values) {
     HW_ASSIGN(const BoundExpr plain, bind_expression(*value, scope));
     // A CAST would take an instant to the session's zone.
-    if (is_calendar_interval(either.type()) || is_precise_time(either.type())) {
+    if (is_calendar_interval(either.type()) || is_precise_time(either.type()) || either.type().has_microseconds()) {
       HW_ASSIGN(function.arguments.emplace_back(), bind_expression(*cast_to_time_type(value, either.type()), scope));
       continue;
     }
@@ -58,7 +59,8 @@ SqlResult<OverFunction> bind_ntile(const Expr& call, const Scope& scope) {
   return OverFunction{Kind::ntile, TypeKind::integer, whole_partition, {groups}};
 }
 
-SqlResult<void> check_frame(const OverCall& over, const Scope& scope) {
+// The offsets of the result have the unit of the value that orders the rows.
+SqlResult<Frame> bind_frame(const OverCall& over, const Scope& scope) {
   const auto& [is_range, start, end] = over.frame;
   const Position at = over.call->position;
   if (start && !end)
@@ -66,11 +68,20 @@ SqlResult<void> check_frame(const OverCall& over, const Scope& scope) {
         "A frame that ends at UNBOUNDED FOLLOWING must start at UNBOUNDED PRECEDING. Reverse the ORDER BY direction "
         "and the frame instead.",
         at);
-  if (!is_range || (start.value_or(0) == 0 && end.value_or(0) == 0)) return {};
+  if (!is_range || (start.value_or(0) == 0 && end.value_or(0) == 0)) return over.frame;
   if (over.window.order_by.size() == 1) {
     HW_ASSIGN(const BoundExpr order, bind_expression(*over.window.order_by[0].expr, scope));
     const Type& type = order.type();
-    if (type.is(TypeKind::integer) || type.is(TypeKind::bigint) || type.is(TypeKind::timestamp)) return {};
+    const std::int64_t longest = std::max(std::abs(start.value_or(0)), std::abs(end.value_or(0)));
+    if (is_instant(type) && scope.rules.zone.id() != "UTC" && longest >= us_per_day / 1000)
+      return unsupported(
+          "Days have no fixed length in this time zone, so RANGE cannot count them on a TIMESTAMPTZ. Order by the "
+          "local time, as in ORDER BY t::timestamp.",
+          at);
+    const auto in_microseconds = [](std::int64_t offset) { return offset * 1000; };
+    if (type.is(TypeKind::timestamp) && type.has_microseconds())
+      return Frame{true, start.transform(in_microseconds), end.transform(in_microseconds)};
+    if (type.is(TypeKind::integer) || type.is(TypeKind::bigint) || type.is(TypeKind::timestamp)) return over.frame;
   }
   return unsupported("RANGE with an offset needs ORDER BY with exactly one INTEGER, BIGINT or TIMESTAMP expression.",
                      at);
@@ -93,12 +104,12 @@ SqlResult<OverFunction> bind_framed(const OverCall& over, const Scope& scope) {
         call.position);
   }
   if (call.args.empty() && call.text != "COUNT") return invalid(call.text + " needs an argument here.", call.position);
-  HW_TRY(check_frame(over, scope));
+  HW_ASSIGN(const Frame frame, bind_frame(over, scope));
   HW_ASSIGN(BoundAggregate bound, bind_aggregate(call, scope));
   if (over.frame.start) bound.retract_exactly(call.text);
   const Type& type = bound.function->type();
   return OverFunction{.type = type,
-                      .frame = over.frame,
+                      .frame = frame,
                       .arguments = bound.arguments,
                       .aggregate = bound.function,
                       .can_remove = bound.function->can_undo() && !type.is_nested(),

@@ -8,6 +8,7 @@
 #include "sql/expression/operators.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/postgres_output.h"
 #include "sql/types/system_type.h"
 
@@ -126,8 +127,9 @@ class OperandAdapter {
       if (std::ranges::count(finite, index) > 0) continue;
       const Type type = type_at(*std::ranges::find_if(finite, is_dated));
       const std::int64_t sign = infinity_in(*expr_.args[index], type_at(index));
+      const serde::Type unit = type.has_microseconds() ? serde::Type::int64 : serde::Type::timestamp;
       operands_[index] = make_constant(
-          type, type.is(TypeKind::date) ? Value::date(sign * INT32_MAX) : Value::timestamp(sign * INT64_MAX));
+          type, type.is(TypeKind::date) ? Value::date(sign * INT32_MAX) : Value::integer(unit, sign * INT64_MAX));
     }
     return {};
   }
@@ -154,10 +156,16 @@ class OperandAdapter {
     Type common;
     for (const std::size_t index : group)
       if (!is_quoted(index) && rank_of(type_at(index)) > rank_of(common)) common = type_at(index);
+    const auto has_microseconds = [&](std::size_t index) {
+      return is_quoted(index) ? microseconds_in(expr_.args[index]->text) != 0 : type_at(index).has_microseconds();
+    };
+    if (common.is_temporal() && std::ranges::any_of(group, has_microseconds)) common = with_microseconds(common);
     for (const std::size_t index : group) {
       if (is_quoted(index)) HW_TRY(read_literal(index, common));
       const Type type = type_at(index);
       const bool is_time = type.is(TypeKind::date) || (type.is(TypeKind::timestamp) && is_instant(common));
+      if (!is_time && type.kind() == common.kind() && common.has_microseconds())
+        convert_to(index, with_microseconds(type));
       if ((is_time && common.is(TypeKind::timestamp)) ||
           (is_real(common) && reals == Reals::prevail && type.is_numeric()))
         convert_to(index, common);
@@ -185,7 +193,8 @@ class OperandAdapter {
       if (!is_quoted(index)) continue;
       if (is_real(other)) HW_TRY(read_literal(index, other));
       if (expr_.text == "+" && other.is_temporal()) HW_TRY(read_literal(index, duration_type()));
-      if (expr_.text == "-" && other.is_temporal()) HW_TRY(read_literal(index, other));
+      if (expr_.text == "-" && other.is_temporal())
+        HW_TRY(read_literal(index, microseconds_in(expr_.args[index]->text) != 0 ? with_microseconds(other) : other));
       if ((expr_.text == "+" || expr_.text == "-") && is_duration(other)) HW_TRY(read_literal(index, other));
     }
     if (type_at(0).is_temporal() && type_at(1).is_temporal()) HW_TRY(unify(all_, Reals::widen));
@@ -239,7 +248,7 @@ class OperandAdapter {
     if (name == "CONCAT" || name == "CONCAT_WS") convert_to_text();
     if ((name == "TO_CHAR" || name == "DATE") && !all_.empty()) {
       if (is_duration(type_at(0))) return invalid(name + " does not accept an INTERVAL. Use EXTRACT.");
-      if (is_instant(type_at(0))) convert_to(0, local_time_type());
+      if (is_instant(type_at(0))) convert_to(0, with_precision_of(local_time_type(), type_at(0)));
     }
     return DatabaseType();
   }

@@ -13,7 +13,8 @@ SqlResult<Type> make_comparable(NodePtr& left, NodePtr& right) {
   if (low == TypeKind::null) return invalid("A value cannot be compared with NULL. Use IS NULL or IS NOT NULL.");
   if (low == TypeKind::integer && high == TypeKind::bigint) return Type(high);
   auto type = common_type(left->type(), right->type());
-  if (Type(high).is_temporal() && (low == TypeKind::string || low == TypeKind::date)) type = high;
+  if (Type(high).is_temporal() && (low == TypeKind::string || low == TypeKind::date))
+    type = (left->type().is(high) ? left : right)->type().with_database_type({});
   if (!type) return invalid("Cannot compare " + left->type().text() + " with " + right->type().text() + ".");
   if (type->is(TypeKind::decimal)) return *type;
   HW_ASSIGN(left, coerce(left, *type));
@@ -51,7 +52,7 @@ SqlResult<void> require_boolean(const NodePtr& node, const std::string& user) {
 
 SqlResult<NodePtr> bind_comparison(std::string_view op, NodePtr left, NodePtr right, Logic logic) {
   HW_ASSIGN(const Type type, make_comparable(left, right));
-  if ((type.is_nested() || type.is(TypeKind::boolean)) && op != "=" && op != "<>")
+  if ((type.is_nested() || (type.is(TypeKind::boolean) && logic != Logic::postgres)) && op != "=" && op != "<>")
     return invalid(type.text() + " can only be compared with = and <>.");
   if (type.kind() <= TypeKind::bigint || type.is_temporal())
     return comparison_node(op, left, right, logic,

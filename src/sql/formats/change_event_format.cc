@@ -10,12 +10,13 @@
 #include "serde/cdc/placeholder.h"
 #include "serde/cdc/types.h"
 #include "serde/datetime/calendar.h"
+#include "serde/plain/avro_logical_type.h"
 #include "serde/plain/conversion.h"
 #include "serde/plain/field_index.h"
 #include "sql/formats/model.h"
 #include "sql/formats/written_record_reader.h"
 #include "sql/types/database_type.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -27,6 +28,27 @@ constexpr std::string_view misfit_remedy =
 // For a number without a declared scale.
 constexpr int variable_precision = 64, variable_scale = 20;
 
+// For the schema of a time in microseconds: that time in milliseconds.
+std::optional<serde::Type> coarse_type_of(const serde::Schema& target) {
+  const auto name =
+      target.type() == serde::Type::int64 ? target.parameter(serde::avro_logical_type_parameter) : std::nullopt;
+  if (!name) return std::nullopt;
+  return name->contains("timestamp") ? serde::Type::timestamp : serde::Type::time;
+}
+
+// Those after the time's last whole millisecond.
+int written_microseconds(const Value& value, const serde::Schema& written) {
+  if (value.type() == serde::Type::string) return microseconds_in(value.as_string());
+  const std::int64_t unit_ns = cdc::time_type_of(written).value_or(cdc::TimeType()).unit_ns;
+  if (unit_ns <= 0 || unit_ns > 1000) return 0;
+  return static_cast<int>(datetime::floor_mod(value.as_int(), 1'000'000 / unit_ns) * unit_ns / 1000);
+}
+
+bool has_whole_milliseconds(const serde::Schema& written) {
+  if (written.type() == serde::Type::array) return has_whole_milliseconds(written.element());
+  return serde::is_temporal(written.type()) || cdc::time_type_of(written).value_or(cdc::TimeType()).unit_ns > 1000;
+}
+
 serde::Result<Value> convert_captured(const Value& value, const serde::Schema& written, const serde::Schema& target) {
   const serde::CodecOptions options{.ignore_case = true, .lenient = true};
   if (value.is_null()) return value;
@@ -36,6 +58,12 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
       HW_ASSIGN(items.emplace_back(), convert_captured(item, cdc::item_schema(written, 0), target.element()));
     }
     return Value::array(std::move(items));
+  }
+  if (const std::optional<serde::Type> coarse = coarse_type_of(target)) {
+    HW_ASSIGN(const Value time, convert_captured(value, written, *coarse));
+    const auto exact = time_value(PreciseTime{time.as_int(), written_microseconds(value, written)}.total(),
+                                  Type::in_microseconds(TypeKind::timestamp));
+    return exact ? serde::Result<Value>(*exact) : serde::record_error("the time is out of range");
   }
   if (const auto time = serde::is_temporal(target.type()) ? cdc::time_type_of(written) : std::nullopt) {
     const std::optional<Value> converted = cdc::model_value(value, *time);
@@ -59,50 +87,15 @@ serde::Result<Value> convert_captured(const Value& value, const serde::Schema& w
 }
 
 bool would_be_rounded(const cdc::Member& member, const serde::Schema& target) {
-  constexpr std::int64_t millisecond_ns = 1'000'000;
   if (target.type() == serde::Type::decimal && cdc::is_variable_decimal(member.schema))
     return !cdc::variable_decimal(member.value).value_or(serde::Decimal()).with_scale(target.scale());
-  const std::optional<cdc::TimeType> time = cdc::time_type_of(member.schema);
-  if (!time || !serde::is_temporal(target.type()) || member.value.is_null()) return false;
-  if (time->unit_ns > 0) return member.value.as_int() % std::max<std::int64_t>(millisecond_ns / time->unit_ns, 1) != 0;
-  std::string_view fraction = member.value.as_string();
-  fraction.remove_prefix(std::min(fraction.find('.'), fraction.size()));
-  return fraction.substr(0, fraction.find_first_not_of(".0123456789")).find_first_not_of('0', 4) !=
-         std::string_view::npos;
-}
-
-// JSON without schemas has an instant as a text.
-bool loses_digits(const cdc::Member& member, const serde::Schema& target) {
-  if (member.value.type() == serde::Type::array && target.type() == serde::Type::array)
-    return std::ranges::any_of(member.value.items(), [&](const Value& item) {
-      return loses_digits({member.name, item, cdc::item_schema(member.schema, 0)}, target.element());
-    });
-  const bool is_text = target.type() == serde::Type::timestamp && member.value.type() == serde::Type::string;
-  return (is_text && microseconds_in(member.value.as_string()) != 0) || would_be_rounded(member, target);
-}
-
-// From 24 hours on, a length does not tell months, days and hours apart. It is also read in milliseconds.
-bool is_inexact_interval(const Value& microseconds) {
-  if (microseconds.type() == serde::Type::array) return std::ranges::any_of(microseconds.items(), is_inexact_interval);
-  if (microseconds.is_null()) return false;
-  const double length = microseconds.as_double();
-  return std::abs(length) >= 1000.0 * datetime::ms_per_day || std::fmod(length, 1000) != 0;
+  return serde::is_temporal(target.type()) && cdc::time_type_of(member.schema) &&
+         written_microseconds(member.value, member.schema) != 0;
 }
 
 serde::Result<Value> convert_precise(const cdc::Member& member, const Type& type) {
-  if (member.value.is_null()) return Value();
-  std::optional<PreciseTime> time;
-  const std::int64_t unit_ns = cdc::time_type_of(member.schema).value_or(cdc::TimeType()).unit_ns;
-  const __int128_t nanoseconds = __int128_t{member.value.as_int()} * unit_ns;
-  if (member.value.type() == serde::Type::string) {
-    time = read_precise_time(member.value.as_string());
-  } else if (member.value.type() == serde::Type::timestamp) {
-    time = PreciseTime{member.value.as_int()};
-  } else if (unit_ns > 0 && nanoseconds % 1000 == 0) {
-    const auto microseconds = static_cast<std::int64_t>(nanoseconds / 1000);
-    time = {datetime::floor_div(microseconds, 1000), static_cast<int>(datetime::floor_mod(microseconds, 1000))};
-  }
-  if (const std::optional<Value> value = time ? precise_value(*time, type) : std::nullopt) return *value;
+  HW_ASSIGN(const Value time, convert_captured(member.value, member.schema, to_schema(with_microseconds(type))));
+  if (const std::optional<Value> value = time.is_null() ? time : precise_value(time_of(time), type)) return *value;
   return serde::record_error("the value is not a timestamp in microseconds from the year 0 to 9999");
 }
 
@@ -171,6 +164,7 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
     DatabaseType type = stated_type(stated, column.name);
     if (const auto index = has_row ? captured_member(row, column.name) : std::nullopt) {
       const cdc::Member member = cdc::member_of(row.value, row.schema, *index);
+      if (!has_whole_milliseconds(member.schema)) column.type = with_microseconds(column.type);
       if (type == DatabaseType()) type = written_type(member, column.type);
       column.type = without_captured_type(column.type);
       if (!is_mysql) type = captured_type(type, member.schema, column.type);
@@ -185,15 +179,8 @@ Columns with_database_types(Columns columns, const serde::TypedValue& row, std::
 
 class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
  public:
-  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry,
-                   OnRoundedTime on_rounded)
-      : reader_(source, part, registry),
-        part_(part),
-        unwraps_(source.has_envelope),
-        was_present_(columns.size()),
-        topic_(source.topic),
-        on_rounded_(std::move(on_rounded)) {
-    for (const Column& column : columns) is_watched_.push_back(on_rounded_ && may_round_times(column));
+  ChangeEventCodec(const Source& source, RecordPart part, const Columns& columns, const RegistryPtr& registry)
+      : reader_(source, part, registry), part_(part), unwraps_(source.has_envelope), was_present_(columns.size()) {
     for (const Column& column : source.columns) declared_.push_back(column.name);
     for (const Column& column : columns) fields_.push_back({column.name, to_schema(column.type)});
     for (const Column& column : columns) types_.push_back(column.type);
@@ -318,11 +305,6 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
                                part_ == RecordPart::key ? "" : misfit_remedy);
       row[i] = std::move(value).value_or(Value());
       if (unwraps_) remove_padding(i, row[i]);
-      if (unwraps_ && is_watched_[i] && !row[i].is_null() && !is_unavailable(row[i]) &&
-          (is_interval_length(types_[i]) ? is_inexact_interval(row[i]) : loses_digits(member, fields[i].schema))) {
-        is_watched_[i] = false;
-        on_rounded_(topic_, fields[i].name);
-      }
     }
     return row;
   }
@@ -347,7 +329,8 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   }
 
   serde::Result<Value> convert_member(const cdc::Member& member, const serde::Schema& target) const {
-    const bool is_time = target.type() == serde::Type::timestamp || target.type() == serde::Type::time;
+    const bool is_time =
+        target.type() == serde::Type::timestamp || target.type() == serde::Type::time || coarse_type_of(target);
     if (unwraps_ && is_time && serde::is_integer(member.value.type()) && !cdc::time_type_of(member.schema))
       return serde::record_error(
           "the unit of this time value is unknown without a schema; declare the column as BIGINT");
@@ -361,13 +344,10 @@ class ChangeEventCodec final : public RowCodec, public streams::HeaderCodec {
   bool unwraps_;
   std::vector<serde::Field> fields_;
   std::vector<bool> was_present_;      // for each of them
-  std::vector<bool> is_watched_;       // the same: on_rounded_ has not been called yet
   std::vector<Type> types_;            // the same
   std::vector<Padding> paddings_;      // the same
   std::string stated_types_;           // the last header
   std::vector<std::string> declared_;  // also the columns that are not read
-  std::string topic_;
-  OnRoundedTime on_rounded_;
   cdc::Placeholders placeholders_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   std::string problem_;                           // of that record
@@ -379,16 +359,9 @@ bool is_interval_length(const Type& type) {
   return type.database_type().kind == DatabaseType::Kind::interval && !type.contains(TypeKind::string);
 }
 
-bool may_round_times(const Column& column) {
-  if (is_interval_length(column.type)) return true;
-  const Type& type = column.type.is(TypeKind::array) ? column.type.element() : column.type;
-  return column.role == ColumnRole::value && (type.is(TypeKind::timestamp) || type.is(TypeKind::time));
-}
-
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
-                                    const OnRoundedTime& on_rounded) {
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded) {
   const auto codec = [&](RecordPart part, const Columns& columns) {
-    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry, on_rounded);
+    return streams::make_header_codec<ChangeEventCodec>(source, part, columns, registry);
   };
   return {source.has_envelope ? codec(RecordPart::key, source.columns_of(RecordPart::key))
                               : topic_format(source, registry).key,
@@ -432,7 +405,7 @@ std::string column_that_rounds(const Source& source, const RegistryPtr& registry
     const std::optional<std::size_t> index = captured_member(*written, column.name);
     if (!index) continue;
     const cdc::Member member = cdc::member_of(written->value, written->schema, *index);
-    if (loses_digits(member, to_schema(column.type))) return column.name;
+    if (would_be_rounded(member, to_schema(column.type))) return column.name;
   }
   return {};
 }

@@ -12,15 +12,10 @@ namespace highwater::sql {
 
 // Whether it has captured intervals as numbers of microseconds.
 bool is_interval_length(const Type& type);
-// Whether the column of a table with ENVELOPE drops the digits after a time's milliseconds, or an interval's parts.
-bool may_round_times(const Column& column);
-// Each copy of a codec calls it once for each such column, at the first value that may lose them. May be empty.
-using OnRoundedTime = std::function<void(const std::string& topic, const std::string& column)>;
 
 // A value is a Row of `decoded`, followed by its ChangeFacts. The columns are those of the new row if the source
 // has_envelope, and otherwise those of the event. It cannot encode.
-streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded,
-                                    const OnRoundedTime& on_rounded = {});
+streams::Format change_event_format(const Source& source, const RegistryPtr& registry, const Columns& decoded);
 
 // The source's columns with the database types that the event shows. Nothing if it is no change event.
 std::optional<Columns> columns_as_captured(const Source& source, const RegistryPtr& registry, std::string_view value,

@@ -5,6 +5,7 @@
 #include "serde/plain/json_rows.h"
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -59,6 +60,7 @@ class PassingCodec final : public RowCodec, public streams::HeaderCodec {
 bool supports_pass_through(const Source& source) {
   const DataFormat& format = source.value_format;
   return format.kind == FormatKind::json && !is_bare(format) &&
+         std::ranges::none_of(source.columns, contains_microseconds, &Column::type) &&
          serde::JsonRowReader::supports(record_schema(format, source.columns_of(RecordPart::value)));
 }
 

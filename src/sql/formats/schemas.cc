@@ -69,7 +69,7 @@ serde::Schema captured_fields(const Source& source, RecordPart part, serde::Sche
 }
 
 SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, const serde::ParsedSchema& schema,
-                                     NameCase names) {
+                                     NameCase names, Unsigned64 unsigned_as = Unsigned64::bigint) {
   const DataFormat& format = source.format_of(part);
   const std::string subject = fmt::format("The {} schema of topic '{}'", part_name(part), source.topic);
   if (schema.format() != schema_format(format.kind)) {
@@ -77,7 +77,8 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
                                format_name(format.kind)));
   }
   HW_ASSIGN(const serde::Schema model, about_schema(source, part, schema.to_model(translation_options(source, part))));
-  const std::optional<Type> type = to_type(source.has_envelope ? captured_fields(source, part, model) : model, names);
+  const std::optional<Type> type =
+      to_type(source.has_envelope ? captured_fields(source, part, model) : model, names, unsigned_as);
   if (!type && source.has_envelope) return invalid(subject + " is not that of a change event. Remove ENVELOPE.");
   if (!type) return invalid(subject + " has no SQL type. Declare the columns.");
   const ColumnRole role = part == RecordPart::key ? ColumnRole::key : ColumnRole::value;
@@ -93,9 +94,12 @@ SqlResult<Columns> columns_of_schema(const Source& source, RecordPart part, cons
 // The schema with the given id must start with the query's columns.
 SqlResult<void> check_result_fits(const Source& source, RecordPart part, const serde::ParsedSchema& schema) {
   const Columns own = source.columns_of(part);
-  HW_ASSIGN(Columns theirs, columns_of_schema(source, part, schema, NameCase::keep));
-  if (source.format_of(part).unwrapped) theirs[0].name = own[0].name;
-  if ((schema_text(theirs) + ",").starts_with(schema_text(own) + ",")) return {};
+  Columns theirs;
+  for (const Unsigned64 unsigned_as : {Unsigned64::bigint, Unsigned64::decimal}) {
+    HW_ASSIGN(theirs, columns_of_schema(source, part, schema, NameCase::keep, unsigned_as));
+    if (source.format_of(part).unwrapped) theirs[0].name = own[0].name;
+    if ((schema_text(theirs) + ",").starts_with(schema_text(own) + ",")) return {};
+  }
   return invalid(
       fmt::format("The query's {} columns ({}) must match the first columns of the schema with the given id, whose "
                   "columns are ({}).",
@@ -107,8 +111,10 @@ bool has_declared_columns(const Source& source, RecordPart part, const serde::Pa
     return upper_case(source.format_of(part).unwrapped ? column.type.text() : schema_text({&column, 1}));
   };
   std::set<std::string> theirs;
-  for (const Column& column : columns_of_schema(source, part, schema, NameCase::keep).value_or(Columns{}))
-    theirs.insert(signature(column));
+  for (const Unsigned64 unsigned_as : {Unsigned64::bigint, Unsigned64::decimal})
+    for (const Column& column :
+         columns_of_schema(source, part, schema, NameCase::keep, unsigned_as).value_or(Columns{}))
+      theirs.insert(signature(column));
   return std::ranges::all_of(source.columns_of(part),
                              [&](const Column& column) { return theirs.contains(signature(column)); });
 }

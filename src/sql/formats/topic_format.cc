@@ -8,8 +8,11 @@
 
 #include "serde/plain/json_rows.h"
 #include "serde/plain/rounding.h"
+#include "serde/registry/reader_schema.h"
 #include "sql/formats/model.h"
 #include "sql/formats/schema_header.h"
+#include "sql/types/conversion.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -17,8 +20,10 @@ namespace {
 serde::Schema with_number_rules(const serde::Schema& schema, ExtraDigits digits, bool refuses_fractions) {
   using serde::Schema;
   const auto with_rules = [&](const Schema& part) { return with_number_rules(part, digits, refuses_fractions); };
-  if (schema.type() == serde::Type::decimal && digits == ExtraDigits::rounded)
-    return schema.with_parameter(std::string(serde::rounding_parameter), "true");
+  if (schema.type() == serde::Type::decimal && digits == ExtraDigits::rounded) {
+    const Schema rounding = schema.with_parameter(std::string(serde::rounding_parameter), "true");
+    return refuses_fractions ? rounding.with_parameter(std::string(serde::whole_parameter), "true") : rounding;
+  }
   if (serde::is_integer(schema.type()) && refuses_fractions)
     return schema.with_parameter(std::string(serde::whole_parameter), "true");
   if (schema.type() == serde::Type::array) return Schema::array(with_rules(schema.element())).optional();
@@ -41,9 +46,14 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     const Columns all = source.columns_of(part);
     has_columns_ = !all.empty();
     if (!has_columns_) return;
-    schema_ = record_schema(format_, all);
-    serde::Schema target = select_columns(all, wanted);
-    if (on_lost_fraction && format_.kind != FormatKind::kafka && std::ranges::any_of(wanted, has_integers)) {
+    if (has_times_as_text(format_) && std::ranges::any_of(all, contains_microseconds, &Column::type))
+      for (const Column& column : wanted) text_times_.push_back({column.type, with_times_as_text(column.type)});
+    schema_ = record_schema(source, part, all);
+    serde::Schema target = select_columns(source, all, wanted);
+    const auto may_lose_digits = [&](const Column& column) {
+      return has_integers(column) || (digits == ExtraDigits::rounded && column.type.contains(TypeKind::decimal));
+    };
+    if (on_lost_fraction && format_.kind != FormatKind::kafka && std::ranges::any_of(wanted, may_lose_digits)) {
       on_lost_fraction_ = on_lost_fraction;
       cutting_.emplace_back(source, part, wanted, registry, digits);
     }
@@ -52,7 +62,7 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     serde::CodecOptions options{.ignore_case = true, .lenient = true};
     if (is_protobuf(format_.kind)) options.message = format_.schema_name;
     if (uses_registry(format_.kind) && registry) {
-      open_registry_codecs(registry, translation_options(source, part), target, options);
+      open_registry_codecs(source, registry, target, options);
     } else {
       open_plain_codecs(source, target, options);
     }
@@ -75,7 +85,8 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     const Row& row = row_at(object);
     if (!has_columns_ || (row.size() == 1 && row[0].is_null() && (bare_ || !holds_null_))) return false;
     if (!encoder_) return codec_error(encoder_.error());
-    if (const auto written = write(row, out); !written) return codec_error(written.error());
+    if (const auto written = write(text_times_.empty() ? row : as_written(row), out); !written)
+      return codec_error(written.error());
     return true;
   }
 
@@ -88,9 +99,10 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     if (whole || whole.error().kind == streams::Error::Kind::unreachable) return whole;
     streams::Result<bool> cut = cutting_[0].read(bytes, row);
     if (cut)
-      std::exchange(on_lost_fraction_, {})(fmt::format(
-          "A number in topic '{}' has lost its fraction ({}). To keep it, declare the column as DECIMAL or DOUBLE.",
-          topic_, whole.error().text));
+      std::exchange(on_lost_fraction_, {})(
+          fmt::format("A number in topic '{}' has lost its fraction ({}). To keep it, declare a DOUBLE or a DECIMAL "
+                      "with more digits.",
+                      topic_, whole.error().text));
     return cut;
   }
 
@@ -100,16 +112,32 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     if (!has_columns_) return part_ == RecordPart::value;
     if (!decoder_) return codec_error(decoder_.error());
     if (format_.kind == FormatKind::json) bytes = without_schema_id(bytes);
-    if (json_reader_ && json_reader_->read(bytes, row)) return is_present(row);
-    serde::Result<Value> value = deserializer_ ? decode_with_registry(bytes) : (*decoder_)->decode(bytes);
+    if (json_reader_ && json_reader_->read(bytes, row)) return complete(row);
+    serde::Result<Value> value = registry_ ? decode_with_registry(bytes) : (*decoder_)->decode(bytes);
     if (!value) return codec_error(value.error());
     if (value->is_null()) return false;
     const std::span<Value> fields = bare_ ? std::span(&*value, 1) : value->mutable_items();
     for (std::size_t i = 0; i < row.size(); ++i) row[i] = std::move(fields[positions_[i]]);
-    return is_present(row);
+    return complete(row);
   }
 
-  bool is_present(const Row& row) const { return holds_null_ || row.size() > 1 || !row[0].is_null(); }
+  // Returns whether it is a row.
+  streams::Result<bool> complete(Row& row) const {
+    for (std::size_t i = 0; i < text_times_.size(); ++i) {
+      const auto& [type, written] = text_times_[i];
+      if (type == written) continue;
+      Result<Value> value = convert(row[i], written, type, Conversion::cast);
+      if (!value) return bad_record(value.error().text);
+      row[i] = std::move(*value);
+    }
+    return holds_null_ || row.size() > 1 || !row[0].is_null();
+  }
+
+  const Row& as_written(const Row& row) {
+    written_ = row;
+    for (std::size_t i = 0; i < text_times_.size(); ++i) written_[i] = with_times_as_text(row[i], text_times_[i].first);
+    return written_;
+  }
 
   serde::Result<void> write(const Row& row, std::string& out) {
     if (json_writer_ && row.size() == schema_.fields().size()) return json_writer_->write(row, out);
@@ -117,13 +145,23 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
     return serializer_ ? serializer_->serialize(topic_, schema_, value, out) : (*encoder_)->encode(value, out);
   }
 
+  // Waits for the first record, since the registry may be unreachable before.
+  serde::Result<void> open_deserializer() {
+    if (search_.format != serde::Format::json_schema) {
+      HW_ASSIGN(reading_.reader, serde::find_reader_schema(*registry_, search_));
+    }
+    deserializer_.emplace(registry_, reading_);
+    return {};
+  }
+
   serde::Result<Value> decode_with_registry(std::string_view bytes) {
+    if (!deserializer_) HW_TRY(open_deserializer());
     const serde::RecordPart part = serde_part(part_);
     return deserializer_->decode(bytes, headers_ != nullptr ? schema_header(*headers_, part) : "", {topic_, part});
   }
 
   // Returns the schema to decode into. DELIMITED goes by position, so there the other columns stay without a type.
-  serde::Schema select_columns(const Columns& all, const Columns& wanted) {
+  serde::Schema select_columns(const Source& source, const Columns& all, const Columns& wanted) {
     Columns target;
     for (const Column& column : all) {
       if (positions_.size() < wanted.size() && wanted[positions_.size()].name == column.name) {
@@ -133,20 +171,21 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
         target.push_back({column.name});
       }
     }
-    return record_schema(format_, bare_ ? all : target).optional();
+    return record_schema(source, part_, bare_ ? all : target).optional();
   }
 
-  void open_registry_codecs(const RegistryPtr& registry, const serde::TranslationOptions& translation,
-                            const serde::Schema& target, const serde::CodecOptions& options) {
+  void open_registry_codecs(const Source& source, const RegistryPtr& registry, const serde::Schema& target,
+                            const serde::CodecOptions& options) {
     const serde::Format format = schema_format(format_.kind);
+    const serde::TranslationOptions translation = translation_options(source, part_);
     serializer_.emplace(registry, serde::SerializerOptions{.format = format,
                                                            .part = serde_part(part_),
                                                            .schema_id = format_.schema_id,
                                                            .translation = translation,
                                                            .codec = options});
-    deserializer_.emplace(
-        registry,
-        serde::DeserializerOptions{.target = target, .format = format, .translation = translation, .codec = options});
+    registry_ = registry;
+    reading_ = {.target = target, .format = format, .translation = translation, .codec = options};
+    search_ = {source.subject(part_), format, format_.schema_id, schema_, translation};
   }
 
   void open_plain_codecs(const Source& source, const serde::Schema& target, const serde::CodecOptions& options) {
@@ -191,9 +230,15 @@ class TopicCodec final : public RowCodec, public streams::HeaderCodec {
   std::shared_ptr<const serde::JsonRowWriter> json_writer_;
   std::optional<serde::JsonRowReader> json_reader_;
   std::optional<serde::Serializer> serializer_;
+  RegistryPtr registry_;  // null unless the format needs it
+  serde::ReaderSearch search_;
+  serde::DeserializerOptions reading_;
   std::optional<serde::Deserializer> deserializer_;
   const streams::HeaderSpan* headers_ = nullptr;  // of the record that is being decoded
   Value scratch_;
+  // If the format has a time as text: the type of each wanted column, and the one in which it is written.
+  std::vector<std::pair<Type, Type>> text_times_;
+  Row written_;
   std::vector<TopicCodec> cutting_;  // if this codec refuses fractions: the one that does not
   OnLostFraction on_lost_fraction_;  // until it was called
 };

@@ -29,24 +29,27 @@ Value age_between(const Call& call) {
   using datetime::ms_per_day;
   constexpr std::int64_t max_time = std::int64_t{1} << 61;
   const auto local_time = [&](std::size_t index) {
-    return is_instant(call.match.types[index]) ? call.match.zone.to_local(call.integer(index)) : call.integer(index);
+    const std::int64_t time = time_of(call[index]).milliseconds;
+    return is_instant(call.match.types[index]) ? call.match.zone.to_local(time) : time;
   };
-  const bool is_negative = call.integer(0) < call.integer(1);
+  const bool is_negative = time_of(call[0]).total() < time_of(call[1]).total();
+  const int microseconds = (time_of(call[0]).microseconds - time_of(call[1]).microseconds) * (is_negative ? -1 : 1);
   const std::int64_t later = local_time(is_negative ? 1 : 0), earlier = local_time(is_negative ? 0 : 1);
   if (earlier < -max_time || later > max_time) return call.fail("The time is out of range");
   const datetime::CivilDate from = datetime::civil_from_days(datetime::floor_div(earlier, ms_per_day));
   const datetime::CivilDate to = datetime::civil_from_days(datetime::floor_div(later, ms_per_day));
   std::int64_t months = ((to.year - from.year) * 12) + to.month - from.month;
-  std::int64_t rest = ((to.day - from.day) * ms_per_day) + datetime::floor_mod(later, ms_per_day) -
-                      datetime::floor_mod(earlier, ms_per_day);
+  std::int64_t rest = ((((to.day - from.day) * ms_per_day) + datetime::floor_mod(later, ms_per_day) -
+                        datetime::floor_mod(earlier, ms_per_day)) *
+                       1000) +
+                      microseconds;
   if (rest < 0) {
     --months;
-    rest += ms_per_day * (datetime::days_from_civil({from.year, from.month + 1, 1}) -
+    rest += us_per_day * (datetime::days_from_civil({from.year, from.month + 1, 1}) -
                           datetime::days_from_civil({from.year, from.month, 1}));
   }
   const __int128_t sign = is_negative ? -1 : 1;
-  return interval_result(call,
-                         Interval::of(sign * months, sign * (rest / ms_per_day), sign * (rest % ms_per_day) * 1000));
+  return interval_result(call, Interval::of(sign * months, sign * (rest / us_per_day), sign * (rest % us_per_day)));
 }
 
 enum class Justified : std::uint8_t { hours, days, both };

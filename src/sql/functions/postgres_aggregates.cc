@@ -1,6 +1,7 @@
 #include "sql/functions/postgres_aggregates.h"
 
 #include <algorithm>
+#include <cmath>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -148,6 +149,15 @@ Type postgres_sum_type(const Type& input, const Type& usual) {
 
 AggregatePtr with_keyless_result(AggregatePtr function, const Type& type) {
   return std::make_shared<ConvertedAggregate>(std::move(function), type, without_sort_key);
+}
+
+AggregatePtr with_interval_result(AggregatePtr function) {
+  const auto to_interval = [](const Value& length) {
+    return interval_of_length(truncate_double(std::nearbyint(length.as_double() * 1000)))
+        .transform(calendar_interval)
+        .value_or(Value());
+  };
+  return std::make_shared<ConvertedAggregate>(std::move(function), calendar_interval_type(), to_interval);
 }
 
 AggregatePtr with_duration_result(AggregatePtr function) {

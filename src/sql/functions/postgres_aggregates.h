@@ -16,5 +16,7 @@ Type postgres_sum_type(const Type& input, const Type& usual);
 // For a function that chooses one of the values that with_sort_key() has made of this type.
 AggregatePtr with_keyless_result(AggregatePtr function, const Type& type);
 AggregatePtr with_duration_result(AggregatePtr function);
+// The same with microseconds, as a calendar interval.
+AggregatePtr with_interval_result(AggregatePtr function);
 
 }  // namespace highwater::sql

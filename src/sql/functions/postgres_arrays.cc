@@ -7,6 +7,7 @@
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/postgres_time.h"
 #include "sql/types/system_type.h"
 
@@ -64,13 +65,16 @@ SqlResult<void> type_of_numbered(SignatureMatch& match, std::span<const Argument
 Value interval_series(const Call& call, const Interval& step) {
   const int direction = interval_length(calendar_interval(step)).sign();
   if (direction == 0) return call.fail("The step cannot be zero");
-  if (step.microseconds % 1000 != 0) return call.fail("The step must be whole milliseconds");
+  const Type& type = call.match.result.element();
+  if (step.microseconds % 1000 != 0 && !type.has_microseconds())
+    return call.fail("The step must be whole milliseconds");
   const TimeZone zone = is_instant(call.match.types[0]) ? call.match.zone : TimeZone();
   std::vector<Value> items;
-  for (std::int64_t time = call.integer(0); direction > 0 ? time <= call.integer(1) : time >= call.integer(1);) {
+  for (Value time = call[0]; direction > 0 ? time.as_int() <= call.integer(1) : time.as_int() >= call.integer(1);) {
     if (items.size() >= max_result_elements) return call.too_large();
-    items.push_back(Value::timestamp(time));
-    const std::optional<std::int64_t> next = time_after(time, step, zone);
+    items.push_back(time);
+    const std::optional<Microseconds> later = time_after(time_of(time), step, zone);
+    const std::optional<Value> next = later ? time_value(*later, type) : std::nullopt;
     if (!next) return call.fail("The time is out of range");
     time = *next;
   }
@@ -100,7 +104,7 @@ Value series_of(const Call& call) {
   return series;
 }
 
-// Before plan version 6, the planner writes such a step as months and days.
+// For state with millisecond intervals, the planner writes such a step as months and days.
 Value calendar_series(const Call& call) {
   constexpr std::int64_t max_step = 1'000'000, max_time = std::int64_t{1} << 56;
   const std::int64_t months = call.integer(2), days = call.integer(3);
@@ -114,7 +118,9 @@ Value calendar_series(const Call& call) {
 
 SqlResult<void> type_of_time_series(SignatureMatch& match, std::span<const Argument> arguments) {
   if (arguments[0].type.is(TypeKind::string)) return invalid("CAST the bounds to TIMESTAMP or TIMESTAMPTZ.");
-  return keep_argument_types(match, arguments);
+  HW_TRY(keep_argument_types(match, arguments));
+  match.result = Type::array(with_precision_of(TypeKind::timestamp, match.types[0]));
+  return {};
 }
 
 Value common_bits(const Call& call) { return Value::integer(call[0].type(), call.integer(0) & call.integer(1)); }

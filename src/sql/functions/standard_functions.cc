@@ -14,6 +14,7 @@
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
 #include "sql/types/json_value.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -150,9 +151,10 @@ Value whole_units_between(const Call& call) {
 }
 
 Value timestamp_of_seconds(const Call& call) {
-  const double time = std::round(call.number(0) * 1000);
+  const bool is_fine = call.match.result.has_microseconds();
+  const double time = std::round(call.number(0) * (is_fine ? 1e6 : 1e3));
   if (!std::isfinite(time) || std::abs(time) >= 0x1p63) return call.fail("The time is out of range");
-  return Value::timestamp(static_cast<std::int64_t>(time));
+  return Value::integer(is_fine ? serde::Type::int64 : serde::Type::timestamp, static_cast<std::int64_t>(time));
 }
 
 Value timestamp_of_text(const Call& call) {
@@ -243,10 +245,15 @@ Value text_to_map(const Call& call) {
 
 // -- With PostgreSQL's types, and in the session's zone --
 
+// In milliseconds.
 std::int64_t local_time_of(const Call& call, std::size_t index) {
-  const Type& type = call.match.types[index];
-  if (type.is(TypeKind::date)) return call.integer(index) * ms_per_day;
-  return is_instant(type) ? call.match.zone.to_local(call.integer(index)) : call.integer(index);
+  const std::int64_t time = time_of(call[index]).milliseconds;
+  return is_instant(call.match.types[index]) ? call.match.zone.to_local(time) : time;
+}
+
+Value time_result_at(const Call& call, PreciseTime time) {
+  const std::optional<Value> value = time_value(time.total(), call.match.result);
+  return value ? *value : call.fail("The time is out of range");
 }
 
 // Nothing if the value lacks the part.
@@ -255,11 +262,13 @@ std::optional<serde::Decimal> exact_part(const Call& call, TimePart part) {
   const Type& type = call.match.types[1];
   if (is_calendar_interval(type))
     return interval_part(time_part_names[std::to_underlying(part)], interval_of(call[1]).value_or(Interval()));
-  const std::int64_t time = local_time_of(call, 1);
-  if (part == TimePart::epoch) return Decimal(is_instant(type) ? call.integer(1) : time, 3);
+  const std::int64_t time = is_duration(type) ? call.integer(1) : local_time_of(call, 1);
+  if (part == TimePart::epoch)
+    return type.has_microseconds() ? Decimal(call.integer(1), 6)
+                                   : Decimal(is_instant(type) ? call.integer(1) : time, 3);
   if (type.is(TypeKind::time) && part >= TimePart::day) return std::nullopt;
   if (!is_duration(type)) {
-    if (part == TimePart::second) return Decimal(floor_mod(time, 60'000), 3);
+    if (part == TimePart::second) return Decimal((floor_mod(time, 60'000) * 1000) + time_of(call[1]).microseconds, 6);
     const std::int64_t number = part_of_time(part, time);
     return Decimal(part == TimePart::year && number <= 0 ? number - 1 : number);  // there is no year 0
   }
@@ -334,13 +343,14 @@ Value truncated_time(const Call& call) {
   const std::int64_t start = start_of_unit(*unit, local);
   if (!is_instant(call.match.result)) return Value::timestamp(start);
   const bool keeps_offset = *unit < TimePart::day && is_instant(call.match.types[1]);
-  return Value::timestamp(keeps_offset ? call.integer(1) - (local - start) : instant_of(start, call.match.zone));
+  return Value::timestamp(keeps_offset ? time_of(call[1]).milliseconds - (local - start)
+                                       : instant_of(start, call.match.zone));
 }
 
 // PostgreSQL takes a date for an instant.
 SqlResult<void> type_of_truncated(SignatureMatch& match, std::span<const Argument> arguments) {
   HW_TRY(keep_argument_types(match, arguments));
-  match.result = match.types[1].is(TypeKind::date) ? instant_type() : match.types[1];
+  match.result = match.types[1].is(TypeKind::date) ? instant_type() : with_milliseconds(match.types[1]);
   return check_time_part<TimePart::year>(match, arguments);
 }
 
@@ -355,10 +365,18 @@ constexpr std::string_view unknown_zone = "The zone must be UTC, an offset, or a
 Value time_at_zone(const Call& call) {
   const std::optional<TimeZone> zone = find_named_zone(call.text(0));
   if (!zone) return call.fail(unknown_zone);
-  if (is_instant(call.match.result)) return Value::timestamp(instant_of(call.integer(1), *zone));
-  const bool is_date = call.match.types[1].is(TypeKind::date);
-  return Value::timestamp(
-      zone->to_local(is_date ? instant_of(local_time_of(call, 1), call.match.zone) : call.integer(1)));
+  auto [time, microseconds] = time_of(call[1]);
+  if (is_instant(call.match.result)) return time_result_at(call, {instant_of(time, *zone), microseconds});
+  if (call.match.types[1].is(TypeKind::date)) time = instant_of(time, call.match.zone);
+  return time_result_at(call, {zone->to_local(time), microseconds});
+}
+
+// Whole seconds, and a number with three places, fit milliseconds.
+SqlResult<void> type_of_seconds(SignatureMatch& match, std::span<const Argument> arguments) {
+  const Type& seconds = arguments[0].type;
+  match.result =
+      seconds.is(TypeKind::float64) || seconds.scale() > 3 ? with_microseconds(instant_type()) : instant_type();
+  return {};
 }
 
 SqlResult<void> type_at_zone(SignatureMatch& match, std::span<const Argument> arguments) {
@@ -368,7 +386,8 @@ SqlResult<void> type_at_zone(SignatureMatch& match, std::span<const Argument> ar
   const Type& time = arguments[1].type;
   if (time.is(TypeKind::string)) return invalid("CAST the time to TIMESTAMP or TIMESTAMPTZ.");
   match.result = time.is(TypeKind::timestamp) && !is_instant(time) ? instant_type() : local_time_type();
-  return {};
+  match.result = with_precision_of(match.result, time);
+  return keep_argument_types(match, arguments);
 }
 
 Value truncated_in_zone(const Call& call) {
@@ -408,7 +427,7 @@ constexpr auto time_override_table = std::to_array<ScalarFunction>({
     {"TIMESTAMPTZ(STRING) TIMESTAMP", instant_of_text, Evaluation::strict, gives_instant},
     {"TIMEZONE(STRING, TIMESTAMP) TIMESTAMP", time_at_zone, Evaluation::strict, type_at_zone},
     {"TIMEZONE(STRING, DATE) TIMESTAMP", time_at_zone, Evaluation::strict, type_at_zone},
-    {"TO_TIMESTAMP(DOUBLE) TIMESTAMP", timestamp_of_seconds, Evaluation::strict, gives_instant},
+    {"TO_TIMESTAMP(DOUBLE) TIMESTAMP", timestamp_of_seconds, Evaluation::strict, type_of_seconds},
 });
 
 constexpr auto match_override_table = std::to_array<ScalarFunction>({

@@ -11,6 +11,7 @@
 #include "sql/functions/scalar.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -37,12 +38,13 @@ bool take_pattern(std::string_view& text, std::string_view pattern) {
 
 class TimeFormatter {
  public:
-  explicit TimeFormatter(std::int64_t time)
-      : days_(datetime::floor_div(time, datetime::ms_per_day)),
-        ms_(datetime::floor_mod(time, datetime::ms_per_day)),
+  explicit TimeFormatter(PreciseTime time)
+      : days_(datetime::floor_div(time.milliseconds, datetime::ms_per_day)),
+        ms_(datetime::floor_mod(time.milliseconds, datetime::ms_per_day)),
+        microseconds_(time.microseconds),
         weekday_(datetime::floor_mod(days_ + 3, 7)),
         date_(datetime::civil_from_days(days_)) {}
-  explicit TimeFormatter(const Interval& interval) : TimeFormatter(0) {
+  explicit TimeFormatter(const Interval& interval) : TimeFormatter(PreciseTime()) {
     interval_ = interval;
     ms_ = interval.microseconds / 1000 % datetime::ms_per_day;
   }
@@ -152,7 +154,7 @@ class TimeFormatter {
                             {"SSSS", 1, ms_ / 1000},
                             {"SS", 2, ms_ / 1000 % 60},
                             {"MS", 3, ms_ % 1000},
-                            {"US", 6, ms_ % 1000 * 1000}};
+                            {"US", 6, (ms_ % 1000 * 1000) + microseconds_}};
     for (const Field& field : fields) {
       if (!take_pattern(rest, field.pattern)) continue;
       const auto [pattern, digits, value] = interval_ ? of_interval(field.pattern, field.digits, *interval_) : field;
@@ -181,6 +183,7 @@ class TimeFormatter {
 
   std::int64_t days_;
   std::int64_t ms_;
+  int microseconds_;
   std::int64_t weekday_;  // Monday is 0
   datetime::CivilDate date_;
   std::optional<Interval> interval_;  // if there is one, the date does not count
@@ -234,8 +237,7 @@ Result<std::string> format_by_template(const Value& value, const Type& type, std
     if (!interval) return failure(std::string(interval_out_of_range));
     return TimeFormatter(*interval).format(pattern);
   }
-  if (type.is_temporal())
-    return TimeFormatter(value.as_int() * (type.is(TypeKind::date) ? datetime::ms_per_day : 1)).format(pattern);
+  if (type.is_temporal()) return TimeFormatter(time_of(value)).format(pattern);
   const auto number = type.is(TypeKind::float64) ? serde::Decimal::from_double(value.as_double()) : value.as_decimal();
   if (!number) return failure("The number is not finite");
   return format_by_digits(*number, pattern);

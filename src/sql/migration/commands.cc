@@ -30,6 +30,7 @@ StateLayout layout_written_in(EarlierFormat format, const Json& source) {
   const EarlierFormat of_types = source["view"] == Json(true) ? format : std::min(format, release_1_2);
   return {.lacks_delay_stores = format <= unnumbered,
           .lacks_source_repartitions = format <= release_1_0,
+          .lacks_revisions = format <= release_1_0,
           .lacks_routes = format <= release_1_1,
           .lacks_capture_stores = format <= release_1_1,
           .lacks_initial_rows = format <= release_1_1,
@@ -45,7 +46,8 @@ StateLayout layout_written_in(EarlierFormat format, const Json& source) {
           .has_ksql_types = of_types <= release_1_2,
           .has_text_types = format <= release_1_3,
           .has_unordered_aggregates = format <= release_1_3,
-          .has_millisecond_intervals = format <= release_1_3};
+          .has_millisecond_intervals = format <= release_1_3,
+          .has_millisecond_times = true};
 }
 
 // Release 1.4.0 hid some types from its predecessor in a second member.
@@ -69,6 +71,7 @@ Json migrated_command(Json command) {
   const StateLayout layout = layout_written_in(format, command["source"]);
   command.set("layout", layout_to_json(layout));
   command.set("keepsLayout", command["renews"] == Json(true) && command["source"]["readOnly"] != Json(true));
+  command.set("statement", without_time_precisions(command["statement"].text()));
   if (layout.has_ksql_types || layout.has_text_types)
     command.set("statement", with_earlier_meaning(command["statement"].text()));
   if (Json* source = command.find("source"); source != nullptr && source->is_object()) merge_column_types(*source);

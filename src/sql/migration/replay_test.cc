@@ -71,6 +71,8 @@ TEST_CASE("the commands of each release replay to the same steps, stores and top
 }
 
 TEST_CASE("a stored statement keeps the meaning that its release gave it") {
+  CHECK(without_time_precisions("a::timestamptz(6), b::TIMESTAMP (3), ROUND(6)") ==
+        "a::timestamptz , b::TIMESTAMP (3), ROUND(6)");
   CHECK(with_earlier_meaning("SELECT a, t.doc -> 'x' ->> 0::int + 1 FROM t WHERE (f(d, 1)[2]) -> '1'::INT > 0") ==
         "SELECT a, (t.doc -> 'x' ->> 0)::int + 1 FROM t WHERE ((f(d, 1)[2]) -> '1')::INT > 0");
   CHECK(with_earlier_meaning("t + INTERVAL '1.5' DAY, INTERVAL '.5' SECOND (1), INTERVAL '2' DAY, '1.5' day") ==

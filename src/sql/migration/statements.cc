@@ -17,11 +17,25 @@ class Rewriter {
     for (Token token = lexer.next(); token.kind != TokenKind::end; token = lexer.next()) tokens_.push_back(token);
   }
 
-  std::string rewritten() {
+  std::string with_earlier_meaning() {
     for (std::size_t i = 1; i + 1 < tokens_.size(); ++i) {
       if (is_arrow(tokens_[i])) enclose_member(i);
       if (tokens_[i - 1].is("INTERVAL")) quote_unit(i);
     }
+    return edited();
+  }
+
+  std::string without_time_precisions() {
+    for (std::size_t i = 0; i + 3 < tokens_.size(); ++i)
+      if ((tokens_[i].is("TIMESTAMP") || tokens_[i].is("TIMESTAMPTZ") || tokens_[i].is("TIMESTAMP_LTZ")) &&
+          tokens_[i + 1].is("(") && tokens_[i + 2].kind == TokenKind::integer && tokens_[i + 2].text != "3" &&
+          tokens_[i + 3].is(")"))
+        edits_[end_of(i)] = {" ", end_of(i + 3) - end_of(i)};
+    return edited();
+  }
+
+ private:
+  std::string edited() const {
     std::string result;
     std::size_t copied = 0;
     for (const auto& [offset, edit] : edits_) {
@@ -31,7 +45,6 @@ class Rewriter {
     return result.append(text_.substr(copied));
   }
 
- private:
   struct Edit {
     std::string inserted;
     std::size_t removed = 0;
@@ -91,6 +104,10 @@ class Rewriter {
 
 }  // namespace
 
-std::string with_earlier_meaning(std::string_view statement) { return Rewriter(statement).rewritten(); }
+std::string with_earlier_meaning(std::string_view statement) { return Rewriter(statement).with_earlier_meaning(); }
+
+std::string without_time_precisions(std::string_view statement) {
+  return Rewriter(statement).without_time_precisions();
+}
 
 }  // namespace highwater::sql

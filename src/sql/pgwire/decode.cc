@@ -11,7 +11,7 @@
 #include "sql/pgwire/values.h"
 #include "sql/types/array_text.h"
 #include "sql/types/database_type.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -70,8 +70,9 @@ Decoded decode_text_boolean(const std::string& word) {
   return std::nullopt;
 }
 
-Decoded with_microseconds(Decoded time, int microseconds, const PgType& type) {
-  if (!time || type.kind != TypeKind::timestamp || microseconds == 0) return time;
+Decoded with_written_digits(Decoded time, int microseconds, const PgType& type) {
+  if (!time || type.kind == TypeKind::date || microseconds == 0) return time;
+  if (type.kind == TypeKind::time) return Value::int64((time->as_int() * 1000) + microseconds);
   return precise_value({time->as_int(), microseconds}, precise_type_of(scalar_type_of(type.oid))).value_or(*time);
 }
 
@@ -81,7 +82,7 @@ Decoded decode_text_scalar(std::string_view text, const PgType& type, const Time
   if (type.kind == TypeKind::bytes) return decode_text_bytes(text);
   text = trimmed(text);
   if (type.category == 'D')
-    return with_microseconds(parse_postgres_time(text, scalar_type_of(type.oid), zone), microseconds_in(text), type);
+    return with_written_digits(parse_postgres_time(text, scalar_type_of(type.oid), zone), microseconds_in(text), type);
   if (type.kind == TypeKind::boolean) return decode_text_boolean(lower_case(text));
   if (type.kind == TypeKind::decimal) return numeric_value(serde::Decimal::parse(text));
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
@@ -130,13 +131,15 @@ Decoded decode_binary_scalar(std::string_view bytes, const PgType& type) {
   if (type.category != 'D')
     return integer_value(type.kind == TypeKind::bigint && type.size == 4 ? number & UINT32_MAX : number, type);
   const std::int64_t ms = datetime::floor_div(number, 1000);
-  if (type.kind == TypeKind::time) return ms >= 0 && ms < ms_per_day ? Decoded(Value::time(ms)) : std::nullopt;
+  if (type.kind == TypeKind::time)
+    return ms >= 0 && ms < ms_per_day ? with_written_digits(Value::time(ms), static_cast<int>(number % 1000), type)
+                                      : std::nullopt;
   const std::int64_t days = epoch_days + (type.kind == TypeKind::date ? number : datetime::floor_div(ms, ms_per_day));
   // The years of the text format.
   if (const std::int64_t year = datetime::civil_from_days(days).year; year < 0 || year > 9999) return std::nullopt;
   if (type.kind == TypeKind::date) return Value::date(days);
-  return with_microseconds(Value::timestamp(ms + epoch_days * ms_per_day), static_cast<int>(number - (ms * 1000)),
-                           type);
+  return with_written_digits(Value::timestamp(ms + epoch_days * ms_per_day), static_cast<int>(number - (ms * 1000)),
+                             type);
 }
 
 Decoded decode_binary_array(std::string_view bytes, const PgType& element) {

@@ -13,8 +13,8 @@
 #include "sql/types/conversion.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/postgres_output.h"
-#include "sql/types/precise_time.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -28,15 +28,15 @@ constexpr std::int64_t last_day = 106'762'939;
 PgResult<void> encode_temporal(std::string& out, const Value& value, const Type& type, Format format,
                                const TimeZone& zone) {
   const TypeKind kind = type.kind();
-  const std::int64_t number = value.as_int();
-  const std::int64_t days = kind == TypeKind::date ? number : datetime::floor_div(number, ms_per_day);
+  const auto [number, microseconds] = time_of(value);
+  const std::int64_t days = datetime::floor_div(number, ms_per_day);
   if (days < first_day || days > last_day)
     return pg_error(sqlstate::datetime_overflow, "A date or timestamp is beyond PostgreSQL's range. Cast it to text.");
   const std::int64_t ms = datetime::floor_mod(number, ms_per_day);
   if (format == Format::binary) {
     if (kind == TypeKind::date) append_integer(out, days - epoch_days, 4);
-    if (kind == TypeKind::time) append_integer(out, ms * 1000, 8);
-    if (kind == TypeKind::timestamp) append_integer(out, (number - epoch_days * ms_per_day) * 1000, 8);
+    if (kind == TypeKind::time) append_integer(out, (ms * 1000) + microseconds, 8);
+    if (kind == TypeKind::timestamp) append_integer(out, ((number - epoch_days * ms_per_day) * 1000) + microseconds, 8);
   } else {
     append_typed_output(out, value, type, zone);
   }

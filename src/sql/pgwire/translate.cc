@@ -375,7 +375,7 @@ class Translator {
   }
 
   // Drivers send any small number as a smallint, which must not make arithmetic overflow. A compared value takes the
-  // type of the other one, so a server of an earlier release can be asked for a key.
+  // type of the other one, so that it can find a key.
   std::string operand_text(const Constant& constant, bool has_cast) const {
     const std::string text = constant_text(constant.value, constant.type);
     const bool is_compared = is_in_list_ || previous_.is_any({"=", "<>", "!="});

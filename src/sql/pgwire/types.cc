@@ -6,7 +6,7 @@
 
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql::pg {
 namespace {
@@ -99,7 +99,7 @@ Oid oid_of(const Type& type) {
   if (type.is_nested()) return oids::json;
   if (is_system_type(type)) return type.database_type().oid;
   if (is_instant(type)) return oids::timestamptz;
-  if (is_precise_time(type)) return oid_of(timestamp_type_of(type));
+  if (is_precise_time(type)) return oid_of(with_milliseconds(type));
   if (is_interval_type(type) || is_captured_duration(type) || is_interval_text(type)) return oids::interval;
   if (is_real(type)) return oids::float4;
   if (is_json_text(type)) return is_jsonb(type) ? oids::jsonb : oids::json;

@@ -45,7 +45,9 @@ std::optional<TimeSkew> column_skew(const Node& node, std::size_t index) {
     const bool is_declared = source.timestamp_column.empty()
                                  ? source.time_columns.contains(column.text)
                                  : column.text == source.timestamp_column && source.timestamp_format.empty();
-    return column.text == "ROWTIME" || is_declared ? std::optional(TimeSkew()) : std::nullopt;
+    return column.text == "ROWTIME" || (is_declared && !node.row.type(index).has_microseconds())
+               ? std::optional(TimeSkew())
+               : std::nullopt;
   }
   if (node.inputs.empty()) return std::nullopt;
   const Node& input = *node.inputs[0];

@@ -11,6 +11,7 @@
 #include "sql/syntax/parser.h"
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -259,6 +260,7 @@ std::vector<Comparison> comparisons_in(const Exprs& terms) {
 }
 
 SqlResult<ExprPtr> cast_to(const ExprPtr& expr, const Type& type) {
+  if (type.has_microseconds()) return cast_to_time_type(expr, type);
   HW_ASSIGN(const TypeName name, parse_type(type.text()));
   return make_expr(
       {.kind = ExprKind::cast, .args = {expr}, .type = std::make_shared<TypeName>(name), .position = expr->position});

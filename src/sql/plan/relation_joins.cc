@@ -365,20 +365,22 @@ class JoinBuilder {
     }
   }
 
-  // Intervals match by their length, a date as its midnight, and microseconds only if both sides have them.
+  // Intervals match by their length, and a date as its midnight. A precise time is rounded for a side that is none.
   SqlResult<void> unify_times(ExprPtr& left, ExprPtr& right) const {
     HW_ASSIGN(const BoundExpr first, context_.bind(left, *left_));
     HW_ASSIGN(const BoundExpr second, context_.bind(right, *right_));
     const auto adapt = [&](ExprPtr& key, const Type& own, const Type& other) {
-      const Type rounded = is_precise_time(other) ? timestamp_type_of(other) : other;
+      const Type rounded = is_precise_time(other) ? with_milliseconds(other) : other;
       if (is_interval_type(own) && is_interval_type(other) &&
           (is_calendar_interval(own) || is_calendar_interval(other))) {
         key = cast_by_name(key, interval_length_cast);
       } else if (is_precise_time(own) && rounded.is_temporal() && own.database_type() != other.database_type()) {
-        key = cast_to_time_type(key, timestamp_type_of(own));
+        key = cast_to_time_type(key, with_milliseconds(own));
       } else if (own.is(TypeKind::date) && rounded.is(TypeKind::timestamp) &&
                  context_.rules.expressions.calendar_intervals) {
         key = cast_to_time_type(key, rounded);
+      } else if (own.kind() == other.kind() && other.has_microseconds() && !own.has_microseconds()) {
+        key = cast_to_time_type(key, with_microseconds(own));
       }
     };
     adapt(left, first.type(), second.type());
@@ -409,8 +411,8 @@ class JoinBuilder {
       }
       if (left.type() == right.type()) continue;
       const auto type = common_type(left.type(), right.type());
-      // As doubles, different keys could become equal.
-      if (!type || !type->is_numeric() || type->is(TypeKind::float64)) {
+      // As doubles, different keys could become equal. PostgreSQL accepts that.
+      if (!type || !type->is_numeric() || (type->is(TypeKind::float64) && !context_.rules.expressions.is_postgres)) {
         return invalid(
             fmt::format("Both sides of a join need the same type, but {} is {} and {} is {}. Use CAST.",
                         to_sql(*join_.left[i]), left.type().text(), to_sql(*join_.right[i]), right.type().text()),
@@ -418,6 +420,9 @@ class JoinBuilder {
       }
       HW_ASSIGN(join_.left[i], cast_to(join_.left[i], *type));
       HW_ASSIGN(join_.right[i], cast_to(join_.right[i], *type));
+      if (!type->is(TypeKind::float64)) continue;
+      join_.left[i] = plus_zero(join_.left[i]);
+      join_.right[i] = plus_zero(join_.right[i]);
     }
     return {};
   }

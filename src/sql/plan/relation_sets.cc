@@ -23,8 +23,9 @@ Exprs without_repeats(const Exprs& expressions) {
 Type with_common_database_type(const Type& common, const Type& first, const Type& second) {
   const auto has = [&](const auto& test) { return test(first) || test(second); };
   const auto is_plain = [&](const Type& it) { return it.is(common.kind()) && !it.database_type().is_computable(); };
-  if (common.is(TypeKind::timestamp) && has(is_instant)) return instant_type();
-  if (common.is(TypeKind::timestamp)) return has(is_plain) ? Type(TypeKind::timestamp) : local_time_type();
+  if (common.is(TypeKind::timestamp) && has(is_instant)) return with_precision_of(instant_type(), common);
+  if (common.is(TypeKind::timestamp))
+    return with_precision_of(has(is_plain) ? Type(TypeKind::timestamp) : local_time_type(), common);
   if (common.is(TypeKind::decimal) && has(is_calendar_interval)) return calendar_interval_type();
   if (common.is(TypeKind::bigint) && has(is_duration)) return duration_type();
   if (common.is(TypeKind::float64)) return has(is_plain) ? Type(TypeKind::float64) : real_type();
@@ -34,6 +35,8 @@ Type with_common_database_type(const Type& common, const Type& first, const Type
 SqlResult<ExprPtr> in_union_type(const ExprPtr& expr, const Type& own, const Type& type, const Rules& rules) {
   if (is_calendar_interval(type) || is_precise_time(type) || (is_precise_time(own) && type.is(TypeKind::timestamp)))
     return own.database_type() == type.database_type() ? expr : cast_to_time_type(expr, type);
+  if (type.has_microseconds())
+    return own == type && is_instant(own) == is_instant(type) ? expr : cast_to_time_type(expr, type);
   const bool is_marked = is_instant(type) || is_duration(type) || is_real(type) || is_real(own);
   if (!rules.expressions.is_postgres || !is_marked) return own == type ? expr : cast_to(expr, type);
   if (own == type && own.database_type() == type.database_type()) return expr;
@@ -55,7 +58,7 @@ void unify_union_precision(Type& precise, Type& other) {
   }
   if (!is_precise_time(precise) || !other.is(TypeKind::timestamp)) return;
   if (is_instant(other) && !is_precise_instant(precise)) {
-    precise = timestamp_type_of(precise);
+    precise = with_milliseconds(precise);
   } else {
     other = precise;
   }

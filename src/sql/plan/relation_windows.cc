@@ -56,9 +56,9 @@ SqlResult<RelationPtr> windows_relation(const RelationPtr& input, const TableWin
   const Position at = window.time->position;
   HW_TRY(check_window({.size = window.size, .advance = window.slide, .position = at}));
   HW_ASSIGN(const BoundExpr time, context.bind(window.time, *input));
-  if (is_precise_time(time.type())) {
+  if (is_precise_time(time.type()) || time.type().has_microseconds()) {
     TableWindow rounded = window;
-    rounded.time = cast_to_time_type(window.time, timestamp_type_of(time.type()));
+    rounded.time = cast_by_name(window.time, milliseconds_cast);
     return windows_relation(input, rounded, context);
   }
   if (!time.type().is(TypeKind::timestamp) && !time.type().is(TypeKind::bigint)) {

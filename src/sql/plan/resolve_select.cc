@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "common/foundation/base/whole_number.h"
 #include "sql/plan/ksql_rules.h"
@@ -168,6 +169,12 @@ class SelectResolver {
           !context_.catalog.functions.contains(key->text))
         return unsupported(key->text + " is not supported. Combine one GROUP BY for each set with UNION ALL.",
                            key->position);
+    if (context_.rules.expressions.is_postgres) {
+      std::set<std::string> seen;
+      std::erase_if(query_.group_by, [&](const ExprPtr& key) {
+        return !seen.insert(to_sql(*names_.resolve(key, "").value_or(key))).second;
+      });
+    }
     return resolve_keys(names_, "GROUP BY", query_.group_by);
   }
 

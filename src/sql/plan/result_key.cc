@@ -5,6 +5,7 @@
 
 #include "sql/plan/ksql_rules.h"
 #include "sql/plan/standard_relations.h"
+#include "sql/types/planner_casts.h"
 
 namespace highwater::sql {
 namespace {
@@ -148,6 +149,7 @@ class ResultKeyChooser {
       return invalid("The query selects no value column. AS_VALUE copies a key into the value.", position());
     std::vector<ResultColumn> keys_first(key_width);
     for (ResultColumn& column : columns_) {
+      HW_TRY(fit_times(column));
       if (!column.key_index) HW_TRY(widen(column));
       (column.key_index ? keys_first[*column.key_index] : keys_first.emplace_back()) = column;
     }
@@ -155,10 +157,34 @@ class ResultKeyChooser {
     return {};
   }
 
+  // A topic keeps the form in which it has times and intervals, unless different keys would then become equal. A new
+  // one has an interval with days or microseconds as text.
+  SqlResult<void> fit_times(ResultColumn& column) {
+    if (column.key_index && context_.rules.keeps_record_keys) return {};
+    const SqlResult<BoundExpr> bound = context_.bind(column.expr, *input_);
+    if (!bound) return {};
+    const Type& own = bound->type();
+    const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
+    const Type wanted = target != nullptr ? target->type : own;
+    if (is_interval_type(own) && (target != nullptr ? is_interval_text(wanted) : is_calendar_interval(own))) {
+      column.expr = cast_by_name(column.expr, interval_text_cast);
+    } else if ((is_duration(own) && is_calendar_interval(wanted)) ||
+               (own.is(TypeKind::timestamp) && is_precise_time(wanted))) {
+      column.expr = cast_to_time_type(column.expr, wanted);
+    } else if (is_finer(own, wanted)) {
+      HW_ASSIGN(column.expr, cast_to(column.expr, with_microseconds(own)));
+    } else if (!column.key_index &&
+               (is_finer(wanted, own) || (is_calendar_interval(own) && wanted.is(TypeKind::bigint)))) {
+      column.expr = cast_by_name(column.expr, milliseconds_cast);
+    }
+    if (column.key_index) key_.columns[*column.key_index] = column.expr;
+    return {};
+  }
+
   // Casts a number to the DECIMAL that the sink has for it.
   SqlResult<void> widen(ResultColumn& column) const {
     const Column* target = context_.sink != nullptr ? context_.sink->find(column.name) : nullptr;
-    if (target == nullptr || !target->type.is(TypeKind::decimal)) return {};
+    if (target == nullptr || !target->type.is(TypeKind::decimal) || is_calendar_interval(target->type)) return {};
     HW_ASSIGN(const BoundExpr bound, context_.bind(column.expr, *input_));
     if (!bound.type().is_numeric() || bound.type() == target->type) return {};
     if (common_type(bound.type(), target->type) == target->type ||

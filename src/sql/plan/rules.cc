@@ -16,6 +16,7 @@ enum class Steps : std::uint8_t { ksql, relational };
 Rules ksql_rules(std::string_view cause, const StateLayout& layout) {
   Rules rules{.cause = cause, .keeps_record_keys = true, .layout = layout};
   rules.expressions.has_text_types = layout.has_text_types;
+  rules.expressions.has_millisecond_times = layout.has_millisecond_times;
   if (!layout.has_text_types) rules.expressions.has_ordered_enum = std::make_shared<std::atomic<bool>>();
   return rules;
 }

@@ -11,6 +11,7 @@ struct StateLayout {
   // Stores and internal topics.
   bool lacks_delay_stores = false;         // so no operator can wait for delayed rows
   bool lacks_source_repartitions = false;  // for producers with several partitioners, and for cycles of a union
+  bool lacks_revisions = false;            // after a replacement in place
   bool lacks_routes = false;               // for a result table whose topic had grown
   bool lacks_capture_stores = false;       // for a table whose columns are those of a change event
   bool lacks_initial_rows = false;         // of an aggregate without GROUP BY, which need a repartition
@@ -31,6 +32,7 @@ struct StateLayout {
   bool has_text_types = false;            // json, jsonb, uuid and enums are text, and a series is an array
   bool has_unordered_aggregates = false;  // without the ORDER BY of their subquery
   bool has_millisecond_intervals = false;
+  bool has_millisecond_times = false;  // but for keys, which may be precise times
 
   bool operator==(const StateLayout&) const = default;
 };
@@ -39,6 +41,7 @@ struct StateLayout {
 inline constexpr std::pair<std::string_view, bool StateLayout::*> layout_facts[] = {
     {"noDelayStores", &StateLayout::lacks_delay_stores},
     {"noSourceRepartitions", &StateLayout::lacks_source_repartitions},
+    {"noRevisions", &StateLayout::lacks_revisions},
     {"noRoutes", &StateLayout::lacks_routes},
     {"noCaptureStores", &StateLayout::lacks_capture_stores},
     {"noInitialRows", &StateLayout::lacks_initial_rows},
@@ -54,6 +57,7 @@ inline constexpr std::pair<std::string_view, bool StateLayout::*> layout_facts[]
     {"ksqlTypes", &StateLayout::has_ksql_types},
     {"textTypes", &StateLayout::has_text_types},
     {"unorderedAggregates", &StateLayout::has_unordered_aggregates},
-    {"millisecondIntervals", &StateLayout::has_millisecond_intervals}};
+    {"millisecondIntervals", &StateLayout::has_millisecond_intervals},
+    {"millisecondTimes", &StateLayout::has_millisecond_times}};
 
 }  // namespace highwater::sql

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "common/foundation/base/whole_number.h"
-#include "sql/types/precise_time.h"
 
 namespace highwater::sql {
 namespace {
@@ -31,11 +30,6 @@ constexpr auto editing_functions = std::to_array<std::string_view>(
 constexpr auto json_part_functions = std::to_array<std::string_view>(
     {"JSONB_ARRAY_ELEMENTS", "JSONB_EXTRACT_PATH", "JSON_ARRAY_ELEMENTS", "JSON_ELEMENT_LIST", "JSON_EXTRACT_PATH",
      "JSON_GET", "JSON_GET_PATH", "JSON_VALUE_LIST"});
-// The result is the same for all times within a millisecond.
-constexpr auto coarse_functions = std::to_array<std::string_view>(
-    {"ARRAY_LENGTH", "CARDINALITY", "COUNT", "DATE", "DATE_BIN", "FORMAT_DATE", "UNIX_DATE", "UNIX_TIMESTAMP"});
-constexpr auto clock_names = std::to_array<std::string_view>(
-    {"CLOCK_TIMESTAMP", "CURRENT_TIMESTAMP", "LOCALTIMESTAMP", "NOW", "STATEMENT_TIMESTAMP", "TRANSACTION_TIMESTAMP"});
 constexpr auto text_type_names = std::to_array<std::string_view>({"BPCHAR", "CHAR", "STRING", "TEXT", "VARCHAR"});
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
@@ -47,64 +41,12 @@ bool extracts_json_text(std::string_view name) {
 }
 
 // Whether it stays with a value through every function and operator.
-bool is_carried(const TextColumn& column) { return column.rule >= TextRule::microseconds; }
+bool is_carried(const TextColumn& column) { return column.rule == TextRule::any_use; }
 
 void drop_text(TextValue& value) { std::erase_if(value.copied, std::not_fn(is_carried)); }
 
-void drop_microseconds(TextValue& value) {
-  std::erase_if(value.copied, [](const TextColumn& it) { return it.rule == TextRule::microseconds; });
-}
-
 const Expr& without_casts(const Expr& expr) {
   return expr.kind == ExprKind::cast ? without_casts(*expr.args[0]) : expr;
-}
-
-// The unit or the pattern in a call, in upper case.
-std::optional<std::string> constant_option(const Expr& call, std::size_t index) {
-  if (index >= call.args.size()) return std::nullopt;
-  const Expr& option = without_casts(*call.args[index]);
-  return option.kind == ExprKind::string_literal ? std::optional(upper_case(option.text)) : std::nullopt;
-}
-
-bool is_part_of_column(const Expr& expr) {
-  return expr.kind == ExprKind::call && expr.text == "DATE_PART" && expr.args.size() == 2 &&
-         expr.args[1]->kind == ExprKind::column && !constant_option(expr, 0).value_or("MI").starts_with("MI");
-}
-
-bool ignores_microseconds(const Expr& expr) {
-  const std::string& name = expr.text;
-  if (expr.kind == ExprKind::cast) {
-    const std::string& type = expr.type->name;
-    return type == "DATE" || ((type.starts_with("INT") || type == "BIGINT") && is_part_of_column(*expr.args[0]));
-  }
-  if (expr.kind != ExprKind::call) return expr.kind == ExprKind::is_null;
-  const auto lacks = [&](std::size_t index, std::initializer_list<std::string_view> parts) {
-    const std::optional<std::string> option = constant_option(expr, index);
-    return option && std::ranges::none_of(parts, [&](std::string_view it) { return option->contains(it); });
-  };
-  if (name == "DATE_TRUNC") return lacks(0, {"MICRO", "US"});
-  if (name == "DATE_PART") return lacks(0, {"EPOCH", "JULIAN", "SEC", "MS", "US"}) && constant_option(expr, 0) != "S";
-  if (name == "TO_CHAR") return lacks(1, {"US", "FF4", "FF5", "FF6"});
-  if (name == "FORMAT_TIMESTAMP" || name == "FORMAT_TIME") return lacks(1, {"SSSS"});
-  if (name == "FLOOR") return expr.args.size() == 1 && is_part_of_column(*expr.args[0]);
-  return is_among(coarse_functions, name);
-}
-
-// A time that was rounded down is before a whole millisecond just if the exact one is. A bound that follows the clock
-// moves by more than the lost digits while the query runs.
-bool is_bound_without_microseconds(const Expr& expr) {
-  using enum ExprKind;
-  const auto is_clock = [](const Expr& it) {
-    return (it.kind == call || it.kind == column) && is_among(clock_names, it.text);
-  };
-  if (!find_all(expr.args, is_clock).empty()) return true;
-  if (expr.kind != comparison) return false;
-  const std::size_t time = expr.text == "<" || expr.text == ">=" ? 0 : 1;
-  const auto may_have_digits = [](const Expr& it) {
-    return it.query || (it.kind == column && it.text != "CURRENT_DATE") ||
-           (it.kind == string_literal && microseconds_in(it.text) != 0);
-  };
-  return expr.args[time]->kind == column && find_all({expr.args[1 - time]}, may_have_digits).empty();
 }
 
 // Also the elements of an array, unless they have quotes.
@@ -311,7 +253,6 @@ class TextFollower {
     const bool has_operator = expr->kind == comparison || expr->kind == in_query;
     const bool needs_order =
         expr->kind == between || (has_operator && expr->text != "<>" && expr->text.find_first_of("<>") == 0);
-    if (needs_order ? is_bound_without_microseconds(*expr) : ignores_microseconds(*expr)) drop_microseconds(value);
     if (needs_order) return ordered(std::move(value));
     if (expr->kind == comparison || expr->kind == in_list || expr->kind == is_distinct) note_labels(value, expr->args);
     if (has_operator || expr->kind == in_list || expr->kind == is_distinct || expr->kind == like)
@@ -319,7 +260,7 @@ class TextFollower {
     if (expr->kind == cast && is_among(text_type_names, expr->type->name)) {
       make_plain(value, TextRule::own_equality);
     } else if (expr->kind == cast && (expr->type->name == "JSON" || expr->type->name == "JSONB")) {
-      change_rules(value, TextRule::document, [](TextRule rule) { return rule < TextRule::microseconds; });
+      change_rules(value, TextRule::document, [](TextRule rule) { return rule < TextRule::any_use; });
     } else if (expr->kind != searched_case && expr->kind != scalar_query && expr->kind != subscript &&
                expr->kind != make_array) {
       drop_text(value);
@@ -352,12 +293,8 @@ class TextFollower {
     }
     value += value_of(arguments, scope);
     if (parts.is_distinct) name.ends_with("_AGG") ? note_order(value) : note_equality(value);
-    if (ignores_microseconds(*parts.call)) drop_microseconds(value);
     if (is_among(ordering_functions, name)) {
-      // Rounding keeps the order, so the greatest time is right but for its own digits.
-      TextValue candidates{value.copied, {}};
-      drop_microseconds(candidates);
-      value += ordered(std::move(candidates));
+      value += ordered({value.copied, {}});
     } else if (is_among(case_functions, name) || is_among(editing_functions, name) || extracts_json_text(name)) {
       make_plain(value, is_among(case_functions, name) ? TextRule::own_equality : TextRule::own_order);
     } else if (!is_among(choosing_functions, name) && !is_among(json_part_functions, name)) {
@@ -410,7 +347,6 @@ TextDependence text_dependence(const Source& table) {
     TextValue value;
     const auto add = [&](TextRule rule) { value.copied.insert({table.name, table.topic, column.name, rule}); };
     if (const auto rule = text_rule_of(column.type)) add(*rule);
-    if (column.type.contains(TypeKind::timestamp) || column.type.contains(TypeKind::time)) add(TextRule::microseconds);
     add(TextRule::any_use);
     result.columns.push_back({upper_case(column.name), std::move(value)});
   }

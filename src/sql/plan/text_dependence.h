@@ -22,9 +22,8 @@ struct TextColumn {
     own_order,
     own_equality,
     document,
-    enum_label,    // counts where it is compared with a literal
-    microseconds,  // counts wherever the digits after a time's milliseconds can change the result
-    any_use        // every column has it, and it counts wherever the value can change the result
+    enum_label,  // counts where it is compared with a literal
+    any_use      // every column has it, and it counts wherever the value can change the result
   };
 
   std::string table;
@@ -52,7 +51,7 @@ struct TextDependence {
   std::vector<Output> columns;
   TextColumns of_rows;  // their comparison has decided which rows there are, or their order
 
-  // Also those of the last two rules whose values are in the result.
+  // Also those of the last rule whose values are in the result.
   TextColumns all_compared() const;
 };
 using TextDependencePtr = std::shared_ptr<const TextDependence>;

@@ -207,8 +207,8 @@ TEST_CASE("a correlated subquery reads the outer rows once, and its plan has a l
 
 TEST_CASE("an aggregate keeps many pages of values in order") {
   MemoryHost host;
-  CHECK(host.run("SELECT MEDIAN(k * 7 % 3000), ARRAY_AGG(k * 7 % 3000 ORDER BY k * 7 % 3000) = GENERATE_SERIES(0, "
-                 "2999) FROM large") == "1499.5 true;");
+  CHECK(host.run("SELECT MEDIAN(k * 7 % 3000), ARRAY_AGG(k * 7 % 3000 ORDER BY k * 7 % 3000) = "
+                 "COALESCE(GENERATE_SERIES(0, 2999)) FROM large") == "1499.5 true;");
 }
 
 TEST_CASE("a pull query computes nothing from a table that it has not read completely") {

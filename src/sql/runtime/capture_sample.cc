@@ -11,7 +11,7 @@
 #include "client/internal/read_to_end.h"
 #include "common/foundation/base/utf8.h"
 #include "sql/formats/change_event_format.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 
@@ -57,24 +57,14 @@ SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& sourc
   return columns;
 }
 
-SqlResult<Columns> fit_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
-                                    const RegistryPtr& registry) {
-  Source fitted = source;
+SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
+                                   const RegistryPtr& registry) {
   std::string rounding;
   const auto check_key = [&](const kafka::Received& record) {
-    while (rounding.empty()) {
-      const std::string name = column_that_rounds(fitted, registry, *record.key, record.headers);
-      if (name.empty()) return;
-      Type& type = std::ranges::find(fitted.columns, name, &Column::name)->type;
-      if (type.is(TypeKind::timestamp)) {
-        type = precise_type_of(type);
-      } else {
-        rounding = name;
-      }
-    }
+    if (rounding.empty()) rounding = column_that_rounds(source, registry, *record.key, record.headers);
   };
   HW_TRY(visit_last_events(clients, source, extent, sample_limit, check_key));
-  if (rounding.empty()) return fitted.columns;
+  if (rounding.empty()) return {};
   std::string declared;
   for (const Column& key : source.columns_of(RecordPart::key))
     declared += fmt::format("{}{} {} PRIMARY KEY", declared.empty() ? "" : ", ", quote_identifier(key.name),
@@ -126,16 +116,6 @@ std::string lost_fraction_warning(Clients& clients, const Source& source, const 
   const auto decode = [&](const kafka::Received& record) { std::ignore = codec->decode(*record.value, &row); };
   std::ignore = visit_last_events(clients, source, extent, warning_limit, decode);
   return warning;
-}
-
-void sample_rounded_times(Clients& clients, const Source& source, const TopicExtent& extent,
-                          const RegistryPtr& registry, const OnRoundedTime& on_rounded) {
-  Columns times = source.columns;
-  std::erase_if(times, std::not_fn(may_round_times));
-  const auto codec = change_event_format(source, registry, times, on_rounded).value->clone();
-  Row row;
-  const auto decode = [&](const kafka::Received& record) { std::ignore = codec->decode(*record.value, &row); };
-  std::ignore = visit_last_events(clients, source, extent, warning_limit, decode);
 }
 
 }  // namespace highwater::sql

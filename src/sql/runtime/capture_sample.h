@@ -17,9 +17,9 @@ SqlResult<void> visit_last_events(Clients& clients, const Source& source, const 
 // The source's own columns if no event can be read. Blocks.
 SqlResult<Columns> sample_captured_columns(Clients& clients, const Source& source, const TopicExtent& extent,
                                            const RegistryPtr& registry);
-// See Environment::fit_captured_keys(). Blocks.
-SqlResult<Columns> fit_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
-                                    const RegistryPtr& registry);
+// See Environment::check_captured_keys().
+SqlResult<void> check_sampled_keys(Clients& clients, const Source& source, const TopicExtent& extent,
+                                   const RegistryPtr& registry);
 // A warning if none of the topic's last records has one of the value columns; otherwise, also after an error, nothing.
 // Blocks briefly.
 std::string absent_columns_warning(Clients& clients, const Source& source, const TopicExtent& extent,
@@ -27,8 +27,5 @@ std::string absent_columns_warning(Clients& clients, const Source& source, const
 // The same if one of them has a fraction in an integer column.
 std::string lost_fraction_warning(Clients& clients, const Source& source, const TopicExtent& extent,
                                   const RegistryPtr& registry);
-// Reports the columns in which one of the last events has microseconds. Blocks briefly.
-void sample_rounded_times(Clients& clients, const Source& source, const TopicExtent& extent,
-                          const RegistryPtr& registry, const OnRoundedTime& on_rounded);
 
 }  // namespace highwater::sql

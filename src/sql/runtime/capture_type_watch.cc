@@ -12,7 +12,7 @@
 #include "sql/formats/written_record_reader.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/types/database_type.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 
@@ -210,8 +210,8 @@ kafka::Milliseconds CaptureTypeWatch::step() {
   return kafka::Task::at_once;
 }
 
-SqlResult<void> CaptureTypeWatch::add_labels(const SourcePtr& table, const Columns& sampled) {
-  const std::optional<Source> changed = with_new_labels(*table, sampled);
+SqlResult<void> CaptureTypeWatch::add_types(const SourcePtr& table, const Columns& sampled) {
+  const std::optional<Source> changed = with_new_types(*table, sampled);
   if (!changed) return {};
   HW_TRY(commands_.healthy());
   bool is_outdated = false;  // as when another server was first; the new definition is sampled next
@@ -223,7 +223,7 @@ SqlResult<void> CaptureTypeWatch::add_labels(const SourcePtr& table, const Colum
   });
   if (is_outdated) return {};
   HW_TRY(done);
-  log_.info("Table {} now has the new labels of its enums", table->name);
+  log_.info("Table {} now has the new labels or the microseconds of its columns", table->name);
   return {};
 }
 
@@ -248,7 +248,7 @@ SqlResult<void> CaptureTypeWatch::sample(const SourcePtr& source, const Engine& 
     const auto event = reader.read(*record.value, record.headers);
     lacks_registry = !event && event.error().kind == serde::Error::Kind::unreachable;
     if (!event || !cdc::is_envelope(*event)) return;
-    if (has_enum(table) && record.timestamp >= newest) {
+    if (record.timestamp >= newest) {
       labeled = columns_as_captured(table, registry, *record.value, record.headers).value_or(Columns());
       newest = record.timestamp;
     }
@@ -281,7 +281,7 @@ SqlResult<void> CaptureTypeWatch::sample(const SourcePtr& source, const Engine& 
     const MutexLock lock(mutex_);
     histories_[table.topic] = std::move(columns);
   }
-  HW_TRY(add_labels(source, labeled));
+  HW_TRY(add_types(source, labeled));
   if (lacks_first) return {};
   sampled.table = source;
   sampled.ends = extent.ends;

@@ -46,7 +46,7 @@ class CaptureTypeWatch {
 
   kafka::Milliseconds step();
   SqlResult<void> sample(const SourcePtr& source, const Engine& engine, Sampled& sampled);
-  SqlResult<void> add_labels(const SourcePtr& table, const Columns& sampled);
+  SqlResult<void> add_types(const SourcePtr& table, const Columns& sampled);
   const History* history_of(const std::string& topic, const std::string& column) const HW_REQUIRES(mutex_);
 
   const ServerSettings& settings_;

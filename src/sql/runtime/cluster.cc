@@ -15,7 +15,7 @@
 #include "sql/formats/schemas.h"
 #include "sql/runtime/capture_sample.h"
 #include "sql/runtime/event_time.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -238,14 +238,10 @@ SqlResult<std::optional<Columns>> ClusterEnvironment::captured_columns(const Sou
   return sample_captured_columns(clients_, source, *extent, registry_);
 }
 
-SqlResult<Columns> ClusterEnvironment::fit_captured_keys(const Source& source, UnseenKeys unseen) {
+SqlResult<void> ClusterEnvironment::check_captured_keys(const Source& source) {
   HW_ASSIGN(const std::optional<TopicExtent> extent, describe_extent(source.topic, 0));
-  if (extent && extent->starts != extent->ends) return fit_sampled_keys(clients_, source, *extent, registry_);
-  Columns columns = source.columns;
-  for (Column& column : columns)
-    if (unseen == UnseenKeys::precise && column.role == ColumnRole::key && column.type.is(TypeKind::timestamp))
-      column.type = precise_type_of(column.type);
-  return columns;
+  if (!extent || extent->starts == extent->ends) return {};
+  return check_sampled_keys(clients_, source, *extent, registry_);
 }
 
 std::int64_t ClusterEnvironment::event_time_delay_ms(const Source& source) {

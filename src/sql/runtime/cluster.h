@@ -93,7 +93,7 @@ class ClusterEnvironment final : public Environment {
   SqlResult<std::optional<TopicExtent>> describe_extent(const std::string& name, std::int64_t age_ms) override;
   RegistryPtr registry() override { return registry_; }
   SqlResult<std::optional<Columns>> captured_columns(const Source& source) override;
-  SqlResult<Columns> fit_captured_keys(const Source& source, UnseenKeys unseen) override;
+  SqlResult<void> check_captured_keys(const Source& source) override;
   std::int64_t event_time_delay_ms(const Source& source) override;
 
   // With its subjects in the registry.

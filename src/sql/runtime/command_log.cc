@@ -33,7 +33,6 @@ Json to_json(const Submission& submission, const std::string& request) {
   json.add("request", request);
   if (!submission.result_topic_id.empty()) json.add("resultTopicId", submission.result_topic_id);
   if (!submission.note.is_null()) json.add("table", submission.note);
-  if (!submission.rounded_columns.is_null()) json.add("roundedColumns", submission.rounded_columns);
   return json;
 }
 
@@ -169,7 +168,6 @@ void CommandLog::apply(const kafka::Received& record, const Command& command, co
   if (record.key == seal_id) {
     apply_note(json["table"]);
     if (add_noted_errors(json, state_.noted_errors)) snapshot_.reset();
-    apply_rounded_columns(json["roundedColumns"]);
     if (is_own) own_outcome_.emplace();
     return;
   }
@@ -223,20 +221,6 @@ void CommandLog::apply_note(const Json& note) {
   } else if (writer->second.ends.empty()) {
     for (const Json& end : note["ends"].items()) writer->second.ends.push_back(end.as_int().value_or(0));
   }
-}
-
-void CommandLog::apply_rounded_columns(const Json& note) {
-  if (note.is_null()) return;
-  for (const Json& item : note.items()) state_.rounded_columns.emplace(item["topic"].text(), item["column"].text());
-  snapshot_.reset();
-}
-
-SqlResult<void> CommandLog::note_rounded_columns(const RoundedColumns& columns) {
-  Submission submission{.id = std::string(seal_id), .rounded_columns = Json::array()};
-  for (const auto& [topic, column] : columns)
-    submission.rounded_columns.push(Json::object({{"topic", topic}, {"column", column}}));
-  HW_TRY(submit([&](const Engine&) -> SqlResult<Submission> { return submission; }));
-  return {};
 }
 
 // A note is no command, so it has the key of a seal.

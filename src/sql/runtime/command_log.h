@@ -39,7 +39,6 @@ struct LogState {
   // By topic.
   std::map<std::string, TableWriter> table_writers;
   std::map<std::string, NotedErrors> noted_errors;  // by a query's group
-  RoundedColumns rounded_columns;
 
   std::size_t count_writers(const std::string& topic) const;
 };
@@ -50,7 +49,6 @@ struct Submission {
   Command command;
   std::string result_topic_id;  // for a new query of a table, unless that topic has rows of others
   Json note;                    // see CommandLog::note_table()
-  Json rounded_columns;
 };
 
 struct CommandOutcome {
@@ -83,7 +81,6 @@ class CommandLog {
   SqlResult<CommandOutcome> submit(const std::function<SqlResult<Submission>(const Engine&)>& prepare);
   // Records where the results of the TableWriter with this group end. No `ends` mean that others write its topic too.
   SqlResult<void> note_table(const std::string& topic, const std::string& group, const std::vector<std::int64_t>& ends);
-  SqlResult<void> note_rounded_columns(const RoundedColumns& columns);
   // The last 1000, oldest first.
   std::deque<CommandOutcome> recent_outcomes() const;
   // Keeps as many as the memory pressure allows.
@@ -108,7 +105,6 @@ class CommandLog {
   void apply(const kafka::Received& record, const Command& command, const Json& json, std::string_view signature);
   void note_new_writer(const PersistentQuery& query, const std::string& topic_id);
   void apply_note(const Json& note);
-  void apply_rounded_columns(const Json& note);
   std::optional<CommandOutcome> own_outcome() const;
 
   const ServerSettings& settings_;

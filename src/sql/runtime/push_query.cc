@@ -101,12 +101,12 @@ class PushQuery final : public StreamedQuery {
                          : context.sink;
     const auto consume = [this, &sink](const PushedRow& row) { continues_ = continues_ && sink.add(row); };
     ExecutionContext execution = context.execution;
-    if (plan_->analysis.query.emit == Emit::none && plan_->rules.expressions.is_standard)
-      execution.log = [this](const ProcessingError& error) { fail_at(error); };
-    execution.log = [this, log = context.execution.log,
-                     counted = status_.record_errors().counting(execution.log)](const ProcessingError& error) {
+    ProcessingLog failing = [this](const ProcessingError& error) { fail_at(error); };
+    if (plan_->analysis.query.emit != Emit::none || !plan_->rules.expressions.is_standard)
+      failing = status_.record_errors().counting(execution.log);
+    execution.log = [this, log = context.execution.log, failing](const ProcessingError& error) {
       const Source* input = input_of(error);
-      (input != nullptr && input->skips_errors ? log : counted)(error);
+      (input != nullptr && input->skips_errors ? log : failing)(error);
     };
     HW_ASSIGN(Topology topology, push_topology(*plan_, consume, execution));
     topology.graph.ignore_outliers();

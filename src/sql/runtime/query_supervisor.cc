@@ -270,10 +270,6 @@ kafka::Result<RunningQueryPtr> QuerySupervisor::open(const PersistentQuery& quer
                                                      streams::ApplicationOptions options) {
   ExecutionContext context{settings_.registry_for(query), processing_log_};
   context.faults = faults_;
-  context.on_rounded_time = [errors = record_errors_, notify = on_topic_change_](const std::string& topic,
-                                                                                 const std::string& column) {
-    if (errors.add_rounded(topic, column) && notify) notify();
-  };
   if (query.stage == QueryStage::building && query.kind != PersistentQuery::Kind::source_table) {
     HW_TRY(create_staging_topic(settings_, query));
     context.sink_topic = staging_topic(settings_, query);

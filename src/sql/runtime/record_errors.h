@@ -22,9 +22,6 @@ struct RecordErrors {
   std::int64_t last_time_ms = 0;
 };
 
-// The topics and names of captured columns in which a time has lost its microseconds.
-using RoundedColumns = std::set<std::pair<std::string, std::string>>;
-
 // Thread-safe.
 class RecordErrorCounter {
  public:
@@ -37,15 +34,6 @@ class RecordErrorCounter {
   }
   // For a record that was skipped for its NULL key. `place` may be empty.
   void add_keyless(std::string_view place) const { shared_->add_keyless(place); }
-  // That is no error. Returns whether it is new.
-  bool add_rounded(const std::string& topic, const std::string& column) const {
-    const MutexLock lock(shared_->mutex);
-    return shared_->rounded.emplace(topic, column).second;
-  }
-  RoundedColumns rounded() const {
-    const MutexLock lock(shared_->mutex);
-    return shared_->rounded;
-  }
   RecordErrors get() const { return shared_->get(); }
 
  private:
@@ -75,7 +63,6 @@ class RecordErrorCounter {
 
     Mutex mutex;
     RecordErrors errors HW_GUARDED_BY(mutex);
-    RoundedColumns rounded HW_GUARDED_BY(mutex);
     bool explains_drop HW_GUARDED_BY(mutex) = false;  // the last entry says why the key is NULL
   };
 

@@ -128,13 +128,19 @@ SqlResult<void> Replacements::follow_partitions(const PersistentQuery& query) {
 }
 
 SqlResult<void> Replacements::follow_columns(const PersistentQuery& query, const Engine& engine) {
+  const std::string rounded = find_rounded_input(query.latest(), engine);
+  SqlResult<void> refined = rounded.empty() ? SqlResult<void>() : renew(query, RenewalCause::finer_time);
+  if (!rounded.empty() && refined) return refined;
+  if (!refined)
+    refined.error().text =
+        fmt::format("Query {} still reads {} without its microseconds. {}", query.id, rounded, refined.error().text);
   const std::string column = find_widened_input(query.latest(), engine);
   SqlResult<void> renewed = column.empty() ? SqlResult<void>() : renew(query, RenewalCause::wider_column);
   if (!renewed)
     renewed.error().text =
         fmt::format("Query {} still reads {} with its earlier type, and skips records that do not fit. {}", query.id,
                     column, renewed.error().text);
-  return renewed;
+  return renewed ? refined : renewed;
 }
 
 SqlResult<void> Replacements::renew(const PersistentQuery& query, RenewalCause cause) {

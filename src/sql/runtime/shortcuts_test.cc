@@ -104,6 +104,7 @@ class QueryTasks final : public streams::TaskHost {
       for (const auto& [name, value] : record.headers) headers.push_back({name, value});
       kafka::Received received{.topic = topic, .timestamp = record.timestamp, .key = record.key, .value = record.value};
       received.headers = headers;
+      received.offset = next_offset_++;
       for (streams::Task& task : tasks_) {
         for (std::size_t input = 0; input < task.subtopology().inputs.size(); ++input) {
           if (plan_.graph.topics[task.subtopology().inputs[input]].name != topic) continue;
@@ -117,6 +118,7 @@ class QueryTasks final : public streams::TaskHost {
 
   KnownTopics cluster_;
   Engine engine_;
+  std::int64_t next_offset_ = 0;
   streams::Plan plan_;
   std::list<streams::Task> tasks_;
   std::deque<std::pair<std::string, streams::OutputRecord>> queue_;

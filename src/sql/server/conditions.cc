@@ -19,9 +19,11 @@ constexpr kafka::Milliseconds short_answer_wait{2000};
 constexpr kafka::Milliseconds shortest_answer_check{10};
 constexpr kafka::Milliseconds longest_answer_check{200};
 constexpr std::size_t max_shown_conditions = 5;
+constexpr int max_followed_views = 6;
 
-// Nothing if the statement may use every column of a source.
-std::optional<std::set<std::string>> named_columns(const Query* select) {
+using ColumnNames = AnswerCheck::ColumnNames;
+
+ColumnNames named_columns(const Query* select) {
   const auto is_star = [](const SelectItem& item) { return item.kind == SelectItem::Kind::all_columns; };
   if (select == nullptr || has_subquery(*select) || !select->joins.empty() ||
       std::ranges::any_of(select->select, is_star))
@@ -30,6 +32,29 @@ std::optional<std::set<std::string>> named_columns(const Query* select) {
   for (const ExprPtr& column : columns_in(expressions_of(*select))) names.insert(column->text);
   // The name of a table stands for its whole row.
   return names.contains(select->from.alias) ? std::nullopt : std::optional(std::move(names));
+}
+
+// Those of a source that decide the rows of the plan's result, and the values of its `wanted` columns.
+ColumnNames input_columns(const Plan& plan, const Source& source, const ColumnNames& wanted) {
+  if (!plan.recomputed.empty()) return std::nullopt;
+  std::set<std::string> read;
+  for (const Column& column : columns_read(plan, source.name)) read.insert(column.name);
+  Query clauses = plan.analysis.query;
+  const auto explodes = [](const Step& step) { return std::holds_alternative<ExplodeStep>(step.operation); };
+  if (!wanted || has_subquery(clauses) || clauses.is_distinct || !clauses.joins.empty() || !clauses.order_by.empty() ||
+      plan.analysis.columns.empty() || std::ranges::any_of(plan.steps, explodes))
+    return read;
+  clauses.select.clear();
+  std::vector<ExprPtr> used = own_expressions(clauses);
+  used.insert(used.end(), plan.analysis.aggregates.begin(), plan.analysis.aggregates.end());
+  std::size_t found = 0;
+  for (const ResultColumn& column : plan.analysis.columns) {
+    found += wanted->count(column.name);
+    if (column.key_index || wanted->contains(column.name)) used.push_back(column.expr);
+  }
+  std::set<std::string> names;
+  for (const ExprPtr& column : columns_in(used)) names.insert(column->text);
+  return found == wanted->size() && std::ranges::includes(read, names) ? names : read;
 }
 
 std::string fault_predicate(const Fault& fault, const Source* input) {
@@ -65,8 +90,7 @@ std::string gap_predicate(const ConnectorGap& listed, const std::string& table) 
     return fmt::format("has left out changes because of skipped.operations. Replace that setting by {}.", new_snapshot);
   return fmt::format(
       "has listed a gap in {}{} since {}. Its status has the cause. Unless that names another remedy, set {}. To "
-      "accept "
-      "the gap instead, add the table to its highwater.incomplete.tables.",
+      "accept the gap instead, add the table to its highwater.incomplete.tables.",
       table, gap.column.empty() ? "" : ", column " + gap.column + ",", since, new_snapshot);
 }
 
@@ -175,6 +199,26 @@ void AnswerCheck::add_faults(const PersistentQuery& query, const Faults& faults,
   }
 }
 
+// By the statement itself if `reader` is null.
+AnswerCheck::ColumnNames AnswerCheck::columns_used(const Source& source, const PersistentQuery* reader,
+                                                   int depth) const {
+  if (reader == nullptr || reader->kind == PersistentQuery::Kind::source_table) return named_columns(select_.get());
+  const Source& result = *reader->target;
+  ColumnNames wanted = depth < max_followed_views ? ColumnNames(std::in_place) : std::nullopt;
+  const auto add = [&](const Source& read, const PersistentQuery* next) {
+    if (!wanted || read.topic != result.topic) return;
+    const ColumnNames more = read.name == result.name ? columns_used(read, next, depth + 1) : std::nullopt;
+    if (!more) return wanted.reset();
+    for (const std::string& name : *more)
+      if (result.find(name) != nullptr) wanted->insert(name);
+  };
+  if (store_ids_.contains(reader->id)) add(result, nullptr);
+  for (const SourcePtr& read : topics_) add(*read, nullptr);
+  for (const PersistentQuery* next : queries_)
+    for (const AliasedSource& read : next->plan->analysis.sources) add(*read.source, next);
+  return input_columns(*reader->plan, source, wanted);
+}
+
 // Without a `reader`, the statement reads the topic itself.
 void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults,
                            Findings& found) const {
@@ -182,13 +226,7 @@ void AnswerCheck::add_gaps(const Source& table, const PersistentQuery* reader, c
   if (table.kind != SourceKind::table || table.derived) return;
   const std::vector<ConnectorGap> gaps = session_.backend.captures.gaps_of(table.topic);
   if (gaps.empty()) return;
-  std::optional<std::set<std::string>> columns;
-  if (table.has_envelope && (reader == nullptr || reader->kind == PersistentQuery::Kind::source_table)) {
-    columns = named_columns(select_.get());
-  } else if (table.has_envelope && reader->plan->recomputed.empty()) {
-    columns.emplace();
-    for (const Column& column : columns_read(*reader->plan, table.name)) columns->insert(column.name);
-  }
+  const ColumnNames columns = table.has_envelope ? columns_used(table, reader, 0) : std::nullopt;
   // A query has no row from an earlier topic with this name.
   cdc::Replacement start{{reader != nullptr ? property_or(reader->topic_ids, table.topic, "") : "", {}}, INT64_MAX};
   if (faults != nullptr && faults->replacements.contains(table.topic)) start = faults->replacements.at(table.topic);

@@ -15,6 +15,8 @@ namespace highwater::sql {
 // For one thread.
 class AnswerCheck {
  public:
+  using ColumnNames = std::optional<std::set<std::string>>;  // nothing stands for all
+
   // For an answer from these queries' state and these sources' topics. `select` is null if it may use every column.
   AnswerCheck(Session session, std::span<const PersistentQuery* const> stores, std::vector<SourcePtr> topics = {},
               std::shared_ptr<const Query> select = nullptr);
@@ -54,6 +56,7 @@ class AnswerCheck {
   void add_progress(const PersistentQuery& query, const QueryHealth& health, const AnswerWatch::Progress& progress,
                     Findings& found) const;
   void add_faults(const PersistentQuery& query, const Faults& faults, Findings& found) const;
+  ColumnNames columns_used(const Source& source, const PersistentQuery* reader, int depth) const;
   void add_gaps(const Source& table, const PersistentQuery* reader, const Faults* faults, Findings& found) const;
   void add_trouble(const Source& input, Findings& found) const;
   bool skips_errors(const Source& source) const;

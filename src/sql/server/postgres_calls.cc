@@ -47,7 +47,6 @@ struct PostgresReply final : ResultEncoder {
     HW_TRY(remember(check_interval_style()));
     for (const auto& [name, value] : headers) {
       if (name == "Highwater-Notice") pg::append_report(out, pg::Severity::warning, {pg::sqlstate::warning, value});
-      if (name == "Highwater-Remark") pg::append_report(out, pg::Severity::notice, {pg::sqlstate::success, value});
     }
     return {};
   }

@@ -142,7 +142,10 @@ void ResultWriter::append_row(const PushedRow& row) {
   }
   std::string bytes;
   if (protobuf_) {
-    const auto encoded = protobuf_->encode(Value::structure({row.columns.begin(), row.columns.end()}), bytes);
+    Row fields;
+    for (std::size_t i = 0; i < columns_.size(); ++i)
+      fields.push_back(with_times_as_text(row.columns[i], columns_[i].type));
+    const auto encoded = protobuf_->encode(Value::structure(std::move(fields)), bytes);
     if (!encoded) {
       error_ = invalid("A row cannot be written in Protobuf: " + encoded.error().text).error();
       return;

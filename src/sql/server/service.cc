@@ -92,7 +92,6 @@ class SqlService final : public services::Service {
     if (headless_) headless_->stop();
     backend_.replacements.stop();
     backend_.captures.stop();
-    backend_.rounding.stop();
     backend_.answers.stop();
     backend_.owners.stop();
     backend_.stalls.stop();

@@ -8,7 +8,6 @@
 #include "sql/runtime/persistent_queries.h"
 #include "sql/runtime/push_query.h"
 #include "sql/runtime/replacements.h"
-#include "sql/runtime/rounding_watch.h"
 #include "sql/runtime/row_deletion.h"
 #include "sql/runtime/server_group.h"
 #include "sql/server/open_queries.h"
@@ -46,7 +45,6 @@ struct Backend {
   AnswerWatch answers{settings, commands, queries, own_clients, context.log()};
   CaptureWatch captures{settings, commands, queries, own_clients,
                         [this](const std::string& topic, Coverage coverage) { answers.refill(topic, coverage); }};
-  RoundingWatch rounding{settings, commands, queries, own_clients};
   CaptureTypeWatch captured_types{settings, commands, queries, own_clients, context.log()};
   TextWarnings text_warnings;
   Stalls stalls;

@@ -5,7 +5,7 @@
 #include "sql/engine/function_definition.h"
 #include "sql/engine/with_clause.h"
 #include "sql/syntax/lexer.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 
@@ -48,8 +48,7 @@ bool is_declared_as(const Source& source, const Statement& statement, const Cata
   return columns && normalized(source.statement) == normalized(statement.text) &&
          std::ranges::all_of(*columns, [&](const Column& column) {
            const Column* stored = source.find(column.name);
-           return stored != nullptr && (stored->type == column.type ||
-                                        (is_precise_time(stored->type) && column.type.is(TypeKind::timestamp)));
+           return stored != nullptr && with_milliseconds(stored->type) == with_milliseconds(column.type);
          });
 }
 

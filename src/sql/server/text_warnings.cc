@@ -93,35 +93,18 @@ std::vector<SourcePtr> declarations_behind(const Session& session, const std::ve
   return sources;
 }
 
-// Whether RoundingWatch may not know all values of the answer. Those of a push query are still to come, and those of
-// an older plan may have been read by a release that did not report them.
-bool has_unwatched_values(const Session& session, const Query& query, const std::vector<Relation>& named) {
-  const auto has_older_plan = [&](const SourcePtr& source) {
-    const PersistentQuery* writer = session.engine().query_of(source->name);
-    return writer != nullptr && (!writer->plan->rules.is_view || writer->plan->rules.layout.has_text_types);
-  };
-  return query.emit != Emit::none || std::ranges::any_of(declarations_behind(session, named), has_older_plan);
-}
-
-// For the columns whose events lack something. Each sentence begins with a space.
-std::string loss_warnings(const Session& session, const TextColumns& columns, const Query& query,
-                          const std::vector<Relation>& named) {
+// It begins with a space.
+std::string interval_length_warning(const Session& session, const TextColumns& columns) {
   const auto has_lengths = [&](const TextColumn& it) {
     const SourcePtr table = session.engine().catalog().find_source(it.table);
     const Column* declared = table ? table->find(it.name) : nullptr;
     return declared != nullptr && is_interval_length(declared->type);
   };
-  const auto lacks_parts = [&](const TextColumn& it) {
-    return has_lengths(it) && (session.backend.rounding.is_rounded(it.topic, it.name, *session.state) ||
-                               has_unwatched_values(session, query, named));
-  };
-  std::string text;
-  if (const std::string list = listed_columns(session, columns, TextRule::any_use, lacks_parts); !list.empty())
-    text += fmt::format(
-        " The answer depends on {}, whose intervals are read as a length, without their months, days and microseconds. "
-        "{}.",
-        list, cdc::exact_intervals_remedy);
-  return text;
+  const std::string list = listed_columns(session, columns, TextRule::any_use, has_lengths);
+  if (list.empty()) return {};
+  return fmt::format(
+      " The answer depends on {}, whose intervals are read as a length, without their months and days. {}.", list,
+      cdc::exact_intervals_remedy);
 }
 
 // Each sentence begins with a space.
@@ -174,7 +157,7 @@ TextDependencePtr TextWarnings::of_source(const LogState& state, const std::stri
              text_dependence(query, [&](const std::string& input) { return inputs[input]; }));
 }
 
-TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query) {
+std::string TextWarnings::of(const Session& session, const Query& query) {
   if (!session.backend.captures.is_loaded()) return {};
   std::map<std::string, TextDependencePtr> inputs;
   const std::vector<Relation> named = named_sources(query);
@@ -188,23 +171,16 @@ TextWarnings::Texts TextWarnings::of(const Session& session, const Query& query)
   if (inputs.empty()) return {};
   const TextColumns columns =
       text_dependence(query, [&](const std::string& input) { return inputs[input]; }).all_compared();
-  Texts texts{unknown_label_warning(session, columns)};
+  std::string text = unknown_label_warning(session, columns);
   const auto differs = [&](const TextColumn& it) {
     return it.rule != TextRule::collation || session.backend.captures.is_linguistic(it.topic, it.name);
   };
   for (std::size_t rule = 0; rule < text_differences.size(); ++rule)
     if (const std::string list = listed_columns(session, columns, static_cast<TextRule>(rule), differs); !list.empty())
-      texts.warning += (texts.warning.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
-  const std::string losses =
-      changed_type_warnings(session, columns, named) + loss_warnings(session, columns, query, named);
-  if (!losses.empty()) texts.warning += losses.substr(texts.warning.empty() ? 1 : 0);
-  const auto is_rounded = [&](const TextColumn& it) {
-    return session.backend.rounding.is_rounded(it.topic, it.name, *session.state);
-  };
-  if (const std::string list = listed_columns(session, columns, TextRule::microseconds, is_rounded); !list.empty())
-    texts.rounding =
-        fmt::format("The answer depends on {}, whose microseconds this server has rounded down to milliseconds.", list);
-  return texts;
+      text += (text.empty() ? "" : " ") + fmt::format(fmt::runtime(text_differences.at(rule)), list);
+  const std::string losses = changed_type_warnings(session, columns, named) + interval_length_warning(session, columns);
+  if (!losses.empty()) text += losses.substr(text.empty() ? 1 : 0);
+  return text;
 }
 
 }  // namespace highwater::sql

@@ -1,5 +1,5 @@
 // Tells the reader of a query that its answer depends on text that the database compares differently, on an
-// unknown label of an enum, on lost microseconds, or on a column whose events lack something. Thread-safe.
+// unknown label of an enum,  or on a column whose events lack something. Thread-safe.
 #pragma once
 
 #include <map>
@@ -15,12 +15,8 @@ struct Session;
 
 class TextWarnings {
  public:
-  // Each has sentences in ASCII, or nothing.
-  struct Texts {
-    std::string warning;
-    std::string rounding;  // most applications have such times, so it is no warning
-  };
-  Texts of(const Session& session, const Query& query);
+  // Sentences in ASCII, or nothing.
+  std::string of(const Session& session, const Query& query);
 
  private:
   TextDependencePtr of_source(const LogState& state, const std::string& name, int depth) HW_REQUIRES(mutex_);

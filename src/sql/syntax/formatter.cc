@@ -148,6 +148,8 @@ std::string to_sql(const TypeName& type) {
   if (type.parameters.size() == 2) {
     return type.name + "(" + std::to_string(type.parameters[0]) + ", " + std::to_string(type.parameters[1]) + ")";
   }
+  if (type.parameters.size() == 1 && type.name.starts_with("TIME"))
+    return quote_identifier(type.name) + "(" + std::to_string(type.parameters[0]) + ")";
   if (type.arguments.empty() && type.name != "STRUCT") return quote_identifier(type.name);
   if (type.name == "[]") return to_sql(type.arguments[0]) + type.name;
   std::string out = type.name + "<";

@@ -289,19 +289,21 @@ class ExpressionParser {
     return node(ExprKind::sign, op.position, op.text, {nested(&ExpressionParser::unary)});
   }
 
+  static bool is_cut_text(const TypeName& type) { return type.name == "VARCHAR" && type.parameters.size() == 1; }
+
   static bool has_text_length(const TypeName& type) {
-    return type.parameters.size() == 1 || std::ranges::any_of(type.arguments, has_text_length);
+    return is_cut_text(type) || std::ranges::any_of(type.arguments, has_text_length);
   }
 
   // A cast to VARCHAR(n) keeps the first n characters.
   ExprPtr with_cast_type(Expr cast) {
     TypeName type = read_cast_type(in_);
     if (type.name == "INTERVAL" && at_interval_field(in_)) type.field_names = {upper_case(in_.peek().text)};
-    if (type.name == "[]" && type.arguments[0].parameters.size() == 1) return cut_elements(std::move(cast), type);
+    if (type.name == "[]" && is_cut_text(type.arguments[0])) return cut_elements(std::move(cast), type);
     if (std::ranges::any_of(type.arguments, has_text_length))
       in_.unsupported("A cast to VARCHAR(n) inside another type is not supported. Leave out the length.",
                       type.position);
-    const bool is_cut = type.parameters.size() == 1;
+    const bool is_cut = is_cut_text(type);
     cast.type = std::make_shared<TypeName>(is_cut ? TypeName{.name = "TEXT", .position = type.position} : type);
     ExprPtr whole = finish(std::move(cast));
     return is_cut ? cut_text(whole, type.parameters[0]) : whole;
@@ -729,6 +731,14 @@ TypeName read_type(TokenCursor& in, std::uint32_t nesting) {
     in.expect(")");
   } else if (type.name == "VARCHAR" && in.peek().is("(")) {
     type.parameters = {read_text_length(in)};
+  } else if ((type.name == "TIME" || type.name.starts_with("TIMESTAMP")) && in.peek().is("(") && in.accept("(")) {
+    type.parameters = {in.integer()};
+    if (type.parameters[0] < 3)
+      in.unsupported(
+          "A time has milliseconds or microseconds, so a precision below 3 is not supported. To truncate a value, use "
+          "DATE_TRUNC.",
+          type.position);
+    in.expect(")");
   }
   return type;
 }

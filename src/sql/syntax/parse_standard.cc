@@ -135,14 +135,6 @@ TypeName read_element_type(TokenCursor& in) {
   if (type.name == "TIME" && in.peek().is("WITHOUT") && in.peek(1).is("TIME"))
     for (const std::string_view word : {"WITHOUT", "TIME", "ZONE"}) in.expect(word);
   if (!type.name.starts_with("TIMESTAMP")) return type;
-  if (in.accept("(")) {
-    if (in.integer() < 3)
-      in.unsupported(
-          "A TIMESTAMP has millisecond precision, so a precision below 3 is not supported. To truncate a value, use "
-          "DATE_TRUNC.",
-          type.position);
-    in.expect(")");
-  }
   const bool has_zone = in.peek().is("WITH");
   if (in.peek(1).is("TIME") && (in.accept("WITH") || in.accept("WITHOUT"))) {
     in.accept("TIME", "ZONE");

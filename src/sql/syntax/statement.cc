@@ -80,14 +80,49 @@ OverCall split_over(const Expr& expr) {
           {expr.names[frame_unit] == "RANGE", number(frame_start), number(frame_end)}};
 }
 
+namespace {
+
+// As in PostgreSQL's catalog.
+std::string catalog_name_of(const TypeName& type) {
+  constexpr std::pair<std::string_view, std::string_view> names[] = {
+      {"SMALLINT", "INT2"},   {"INT", "INT4"},     {"INTEGER", "INT4"},  {"BIGINT", "INT8"},
+      {"REAL", "FLOAT4"},     {"FLOAT", "FLOAT8"}, {"DOUBLE", "FLOAT8"}, {"DOUBLE PRECISION", "FLOAT8"},
+      {"DECIMAL", "NUMERIC"}, {"BOOLEAN", "BOOL"}, {"BYTES", "BYTEA"},   {"TIMESTAMP WITH TIME ZONE", "TIMESTAMPTZ"}};
+  if (type.name == "[]") return catalog_name_of(type.arguments[0]);
+  for (const auto& [written, name] : names)
+    if (type.name == written) return std::string(name);
+  return type.name;
+}
+
+bool is_case(const Expr& expr) { return expr.kind == ExprKind::searched_case || expr.kind == ExprKind::simple_case; }
+
+// The name of a column or function, which outlasts the casts around it and a CASE that ends with it. Or empty.
+std::string lasting_name(const ExprPtr& expr) {
+  if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return lasting_name(expr->args[0]);
+  if (is_case(*expr)) {
+    const bool has_else = (expr->args.size() % 2 == 1) == (expr->kind == ExprKind::searched_case);
+    return has_else ? lasting_name(expr->args.back()) : "";
+  }
+  const std::string name = implicit_name(expr);
+  return name == "?COLUMN?" && expr->kind != ExprKind::scalar_query ? "" : name;
+}
+
+}  // namespace
+
 std::string implicit_name(const ExprPtr& expr) {
+  // A parameter is bound as a CAST, and has no name.
+  if (is_case(*expr) || (expr->kind == ExprKind::cast && expr->text == "::")) {
+    std::string name = lasting_name(expr);
+    if (!name.empty()) return name;
+    return is_case(*expr) ? "CASE" : catalog_name_of(*expr->type);
+  }
   if (expr->kind == ExprKind::cast || expr->kind == ExprKind::subscript) return implicit_name(expr->args[0]);
+  if (expr->kind == ExprKind::make_array) return "ARRAY";
   if (expr->kind == ExprKind::aggregate_call) return implicit_name(split_aggregate(expr).call);
   if (is_over(*expr)) return implicit_name(split_over(*expr).call);
   if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "CAST") > 0) return implicit_name(expr->args[0]);
   if (expr->kind == ExprKind::exists_query) return "EXISTS";
   if (expr->kind == ExprKind::call && std::ranges::count(expr->names, "EXTRACT") > 0) return "EXTRACT";
-  if (expr->kind == ExprKind::searched_case || expr->kind == ExprKind::simple_case) return "CASE";
   if (expr->kind == ExprKind::scalar_query) {
     if (!expr->text.empty()) return expr->text;
     const SelectItem& item = expr->query->select[0];

@@ -1,5 +1,7 @@
 #include "sql/types/conversion.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cmath>
 
@@ -7,6 +9,7 @@
 #include "common/foundation/base/whole_number.h"
 #include "common/foundation/crypto/base64.h"
 #include "serde/datetime/calendar.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -64,19 +67,30 @@ std::optional<Value> convert_to_decimal(const Value& value, const Type& from, co
 }
 
 std::optional<Value> convert_to_temporal(const Value& value, const Type& from, const Type& to) {
-  if (from.is(TypeKind::date)) return Value::timestamp(value.as_int() * ms_per_day);
-  if (from.is(TypeKind::timestamp)) {
-    if (to.is(TypeKind::time)) return Value::time(datetime::floor_mod(value.as_int(), ms_per_day));
-    const std::int64_t days = datetime::floor_div(value.as_int(), ms_per_day);
+  PreciseTime time = time_of(value);
+  if (from.is(TypeKind::string)) {
+    std::string iso(trim_controls(value.as_string()));
+    if (to.is(TypeKind::date)) return datetime::parse_iso_date(iso).transform(Value::date);
+    // Standard SQL has a blank between the date and the time.
+    if (constexpr std::size_t date_size = 10; iso.size() > date_size && iso[date_size] == ' ') iso[date_size] = 'T';
+    const auto read = to.is(TypeKind::time) ? datetime::parse_iso_time(iso) : datetime::parse_iso_timestamp(iso);
+    return read ? time_value(PreciseTime{*read, microseconds_in(iso)}.total(), to) : std::nullopt;
+  }
+  if (to.is(TypeKind::date)) {
+    const std::int64_t days = datetime::floor_div(time.milliseconds, ms_per_day);
     return std::abs(days) > INT32_MAX ? std::nullopt : std::optional(Value::date(days));
   }
-  const std::string_view text = trim_controls(value.as_string());
-  if (to.is(TypeKind::date)) return datetime::parse_iso_date(text).transform(Value::date);
-  if (to.is(TypeKind::time)) return datetime::parse_iso_time(text).transform(Value::time);
-  std::string iso(text);
-  // Standard SQL has a blank between the date and the time.
-  if (constexpr std::size_t date_size = 10; iso.size() > date_size && iso[date_size] == ' ') iso[date_size] = 'T';
-  return datetime::parse_iso_timestamp(iso).transform(Value::timestamp);
+  if (to.is(TypeKind::time)) time.milliseconds = datetime::floor_mod(time.milliseconds, ms_per_day);
+  return time_value(time.total(), to);
+}
+
+// The digits after the milliseconds appear only if the time has any.
+std::string iso_text(const Value& value, TypeKind kind) {
+  const auto [milliseconds, microseconds] = time_of(value);
+  if (kind == TypeKind::time && microseconds == 0) return datetime::format_iso_time(milliseconds);
+  std::string text = datetime::format_iso_timestamp(milliseconds);
+  if (kind == TypeKind::time) text.erase(0, text.find('T') + 1);
+  return microseconds == 0 ? text : fmt::format("{}{:03}", text, microseconds);
 }
 
 std::optional<Value> convert_to_primitive(const Value& value, const Type& from, const Type& to, Conversion conversion) {
@@ -138,7 +152,8 @@ bool can_assign(const Type& from, const Type& to) {
 Result<Value> convert(const Value& value, const Type& from, const Type& to, Conversion conversion) {
   if (value.is_null()) return value;
   if (to.is_nested()) return convert_nested(value, from, to, conversion);
-  if (from.kind() == to.kind() && !to.is(TypeKind::decimal)) return value;
+  if (from.kind() == to.kind() && !to.is(TypeKind::decimal) && from.has_microseconds() == to.has_microseconds())
+    return value;
   if (auto result = convert_to_primitive(value, from, to, conversion)) return std::move(*result);
   return failure("Cannot convert '" + printable(value_text(value, from).substr(0, 80)) + "' to " + to.text());
 }
@@ -171,12 +186,11 @@ std::string value_text(const Value& value, const Type& type) {
       return std::string(value.as_string());
     case TypeKind::bytes:
       return crypto::encode_base64(value.as_string());
-    case TypeKind::time:
-      return datetime::format_iso_time(value.as_int());
     case TypeKind::date:
       return datetime::format_iso_date(value.as_int());
+    case TypeKind::time:
     case TypeKind::timestamp:
-      return datetime::format_iso_timestamp(value.as_int());
+      return iso_text(value, type.kind());
     case TypeKind::array:
       return "[" + nested_text(value, type) + "]";
     case TypeKind::map:

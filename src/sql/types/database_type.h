@@ -40,7 +40,7 @@ inline bool is_smallint(const Type& type) { return has_kinds(type, TypeKind::int
 inline bool is_enum(const Type& type) { return has_kinds(type, TypeKind::string, DatabaseType::Kind::ordered_enum); }
 // One of these five, or an array of them.
 bool is_captured_type(const Type& type);
-// What stands for such a type before plan version 6, and outside PostgreSQL's rules. Any other stays as it is.
+// What stands for such a type outside PostgreSQL's rules, and in state with text types. Any other stays as it is.
 Type without_captured_type(const Type& type);
 // For two types that are equal but for their database types.
 Type common_captured_type(const Type& left, const Type& right);

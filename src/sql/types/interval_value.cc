@@ -116,12 +116,13 @@ std::optional<Interval> scaled_interval(const Interval& interval, char op, doubl
                       static_cast<std::int64_t>(time));
 }
 
-std::optional<std::int64_t> time_after(std::int64_t time, const Interval& interval, const TimeZone& zone) {
+std::optional<Microseconds> time_after(PreciseTime start, const Interval& interval, const TimeZone& zone) {
+  std::int64_t& time = start.milliseconds;
   constexpr std::int64_t max_time = std::int64_t{1} << 61;  // the longest interval can be added to it
   if (time > max_time || time < -max_time) return std::nullopt;
   if (interval.months != 0) time = instant_of(months_later(zone.to_local(time), interval.months), zone);
   if (interval.days != 0) time = instant_of(zone.to_local(time) + (interval.days * ms_per_day), zone);
-  return time + datetime::floor_div(interval.microseconds, 1000);
+  return start.total() + interval.microseconds;
 }
 
 }  // namespace highwater::sql

@@ -14,6 +14,7 @@
 
 #include "sql/syntax/interval_text.h"
 #include "sql/types/database_type.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/postgres_time.h"
 
 namespace highwater::sql {
@@ -43,7 +44,11 @@ void append_interval(std::string& out, const Interval& interval);
 
 // `op` is '*' or '/'. The fraction of a month goes to the days, and that of a day to the time.
 std::optional<Interval> scaled_interval(const Interval& interval, char op, double factor);
-// Months and then days are added on the clocks of `zone`. The result is rounded down to milliseconds.
-std::optional<std::int64_t> time_after(std::int64_t time, const Interval& interval, const TimeZone& zone);
+// Months and then days are added on the clocks of `zone`.
+std::optional<Microseconds> time_after(PreciseTime start, const Interval& interval, const TimeZone& zone);
+// Whole days become days, as in the difference of two timestamps.
+inline std::optional<Interval> interval_of_length(Microseconds length) {
+  return Interval::of(0, length / us_per_day, length % us_per_day);
+}
 
 }  // namespace highwater::sql

@@ -5,6 +5,8 @@
 #include "common/foundation/crypto/base64.h"
 #include "serde/datetime/calendar.h"
 #include "sql/types/conversion.h"
+#include "sql/types/interval_value.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -38,6 +40,11 @@ Result<Value> collection_from_api_json(const Json& json, const Type& type) {
 }  // namespace
 
 void append_api_json(std::string& out, const Value& value, const Type& type) {
+  if (const auto interval = is_calendar_interval(type) && !value.is_null() ? interval_of(value) : std::nullopt) {
+    append_interval(out += '"', *interval);
+    out += '"';
+    return;
+  }
   if (value.is_null() || type.is(TypeKind::boolean) ||
       (type.is_numeric() && (!type.is(TypeKind::float64) || std::isfinite(value.as_double())))) {
     out += value_text(value, type);
@@ -68,6 +75,10 @@ Result<Value> from_api_json(const Json& json, const Type& type) {
   } else if (type.is(TypeKind::bytes)) {
     if (const auto bytes = crypto::decode_base64(json.text()); bytes && json.is_string()) return Value::bytes(*bytes);
   } else if (const auto number = json.as_int(); number && type.is_temporal()) {
+    if (type.has_microseconds()) {
+      HW_ASSIGN(const Value time, from_api_json(json, type.kind()));
+      return convert(time, type.kind(), type, Conversion::cast);
+    }
     if (type.is(TypeKind::timestamp)) return Value::timestamp(*number);
     if (type.is(TypeKind::date) && *number >= INT32_MIN && *number <= INT32_MAX) return Value::date(*number);
     if (type.is(TypeKind::time) && *number >= 0 && *number < datetime::ms_per_day) return Value::time(*number);

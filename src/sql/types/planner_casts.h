@@ -6,33 +6,38 @@
 #include <string_view>
 
 #include "sql/types/interval_value.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 
 inline constexpr std::string_view calendar_interval_cast = "calendar interval";
 // To a number that is the same for all equal intervals.
 inline constexpr std::string_view interval_length_cast = "interval length";
-// These two take a time, but no precise one of the other kind.
+inline constexpr std::string_view interval_text_cast = "interval text";
+// Rounds down each time in a value, or gives an interval as its length.
+inline constexpr std::string_view milliseconds_cast = "whole milliseconds";
 inline constexpr std::string_view precise_instant_cast = "precise timestamptz";
 inline constexpr std::string_view precise_local_time_cast = "precise timestamp";
 
 inline bool is_planner_cast(std::string_view type) {
-  return type == calendar_interval_cast || type == interval_length_cast || type == precise_instant_cast ||
-         type == precise_local_time_cast;
+  return type == calendar_interval_cast || type == interval_length_cast || type == interval_text_cast ||
+         type == milliseconds_cast || type == precise_instant_cast || type == precise_local_time_cast;
 }
 
-inline ExprPtr cast_by_name(const ExprPtr& expr, std::string_view type) {
-  return make_expr({.kind = ExprKind::cast,
-                    .args = {expr},
-                    .type = std::make_shared<TypeName>(TypeName{.name = std::string(type)}),
-                    .position = expr->position});
+inline ExprPtr cast_by_name(const ExprPtr& expr, std::string_view type, std::vector<std::int64_t> parameters = {}) {
+  return make_expr(
+      {.kind = ExprKind::cast,
+       .args = {expr},
+       .type = std::make_shared<TypeName>(TypeName{.name = std::string(type), .parameters = std::move(parameters)}),
+       .position = expr->position});
 }
 
-// `type` is a calendar interval, a precise time or a TIMESTAMP.
+// `type` is a calendar interval, a precise time, a TIMESTAMP or a TIME(6).
 inline ExprPtr cast_to_time_type(const ExprPtr& expr, const Type& type) {
   if (is_calendar_interval(type)) return cast_by_name(expr, calendar_interval_cast);
-  if (!is_precise_time(type)) return cast_by_name(expr, is_instant(type) ? "TIMESTAMPTZ" : "TIMESTAMP");
+  const std::string_view name = is_instant(type) ? "TIMESTAMPTZ" : kind_name(type.kind());
+  if (type.has_microseconds()) return cast_by_name(expr, name, {6});
+  if (!is_precise_time(type)) return cast_by_name(expr, name);
   return cast_by_name(expr, is_precise_instant(type) ? precise_instant_cast : precise_local_time_cast);
 }
 

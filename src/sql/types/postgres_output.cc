@@ -14,7 +14,7 @@
 #include "sql/types/database_type.h"
 #include "sql/types/interval_value.h"
 #include "sql/types/json_value.h"
-#include "sql/types/precise_time.h"
+#include "sql/types/microseconds.h"
 #include "sql/types/system_type.h"
 
 namespace highwater::sql {
@@ -123,7 +123,8 @@ void append_postgres_output(std::string& out, const Value& value, const Type& ty
     for (const char byte : value.as_string())
       for (const int shift : {4, 0}) out += "0123456789abcdef"[byte >> shift & 15];
   } else if (type.is_temporal()) {
-    append_temporal(out, value.as_int(), type.kind());
+    const PreciseTime time = time_of(value);
+    append_temporal(out, type.is(TypeKind::date) ? value.as_int() : time.milliseconds, type.kind(), time.microseconds);
   } else {
     out += value_text(value, type);
   }
@@ -135,9 +136,9 @@ void append_typed_output(std::string& out, const Value& value, const Type& type,
   } else if (type.is(TypeKind::array)) {
     append_array(out, value, type, zone);
   } else if (is_instant(type)) {
-    append_timestamp(out, {value.as_int()}, type, zone);
+    append_timestamp(out, time_of(value), type, zone);
   } else if (const auto time = is_precise_time(type) ? read_precise_time(value.as_string()) : std::nullopt) {
-    append_timestamp(out, *time, timestamp_type_of(type), zone);
+    append_timestamp(out, *time, with_milliseconds(type), zone);
   } else if (is_interval_type(type)) {
     append_interval_value(out, value, type);
   } else if (has_varying_scale(type)) {

@@ -6,6 +6,7 @@
 #include "common/foundation/base/text.h"
 #include "serde/datetime/calendar.h"
 #include "sql/types/database_type.h"
+#include "sql/types/microseconds.h"
 
 namespace highwater::sql {
 namespace {
@@ -91,12 +92,14 @@ std::optional<Value> parse_postgres_time(std::string_view text, const Type& type
   const std::optional<int> offset = has_offset ? datetime::take_utc_offset(rest) : 0;
   const auto time = zone_start == 0 ? 0 : datetime::parse_iso_time(trimmed(text.substr(0, zone_start)));
   if (!time || !offset || !rest.empty()) return std::nullopt;
-  if (type.is(TypeKind::time))
-    return text.substr(0, zone_start).contains(':') ? time.transform(Value::time) : std::nullopt;
+  const auto value_at = [&](std::int64_t ms) {
+    return time_value(PreciseTime{ms, microseconds_in(text)}.total(), type);
+  };
+  if (type.is(TypeKind::time)) return text.substr(0, zone_start).contains(':') ? value_at(*time) : std::nullopt;
   if (type.is(TypeKind::date) || !days) return days.transform(Value::date);
   const std::int64_t local = *days * datetime::ms_per_day + *time;
-  if (!is_instant(type)) return Value::timestamp(local);
-  return Value::timestamp(has_offset ? local - std::int64_t{*offset} * 1000 : instant_of(local, zone));
+  if (!is_instant(type)) return value_at(local);
+  return value_at(has_offset ? local - std::int64_t{*offset} * 1000 : instant_of(local, zone));
 }
 
 }  // namespace highwater::sql

@@ -1,4 +1,4 @@
-// Time zones and the input of times, as PostgreSQL has them. Times are in milliseconds.
+// Time zones and the input of times, as PostgreSQL has them. A number is a time in milliseconds.
 #pragma once
 
 #include <cstdint>

@@ -19,6 +19,8 @@ constexpr auto kind_names =
 SqlResult<Type> resolve_simple_type(const TypeName& name, const CustomTypes& custom) {
   if (name.name == "INT") return Type(TypeKind::integer);
   if (name.name == "VARCHAR") return Type(TypeKind::string);
+  if (name.parameters.size() == 1 && name.parameters[0] > 3 && (name.name == "TIME" || name.name == "TIMESTAMP"))
+    return Type::in_microseconds(name.name == "TIME" ? TypeKind::time : TypeKind::timestamp);
   NearestWord nearest(name.name);
   nearest.offer("VARCHAR");
   for (std::size_t i = 1; i < static_cast<std::size_t>(TypeKind::array); ++i) {
@@ -81,6 +83,12 @@ Type Type::decimal(int precision, int scale) {
   return type;
 }
 
+Type Type::in_microseconds(TypeKind kind) {
+  Type type(kind);
+  type.precision_ = 6;
+  return type;
+}
+
 Type Type::array(const Type& element) { return {TypeKind::array, {{"", element}}}; }
 Type Type::map(const Type& key, const Type& value) { return {TypeKind::map, {{"", key}, {"", value}}}; }
 Type Type::structure(std::vector<Field> fields) { return {TypeKind::structure, std::move(fields)}; }
@@ -129,7 +137,7 @@ std::optional<std::size_t> Type::field_index(std::string_view name) const {
 std::string Type::text() const {
   if (is(TypeKind::decimal)) return fmt::format("DECIMAL({}, {})", precision_, scale_);
   std::string out(kind_name(kind_));
-  if (!is_nested()) return out;
+  if (!is_nested()) return has_microseconds() ? out + "(6)" : out;
   out += '<';
   for (const Field& field : fields()) {
     if (&field != fields().data()) out += ", ";
@@ -189,6 +197,9 @@ std::optional<Type> common_type(const Type& left, const Type& right) {
     return Type::decimal(std::max(left.precision() - left.scale(), right.precision() - right.scale()) + scale, scale);
   }
   if (left.kind() != right.kind()) return std::nullopt;
+  if (left.is_temporal())
+    return Type::in_microseconds(left.kind())
+        .with_database_type(left.database_type() == right.database_type() ? left.database_type() : DatabaseType());
   if (left.is(TypeKind::structure)) return common_struct(left, right);
   const auto element = common_type(left.element(), right.element());
   if (!element) return std::nullopt;

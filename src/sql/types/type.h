@@ -59,7 +59,7 @@ struct DatabaseType {
     mysql_text,
     // Under PostgreSQL's rules, computed values have these too.
     calendar_interval,   // interval, as a DECIMAL with its days and months. See interval_value.h
-    precise_instant,     // timestamptz, as a STRING with microseconds. See precise_time.h
+    precise_instant,     // timestamptz, as a STRING with microseconds, in stored keys. See microseconds.h
     precise_local_time,  // the same for timestamp
 
     instant,        // timestamptz
@@ -67,7 +67,7 @@ struct DatabaseType {
     duration,       // interval, as a BIGINT of milliseconds
     real,           // a DOUBLE that fits a float
     varying_scale,  // numeric: the zeros at the end only fill the DECIMAL
-    // Since plan version 6. See is_captured_type().
+    // See is_captured_type().
     json,          // a STRING with a JSON text
     jsonb,         // the same, as PostgreSQL prints a jsonb
     typed_uuid,    // a STRING in the standard form
@@ -96,6 +96,8 @@ class Type {
   // Not for DECIMAL, ARRAY, MAP and STRUCT.
   Type(TypeKind kind) : kind_(kind) {}
   static Type decimal(int precision, int scale);
+  // TIME(6) or TIMESTAMP(6). See microseconds.h.
+  static Type in_microseconds(TypeKind kind);
   static Type array(const Type& element);
   static Type map(const Type& key, const Type& value);
   static Type structure(std::vector<Field> fields);
@@ -104,6 +106,7 @@ class Type {
   bool is(TypeKind kind) const { return kind_ == kind; }
   bool is_numeric() const { return kind_ >= TypeKind::integer && kind_ <= TypeKind::float64; }
   bool is_temporal() const { return kind_ >= TypeKind::time && kind_ <= TypeKind::timestamp; }
+  bool has_microseconds() const { return is_temporal() && precision_ > 0; }
   bool is_nested() const { return kind_ >= TypeKind::array; }
   // At any depth.
   bool contains(TypeKind kind) const;

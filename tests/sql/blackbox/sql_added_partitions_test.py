@@ -14,7 +14,7 @@ from tests.harness.waiting import PATIENCE
 from tests.harness.wire.keyed_records import Record
 from tests.sql.oracle.topics import METADATA, Topics
 from tests.sql.support.results import table
-from tests.sql.support.server import BROKER, EARLIEST, eventually, stream
+from tests.sql.support.server import BROKER, eventually, stream
 from tests.sql.support.topics import TopicsTest
 
 CREATE_PARTITIONS = 37
@@ -32,6 +32,20 @@ class GrowthTest(TopicsTest):
     def connect_to(self, port):
         self.broker = Topics(port)
         self.addCleanup(self.broker.speaker.close)
+
+    def start_with_stored(self, text, *topics):
+        """As an earlier release has stored the statements: their queries do not repartition these topics. Returns the last query."""
+        author = self.start({"ksql.service.id": f"{topics[0]}-author"})
+        query = self.ksql(text)[-1]["commandStatus"]["queryId"]
+        self.assertEqual(author.stop(), 0)
+        lines = self.platform.committed(f"_confluent-ksql-{topics[0]}-author_command_topic", "--keys", "|").splitlines()
+        commands = [(key, json.loads(value) | {"javaPartitioned": topics}) for key, value in (line.split("|", 1) for line in lines)]
+        stored = f"_confluent-ksql-{self.id()[-30:]}_command_topic"
+        self.topic("--create", stored, "--partitions", "1", "--config", "retention.ms=-1")
+        self.platform.tool("produce", stored, "--keys", "|", input="".join(f"{key}|{json.dumps(value)}\n" for key, value in commands))
+        self.sql = self.start()
+        self.assertNotIn("repartition", self.explain(query)["topology"])
+        return query
 
     def grow(self, topic, count=3, assignments=None):
         request = {"Topics": [{"Name": topic, "Count": count, "Assignments": assignments}], "TimeoutMs": PATIENCE * 1000}
@@ -61,9 +75,7 @@ class OutdatedMetadata(GrowthTest):
                               "cordoned.log.dirs": "*"})
         cluster.start()
         self.platform = self.enterContext(Platform(BINARY, bootstrap=outdated.bootstrap))
-        self.start()
-        self.ksql(stream("late"))
-        query = self.create(SUMS.format("late_s", "late", ""))
+        query = self.start_with_stored(stream("late") + SUMS.format("late_s", "late", ""), "late")
         self.connect_to(outdated.port)
         self.write("late", 2)
         self.assert_rows("SELECT k, v FROM late_s;", each(1))
@@ -100,11 +112,9 @@ class AddedPartitions(GrowthTest):
         self.connect_to(self.platform.node.port)
 
     def test_sums_by_key_follow_the_partitioner_of_their_producers(self):
-        self.start()
-        self.ksql(stream("plain") + stream("quoted").replace("VALUE_FORMAT", "FORMAT"))
         sums = {"plain_s": ("plain", ""), "plain_w": ("plain", WINDOW), "quoted_s": ("quoted", "")}
-        for name, (source, window) in sums.items():
-            self.create(SUMS.format(name, source, window))
+        self.start_with_stored(stream("plain") + stream("quoted").replace("VALUE_FORMAT", "FORMAT")
+                               + "".join(SUMS.format(name, *rest) for name, rest in sums.items()), "plain", "quoted")
 
         def add_one(count, expected):
             self.write("plain", count)
@@ -126,8 +136,7 @@ class AddedPartitions(GrowthTest):
         self.assertEqual([self.rows(f"SELECT k, v FROM plain_s WHERE k = '{key}';")[0] for key in KEYS], each(3))
 
     def test_a_producer_that_uses_new_partitions_at_once_splits_no_sum(self):
-        self.start()
-        self.ksql(stream("busy") + SUMS.format("busy_s", "busy", ""))
+        self.start_with_stored(stream("busy") + SUMS.format("busy_s", "busy", ""), "busy")
         self.write("busy", 2)
         self.assert_rows("SELECT k, v FROM busy_s;", each(1))
         self.remove_records("busy", 1)
@@ -178,16 +187,18 @@ class AddedPartitions(GrowthTest):
         self.create(TOTAL.format("sums").replace("sums_v", "later"))
         self.assert_rows("SELECT n, total FROM later;", [[40, 120]])
 
-    def test_a_sum_stops_if_its_keys_follow_no_known_partitioner(self):
-        self.start()
-        self.ksql(stream("custom"))
-        query = self.create(SUMS.format("custom_s", "custom", ""), EARLIEST)
+    def test_a_stored_sum_stops_and_a_new_one_goes_on_if_keys_follow_no_known_partitioner(self):
+        query = self.start_with_stored(stream("custom") + SUMS.format("custom_s", "custom", ""), "custom")
+        self.create(SUMS.format("custom_new", "custom", ""))
         self.write("custom", 2, hashed=lambda key: key[1])
         self.assert_rows("SELECT k, v FROM custom_s;", each(1))
+        self.assert_rows("SELECT k, v FROM custom_new;", each(1))
         self.remove_records("custom", 1)
         self.grow("custom")
         self.await_warning(query, "are not all in the partitions that the default partitioner")
         self.await_error(query, "Keys map to different partitions", "FAILED")
+        self.write("custom", 3, hashed=lambda key: key[1])
+        self.assert_rows("SELECT k, v FROM custom_new;", each(2))
 
 
 if __name__ == "__main__":

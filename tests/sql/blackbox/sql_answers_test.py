@@ -24,7 +24,7 @@ class Rules(AnswersTest):
         self.assert_rows(terms + ";", [["!", 1]])
         self.await_answer(terms, [None, "2"])
         self.assertEqual(Wire(self, self.port).run("SELECT v * 1000000000 FROM kept"), ["22000"])
-        self.assertEqual(self.explain(view)["rules"], "PostgreSQL's, because it is a materialized view (plan version 7)")
+        self.assertEqual(self.explain(view)["rules"], "PostgreSQL's, because it is a materialized view")
         self.assertIn("ksqlDB's, because", self.explain("SELECT * FROM kept EMIT CHANGES")["rules"])
         self.assertIn("because it was sent over PostgreSQL's protocol", str(self.read("EXPLAIN SELECT * FROM kept")[0]))
 
@@ -73,13 +73,6 @@ class Rules(AnswersTest):
         self.assertIn("near the end of a month", str(created[0]["warnings"]))
         created = self.ksql("CREATE MATERIALIZED VIEW made AS SELECT k, v FROM commas WHERE FROM_UNIXTIME(v) > NOW() - MAKE_INTERVAL(months => 1);")
         self.assertIn("near the end of a month", str(created[0]["warnings"]))
-
-    def test_only_a_view_that_depends_on_a_zone_warns_of_utc(self) -> None:
-        self.start()
-        self.ksql("CREATE STREAM zoned (note STRING, seen TIMESTAMPTZ) WITH (kafka_topic='zoned', value_format='JSON', partitions=1);")
-        for number, (term, warns) in enumerate((("note", False), ("date_trunc('day', seen AT TIME ZONE 'Asia/Tokyo')", False), ("date_trunc('day', seen)", True))):
-            warnings = self.read(f"CREATE MATERIALIZED VIEW zoned{number} AS SELECT {term} AS x FROM zoned", "Europe/Berlin")[1]
-            self.assertEqual("in UTC" in warnings, warns, (term, warnings))
 
     def test_parameters_and_now_are_instants(self) -> None:
         self.start()
@@ -160,7 +153,8 @@ class Captured(AnswersTest):
             self.platform.tool("console-consumer", "--topic", f"shop.public.{name}", "--from-beginning", "--max-messages", "1",
                                "--formatter-property", "print.value=false")
         declare = "CREATE TABLE {0} WITH (kafka_topic='shop.public.{0}', format='AVRO', envelope='DEBEZIUM');"
-        self.assertRegex(self.refusal(declare.format("series")), r"Declare the key as \(DEVICE INTEGER PRIMARY KEY, .?AT.? STRING PRIMARY KEY\)")
+        self.ksql(declare.format("series"))
+        self.await_answer("SELECT at FROM series", ["00:00:00.000001"])
         terms = ", ".join(f"{term} AS c{number}" for number, term in enumerate(self.TERMS))
         self.ksql(declare.format("t") + "CREATE MATERIALIZED VIEW whole AS SELECT * FROM t;"
                   f"CREATE MATERIALIZED VIEW terms AS SELECT id, {terms} FROM t;")

@@ -165,7 +165,7 @@ class Events(ResultsTest):
         self.declare("race")
         self.send("race", 0, 1, "c", {"note": "large", "n": 1})
         self.send("race", 1, 2, "c", {"note": "__debezium_unavailable_value", "n": 2}, **{"__debezium.oldkey": "1"})
-        self.assert_rows("SELECT * FROM race_copy;", [[1, "large", 1], [2, None, 2]])
+        eventually("the refusal", lambda: "omits a large value" in self.sql.post("/query", {"ksql": "SELECT * FROM race_copy;"}).text)
         self.send("race", 0, 1, "d", **{"__debezium.newkey": "2"})
         self.send("race", 1, 3, "c", {"note": "after the truncate", "n": 3})
         self.assert_rows("SELECT id, note FROM race_copy;", [[2, "large"], [3, "after the truncate"]])

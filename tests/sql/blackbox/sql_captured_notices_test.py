@@ -1,4 +1,4 @@
-"""An answer says so if it depends on lost microseconds or on an unknown label of an enum, and only then."""
+"""An answer says so if it depends on an unknown label of an enum, and only then. Times have their microseconds."""
 
 import unittest
 
@@ -14,14 +14,15 @@ CREATE TABLE t (id uuid PRIMARY KEY, n smallint, status state, doc jsonb, placed
 INSERT INTO t SELECT md5(n::text)::uuid, n, 'paid', '{"a": 1}', '2026-01-31 10:00:00.123Z', '2026-01-31 10:00:00.5', now(), (n % 3)::text FROM generate_series(1, 40) n ORDER BY n"""
 CHANGES = """UPDATE t SET placed = '2026-01-31 10:00:00.123456Z' WHERE n = 1;
 UPDATE t SET status = 'new' WHERE n > 10"""
+LATEST = "VIEW latest AS SELECT MAX(placed) AS last, COUNT(DISTINCT placed) AS times, COUNT(*) AS total FROM t"
 DECLARE = """CREATE SOURCE TABLE t (id uuid PRIMARY KEY, n smallint, status text, doc jsonb, placed timestamptz, seen timestamp, exact timestamptz, tag text)
 WITH (kafka_topic='shop.public.t', format='JSON', envelope='DEBEZIUM')"""
-ROUNDED = [
-    "SELECT * FROM t", "SELECT MAX(placed) FROM t", "SELECT placed::text FROM t", "SELECT placed - exact FROM t", "SELECT json_agg(t) FROM t",
-    "SELECT COUNT(DISTINCT placed) FROM t", "SELECT COUNT(*) FROM t GROUP BY placed", "SELECT n FROM t ORDER BY placed",
+TIMES = [
+    "SELECT n, placed, seen, exact FROM t", "SELECT MAX(placed) FROM t", "SELECT placed::text FROM t", "SELECT placed - exact FROM t", "SELECT to_json(placed) FROM t",
+    "SELECT COUNT(DISTINCT placed) FROM t", "SELECT COUNT(*) FROM t GROUP BY placed", "SELECT n FROM t ORDER BY placed DESC LIMIT 1",
     "SELECT n FROM t WHERE placed = '2026-01-31 10:00:00.123Z'", "SELECT n FROM t WHERE placed > '2026-01-31 10:00:00.123Z'",
-    "SELECT n FROM t WHERE placed < '2026-01-31 10:00:00.1235Z'", "SELECT EXTRACT(epoch FROM placed) FROM t",
-    "SELECT to_char(placed, 'SS.US') FROM t", "SELECT last FROM latest", "SELECT times FROM latest"]
+    "SELECT n FROM t WHERE placed < '2026-01-31 10:00:00.1235Z'", "SELECT (EXTRACT(second FROM placed) * 1000000)::int FROM t",
+    "SELECT to_char(placed, 'SS.US') FROM t", "SELECT placed::time, placed::timestamptz(3) FROM t", "SELECT * FROM latest"]
 EXACT = [
     "SELECT n FROM t WHERE '' = '' OR status = ''::state",
     "SELECT n, seen, exact FROM t", "SELECT date_trunc('second', placed), placed::date, EXTRACT(hour FROM placed), to_char(placed, 'HH24:MI') FROM t",
@@ -49,21 +50,21 @@ class Notices(PostgresTest, TopicsTest):
         self.platform.tool("console-consumer", "--topic", "shop.public.t", "--from-beginning", "--max-messages", "40")
         self.client = Client(self, self.port)
         self.client.query(DECLARE)
-        self.client.query("CREATE MATERIALIZED VIEW latest AS SELECT MAX(placed) AS last, COUNT(DISTINCT placed) AS times, COUNT(*) AS total FROM t")
+        self.client.query(f"CREATE MATERIALIZED {LATEST}")
         eventually("the rows", lambda: self.client.query("SELECT total FROM latest") == [["40"]] and not self.client.notices)
         eventually("no notice for whole milliseconds", lambda: not self.notices("SELECT * FROM t"))
         self.assertEqual(self.client.types[:4], [2950, 21, 25, 3802])
         self.assertEqual(self.client.query("SELECT string_agg(DISTINCT (40 - n % 3)::text, ',') FROM t"), [["38,39,40"]])
 
-        database.run(CHANGES)
-        eventually("the notice", lambda: self.notices("SELECT placed FROM t"))
-        for query in ROUNDED:
-            with self.subTest(query):
-                self.assertRegex(*self.notices(query), "^SNOTICE .* depends on T.PLACED, whose microseconds")
+        database.run(f"{CHANGES}; CREATE {LATEST}")
+        for query in TIMES:
+            expected = sorted(database.run(f"SET TIME ZONE 'UTC'; {query}").splitlines())
+            eventually(f"{query} = {expected}", lambda query=query, expected=expected: sorted(map("|".join, self.client.query(query))) == expected)
+            self.assertEqual(self.client.notices, [], query)
         for query in EXACT:
             with self.subTest(query):
                 self.assertEqual(self.notices(query), [])
-        self.assertIn("T.PLACED, whose", self.sql.post("/query", {"ksql": "SELECT last FROM latest;"}).headers["Highwater-Notice"])
+        self.assert_rows("SELECT last FROM latest;", [["2026-01-31T10:00:00.123456"]])
         for condition in MISSPELLED:
             with self.subTest(condition):
                 self.assertRegex(*self.notices(f"SELECT COUNT(*) FROM t WHERE {condition}"), "^SWARNING .*'payed' as a label of T.STATUS")
@@ -73,12 +74,6 @@ class Notices(PostgresTest, TopicsTest):
         self.assertEqual(self.client.query(sent), [["0"]])
         database.run("UPDATE t SET status = 'sent' WHERE n = 2")
         eventually("the new label", lambda: self.client.query(sent) == [["1"]] and not self.client.notices)
-
-        # The topic's last events have no microseconds, so only the command log has kept the column.
-        self.assertEqual(self.sql.stop(), 0)
-        self.sql = self.start()
-        self.client = Client(self, self.port)
-        eventually("the notice", lambda: self.client.exchange(b"Q", "SELECT last FROM latest\0") and "T.PLACED" in str(self.client.notices))
 
 
 if __name__ == "__main__":

@@ -262,7 +262,7 @@ class UnreadableRecords(ViewsTest):
         self.start()
         self.ksql(table("healing", 1) + "CREATE MATERIALIZED VIEW healed AS SELECT SUM(v) AS n FROM healing;")
         self.send("healing", 'a\t{"v": 1}', "a\tno JSON", "b\tno JSON")
-        self.await_failure("SELECT n FROM healed", "offset 2")
+        self.await_failure("SELECT n FROM healed", "Write the row again")
         self.send("healing", 'b\t{"v": 2}')
         self.replace_server()
         self.await_failure("SELECT n FROM healed", "offset 1")

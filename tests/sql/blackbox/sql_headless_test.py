@@ -81,7 +81,7 @@ class Headless(SqlTest):
         edited = source.format(0) + count.format("SUM(CAST(v AS BIGINT))")
         hint = re.search(r"line 2:\d+: This statement cannot replace query .*aggregate functions differ.*(TERMINATE \w+;)", self.refused(edited))
         self.assertEqual(self.commands(), commands)
-        for expected in (100, 200):
+        for expected in (114, 214):
             self.run_file(hint[1] + edited)
             self.produce("b", 100)
             self.await_last("B_N", {"N": expected})

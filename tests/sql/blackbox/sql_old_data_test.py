@@ -54,7 +54,8 @@ class OldData(ResultsTest):
         self.write("orders", 0, ("a", {"t": times[0] + 1}, NOW))
         for topic in ("COMPACTED", "bare"):
             self.platform.tool("topics", "--create", "--topic", topic, "--partitions", "1", "--config", "cleanup.policy=compact")
-        queries = [self.create(f"CREATE TABLE {name} AS SELECT k, MAX(t) AS t FROM prices GROUP BY k;", EARLIEST) for name in ("versions", "compacted")]
+        without_markers = {"processing.guarantee": "at_least_once"}  # whose time would decide when a segment begins
+        queries = [self.create(f"CREATE TABLE {name} AS SELECT k, MAX(t) AS t FROM prices GROUP BY k;", without_markers) for name in ("versions", "compacted")]
         self.assertIn("may miss old versions", self.ksql("CREATE TABLE again WITH (KAFKA_TOPIC='bare') AS SELECT * FROM versions;")[0]["commandStatus"]["message"])
         # Each batch that is a week later begins a segment.
         for count, later in enumerate(times[1:], 2):

@@ -15,6 +15,7 @@ from tests.harness.releases import RELEASES, unpack
 from tests.harness.schema_registry import ok
 from tests.harness.services import Platform
 from tests.harness.waiting import PATIENCE, until
+from tests.harness.wire.kafka_wire import Connection, delete_records
 from tests.sql.support.postgres_client import Client
 
 
@@ -99,8 +100,8 @@ class TypedViews(NodeTest):
             server = typed_views.start_server(self.platform, self.folder, self.registry)
             typed_views.advance(self.broker_port, server, turn)
             shown = {query["sinks"][0]: query for query in ok(server.post("/ksql", {"ksql": "SHOW QUERIES;"}))[0]["queries"]}
-            self.assertIn("lacks input that had expired", shown["PARTIAL"]["condition"])
-            self.assertIn("has skipped records", shown["SKIPPING"]["condition"])
+            self.assertIsNone(shown["PARTIAL"]["condition"])
+            self.assertIn("cannot read a record", shown["SKIPPING"]["condition"])
             self.assertEqual(shown["SKIPPING"]["droppedRecords"]["unreadable"], 1)
             self.assertEqual(server.stop(), 0)
             if turn == 3:
@@ -121,25 +122,44 @@ class TypedViews(NodeTest):
 
 class CapturedViews(NodeTest):
     def start(self) -> None:
-        self.stored_node = node = Node(self.folder, BINARY, queries.BROKER)
-        self.addCleanup(node.kill)
-        node.start()
-        platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
-        self.server = typed_views.start_server(platform, self.folder, platform.start("registry"), {"highwater.sql.postgres.listener": "127.0.0.1:0"})
+        self.server = typed_views.start_server(self.platform, self.folder, self.registry, {"highwater.sql.postgres.listener": "127.0.0.1:0"})
         self.reader = Client(self, int(until(PATIENCE, "the port", lambda: re.search(r"can connect to 127.0.0.1:(\d+)", self.server.output))[1]))
+        self.skip_errors("SKIP")
         captured_views.wait_for_recorded_rows(self.server)
+        self.skip_errors("FAIL")
+
+    def skip_errors(self, mode: str) -> None:
+        """A row of the recorded view fails."""
+        self.reader.query(f"ALTER MATERIALIZED VIEW paid SET (ON_ERROR='{mode}')")
 
     def setUp(self) -> None:
         super().setUp()
         unpack("1.4.0", "captured_views", self.folder)
+        self.stored_node = node = Node(self.folder, BINARY, queries.BROKER)
+        self.addCleanup(node.kill)
+        node.start()
+        self.platform = self.enterContext(Platform(BINARY, bootstrap=node.bootstrap))
+        self.registry = self.platform.start("registry")
+
+    def expire_input(self) -> None:
+        with Connection(self.stored_node.port) as client:
+            until(PATIENCE, "the deletion", lambda: delete_records(client, captured_views.TOPIC, 0, 1) == (0, 1))
+
+    def stages(self, stage: str) -> int:
+        """Without those of the recording."""
+        return self.platform.committed(captured_views.COMMANDS).count(f'"stage":"{stage}"') - 2
+
+    def warnings(self) -> str:
+        return str(ok(self.server.post("/ksql", {"ksql": "SHOW QUERIES EXTENDED;"})))
 
     def notices(self, select: str) -> str:
-        self.reader.query(select)
-        return " ".join(self.reader.notices)
+        """With the error."""
+        self.reader.exchange(b"Q", select + "\0")
+        return " ".join([*self.reader.notices, self.reader.error])
 
     def continue_views(self) -> None:
         """Each result needs what the stores have beside the recorded one."""
-        node, failed = self.stored_node, "has rows in which a value has failed"
+        node, failed = self.stored_node, "in which a value fails"
         until(PATIENCE, "the failed value", lambda: failed in self.notices("SELECT cents FROM paid"))
         captured_views.send_ticket(node, "d", 4)
         captured_views.send_ticket(node, "u", 2, cents=20)
@@ -147,29 +167,46 @@ class CapturedViews(NodeTest):
         for select, rows in {"* FROM ends": [[2, "low", "high", "3 mons 6 days", "1 mon 2 days"]], "n FROM latest": [[3]], "n FROM largest": [[2]],
                              "numbers FROM listed": [["3,2,1"]], "cents FROM paid": [[24]], "id FROM stocked": [[3], [4]]}.items():
             views.wait_for_rows(self.server, select, rows)
-        until(PATIENCE, "the end of the warning", lambda: failed not in self.notices("SELECT cents FROM paid"))
+        until(PATIENCE, "the end of the error", lambda: failed not in self.notices("SELECT cents FROM paid"))
 
-    def test_they_continue_from_their_databases(self) -> None:
-        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY")}
+    def test_without_their_input_they_continue_from_their_databases(self) -> None:
+        databases = {path: path.read_text() for path in Path(self.folder).glob("state/*/*/IDENTITY") if "PARCELS" not in str(path)}
         self.assertTrue(databases)
+        self.expire_input()
         self.start()
+        until(PATIENCE, "the warning", lambda: "without its microseconds" in self.warnings())
         self.continue_views()
         self.assertEqual({path: path.read_text() for path in databases}, databases, "a store was rebuilt")
 
-    def test_they_continue_from_their_changelogs(self) -> None:
+    def test_without_their_input_they_continue_from_their_changelogs(self) -> None:
         shutil.rmtree(Path(self.folder, "state"))
+        self.expire_input()
         self.start()
         self.continue_views()
+
+    def test_a_kill_at_each_stage_of_their_rebuild_loses_nothing(self) -> None:
+        renewals = self.platform.committed(captured_views.COMMANDS).count('"renews":true')
+        for step, is_reached in {"the start": lambda: True,
+                                 "a rebuild": lambda: self.platform.committed(captured_views.COMMANDS).count('"renews":true') > renewals,
+                                 "publishing": lambda: self.stages("publishing") > 0, "a switch": lambda: self.stages("live") > 0}.items():
+            server = typed_views.start_server(self.platform, self.folder, self.registry, {"ksql.streams.consumer.session.timeout.ms": "6000"})
+            until(PATIENCE, step, is_reached)
+            server.kill()
+        self.start()
+        self.continue_views()
+        self.reader.query("CREATE MATERIALIZED VIEW exact AS SELECT MAX(seen) AS seen FROM tickets")
+        views.wait_for_rows(self.server, "seen FROM exact", [["2024-02-29T13:25:00.000123"]])
 
     def test_their_columns_keep_their_types_and_their_warnings(self) -> None:
         self.start()
         self.assertEqual(self.reader.query("SELECT at, id, seats, attrs FROM details ORDER BY at LIMIT 1"),
                          [["2024-02-29 13:25:00.000001+00", "00000000-0000-0000-0000-000000000001", "2", '{"size": 9}']])
         self.assertEqual(self.reader.types, [1184, 2950, 21, 3802])
+        self.skip_errors("SKIP")
         self.assertEqual(self.reader.query("SELECT took FROM paid"), [["4 mons 10 days"]])
         self.assertEqual(self.reader.query("SELECT seats FROM ends WHERE highest > 'high'::priority AND lowest < 'high'"), [["2"]])
-        for select, words in {"id FROM parcels": "Connector post was deleted", "seen FROM details": "microseconds",
-                              "opens FROM details": "has listed a gap for TICKETS.OPENS", "MAX(name) FROM details": "the order of TICKETS.NAME"}.items():
+        for select, words in {"id FROM parcels": "Connector post was deleted",
+                              "opens FROM details": "has listed a gap in TICKETS, column opens", "MAX(name) FROM details": "the order of TICKETS.NAME"}.items():
             until(PATIENCE, words, lambda select=select, words=words: words in self.notices(f"SELECT {select}"))
             self.assertNotIn(words, self.notices("SELECT n FROM latest"))
 

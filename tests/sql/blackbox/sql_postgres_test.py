@@ -148,7 +148,7 @@ class Statements(PostgresTest):
         self.assertNotIn("ERROR", self.psql(r"\d+", r"\d+ listed", r"\dt", r"\dm+", r"\dv", r"\di", r"\dn", r"\l"))
         self.assertRegex(self.psql("CREATE FUNCTION twice(x INT) RETURNS INT RETURN x * 2", r"\df", r"\df+", r"\du", r"\dp", r"\dconfig"),
                          r"(?s)^(?!.*ERROR).*\npublic\|twice\|integer\|x integer\|func\n")
-        self.assertEqual(self.psql("SELECT indexname FROM pg_indexes WHERE tablename = 'listed_counts'"), "listed_counts_pkey")
+        self.assertEqual(self.psql("SELECT indexname FROM pg_indexes WHERE tablename IN ('keyed', 'listed_counts')"), "keyed_pkey")
 
     def test_sessions_and_copy_answer_as_postgresql_does(self):
         self.start()

@@ -25,10 +25,8 @@ class Pull(ResultsTest):
 
     def test_two_servers_find_keys_of_another_partitioner_and_sort_them(self):
         servers = [self.start(), self.start()]
-        # These keys show Java's partitioner, so the later ones are not repartitioned.
-        self.ksql(table("placed", 4) + f"DELETE FROM placed WHERE k IN {tuple(map(str, range(40)))}; DROP TABLE placed;")
         query = self.create(table("placed", 4, "SOURCE TABLE"))
-        eventually("shared tasks", lambda: [len(self.explain(query, server)["tasksMetadata"]) for server in servers] == [2, 2])
+        eventually("shared tasks", lambda: [len(self.explain(query, server)["tasksMetadata"]) for server in servers] == [4, 4])
         rows = [[f"k{n}", None if n % 5 == 0 else n % 3, n] for n in range(20)]
         for key, v, w in rows:
             self.write("placed", (murmur2(key.encode()) + w) % 4, (key, {"v": v, "w": w}, 0))

@@ -51,7 +51,7 @@ class Replace(ResultsTest):
         self.platform.tool("topics", "--create", "--topic", "FOREIGN_X", "--partitions", "2")
         self.write("FOREIGN_X", 0, ("mine", {"N": 1}, 0))
         eventually("the topic", lambda: "FOREIGN_X" in self.topics())
-        created = self.ksql(SUMS.format("foreign", "", ""))[0]
+        created = self.ksql(SUMS.format("foreign", "WHERE v < 0", ""))[0]
         self.assertIn("keeps its earlier records", created["warnings"][0]["message"])
         self.copy("foreign")
         self.assert_rows("SELECT * FROM foreign_y;", [["mine", 1]])

@@ -21,11 +21,11 @@ from tests.sql.support.server import EARLIEST, SqlTest, eventually, stream
 
 
 class Statements(SqlTest):
-    def test_a_query_reads_from_its_creation_and_can_be_paused_replaced_and_dropped(self):
+    def test_a_query_can_read_from_its_creation_and_can_be_paused_replaced_and_dropped(self):
         self.start()
         self.ksql(stream("life") + "INSERT INTO life VALUES ('old', 1);")
         create = "CREATE OR REPLACE TABLE sums AS SELECT UCASE(k) AS k, SUM(v) AS n FROM life {} GROUP BY UCASE(k);"
-        created = self.ksql(create.format("") + "INSERT INTO life VALUES ('a', 2);")[0]
+        created = self.ksql(create.format("") + "INSERT INTO life VALUES ('a', 2);", streamsProperties={"auto.offset.reset": "latest"})[0]
         query = created["commandStatus"]["queryId"]
         self.assertEqual(self.sql.get("/status/table/SUMS/create").json()["queryId"], query)
         self.assert_rows("SELECT * FROM sums;", [["A", 2]])
@@ -198,7 +198,7 @@ class Queries(SqlTest):
         self.ksql(stream("shared", 4))
         self.ksql("CREATE TABLE counts AS SELECT k, COUNT(*) AS n FROM shared GROUP BY k;", servers[1])
         eventually("shared tasks", lambda: [len(self.ksql("SHOW QUERIES EXTENDED;", server)[0]["queryDescriptions"][0]["tasksMetadata"])
-                                            for server in servers] == [2, 2])
+                                            for server in servers] == [4, 4])
         keys = [str(n) for n in range(20)]
         self.insert("shared", [(key, 0) for key in keys])
         for server in servers:

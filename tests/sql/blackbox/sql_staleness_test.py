@@ -197,7 +197,7 @@ class Connectors(StalenessTest):
         self.infer("t", "wide.public.t")
         self.await_answer(view, ["1.2345"])
         database.run("ALTER TABLE t RENAME amount TO price; UPDATE t SET price = 2")
-        self.assertIn("CREATE OR REPLACE TABLE", self.await_failure(view, "column AMOUNT: the event lacks it"))
+        self.assertIn("replace the table and its views", self.await_failure(view, "column AMOUNT: the event lacks it"))
         self.infer("t", "wide.public.t")
         self.ksql("CREATE OR REPLACE MATERIALIZED VIEW amounts AS SELECT SUM(price) AS n FROM t;")
         self.await_answer(view, ["2.0000"])
@@ -249,7 +249,7 @@ class Connectors(StalenessTest):
         for command in ["stop"], ["offsets", "--reset", "--yes"], ["resume"]:
             self.platform.command("connector", command[0], name, *command[1:], "--url", self.worker.url)
 
-    def test_changes_that_are_not_sent_fail_reads_with_a_remedy_that_works(self):
+    def test_changes_that_are_not_sent_fail_reads_until_a_new_snapshot(self):
         database = self.enterContext(Postgres())
         database.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, 12), 1")
         self.start()
@@ -327,8 +327,11 @@ class Connectors(StalenessTest):
         for name, is_copy in ("plain", "false"), ("copied", "true"):
             self.assertIn(advice, capture(name, {"highwater.copy": is_copy, "interval.handling.mode": "numeric"}))
             for query in f"SELECT due FROM {name}_due", f"SELECT id FROM {name}_due WHERE due IS NULL":
-                self.assertEqual(self.await_warning_of(query, f"{name.upper()}.PERIOD").count(advice), 1)
-        self.await_warning_of("SELECT at FROM copied_due", "has listed a gap for COPIED.AT")
+                if is_copy == "true":
+                    self.await_failure(query, "has listed a gap in COPIED, column period")
+                else:
+                    self.assertEqual(self.await_warning_of(query, "PLAIN.PERIOD").count(advice), 1)
+        self.await_failure("SELECT at FROM copied_due", "has listed a gap in COPIED, column at")
         self.assertEqual(self.read("SELECT id FROM copied_due")[1], "")
         self.assertIn(advice, str(self.worker.get(path_of("copied", "status"))))
         self.assertNotIn(advice, capture("exact", {}))
@@ -403,9 +406,9 @@ class OtherSources(StalenessTest):
         self.assertNotIn("will not warn", self.declare("t", "v INT", topic, "SOURCE"))
         self.await_answer("SELECT v FROM t", ["1"])
         database.sql("RENAME TABLE t TO u")
-        self.await_warning_of("SELECT v FROM t", "has not captured T")
+        self.await_failure("SELECT v FROM t", "has not captured T")
         database.stop()
-        self.await_warning_of("SELECT v FROM t", "cannot reach its database")
+        self.await_failure("SELECT v FROM t", "cannot reach its database")
 
     @unittest.skipUnless(MARIADB, "needs Debian's mariadb-server")
     def test_a_cascade_that_the_log_does_not_show_fails_reads(self):

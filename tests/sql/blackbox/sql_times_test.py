@@ -1,4 +1,4 @@
-"""Intervals, keys with microseconds and time zones give the answers of PostgreSQL, in zones with summer time."""
+"""Intervals, microseconds and time zones give the answers of PostgreSQL, in zones with summer time."""
 
 import random
 import re
@@ -37,14 +37,14 @@ TABLES = """CREATE TABLE readings (device int, at timestamptz, n int, took inter
     CREATE TABLE notes (device int, at timestamptz, note text, PRIMARY KEY (device, at)); CREATE TABLE shifts (began timestamp PRIMARY KEY, n int)"""
 LENGTHS = ["1 day", "24 hours", "36 hours", "1 mon", "30 days", "-1 day 2 hours", "1 year -3 days 00:00:00.25", "90 minutes", "0"]
 MOMENT = "'2024-10-26 12:00:00.000002+00'"
-# In these forms, A is a captured key, I an instant, V an interval, N a number and B a condition. Computed times have milliseconds.
+# In these forms, A is a captured key, I an instant, V an interval, N a number and B a condition.
 FORMS = {
     "I": ["(I + V)", "(I - V)", "date_trunc('second', A)", "COALESCE(I, I)"],
     "V": ["(V + V)", "(V - V)", "(V * 2)", "(-V)", "(n * INTERVAL '1 day')", "make_interval(hours => n * 9)", "(I - I)", "age(I, I)", "justify_interval(V)",
           "COALESCE(V, '25 hours')", "CASE WHEN B THEN V ELSE V END", "NULLIF(V, '1 day')", "date_trunc('day', V)"],
     "N": ["EXTRACT(day FROM V)", "EXTRACT(hour FROM V)", "EXTRACT(month FROM V)", "EXTRACT(epoch FROM V)", "EXTRACT(hour FROM A)"],
     "B": ["(V < V)", "(V = V)", "(V >= '1 day')", "(I < I)", f"(A > {MOMENT})", f"(A <= {MOMENT}::timestamptz)", f"(A IN ({MOMENT}, '2024-03-30'))", "(A::date = day)"]}
-LEAVES = {"I": ["date_trunc('second', at)"], "V": ["took", "took", "INTERVAL '1 day'", "INTERVAL '1 mon 2 hours'"], "A": ["at"], "N": ["n"], "B": ["(n > 0)"]}
+LEAVES = {"I": ["at", "date_trunc('second', at)"], "V": ["took", "took", "INTERVAL '1 day'", "INTERVAL '1 mon 2 hours'"], "A": ["at"], "N": ["n"], "B": ["(n > 0)"]}
 SHAPES = ["SELECT device, at, I AS x FROM readings WHERE B", "SELECT device, at, V AS x, V / 7 AS y FROM readings", "SELECT at, n, N AS x, B AS y FROM readings",
           "SELECT device, SUM(V) AS x, AVG(V) AS y, COUNT(DISTINCT V) AS z, MAX(at) AS latest FROM readings WHERE B GROUP BY device",
           "SELECT justify_interval(g) AS g, c FROM (SELECT V AS g, COUNT(*) AS c FROM readings GROUP BY 1) t", "SELECT at, at::text AS x, to_char(V, 'DD HH24:MI') AS y FROM readings"]
@@ -103,6 +103,22 @@ class Sessions(PostgresTest):
                                   ("date_bin('1 month', now(), now())", "no fixed length"), ("interval '1 day' * 1e10", "out of range"),
                                   ("now() + 'soon'", "Cannot convert 'soon'"), ("interval '1 day' / 0", "Division by zero")):
             self.assertIn(error, str(client.evaluate([expression])[0].text), expression)
+
+    def test_a_view_has_the_zone_of_its_session_and_the_columns_of_its_select(self) -> None:
+        self.start()
+        berlin, utc = Client(self, self.port, BERLIN), Client(self, self.port)
+        berlin.query("CREATE TABLE visits (id INT PRIMARY KEY, seen TIMESTAMPTZ) WITH (kafka_topic='visits', format='JSON', partitions=1)")
+        berlin.query("INSERT INTO visits VALUES (1, '2024-06-30 23:30:00+00')")
+        for name, select in {"days": "COUNT(*), seen::date AS day FROM visits GROUP BY 2", "hours": "EXTRACT(hour FROM seen)::int AS hour FROM visits"}.items():
+            berlin.query(f"CREATE MATERIALIZED VIEW {name} AS SELECT {select}")
+            self.assertNotIn("WARNING", str(berlin.notices))
+        eventually("the day", lambda: utc.query("SELECT * FROM days") == [["1", "2024-07-01"]])
+        self.assertEqual(utc.query("SELECT count FROM days"), [["1"]])
+        eventually("the hour", lambda: utc.query("SELECT * FROM hours") == [["1"]])
+        frame = "SELECT COUNT(*) OVER (ORDER BY seen RANGE BETWEEN INTERVAL '1 day' PRECEDING AND CURRENT ROW) FROM visits"
+        self.assertEqual(utc.query(frame), [["1"]])
+        berlin.exchange(b"Q", frame + "\0")
+        self.assertIn("Days have no fixed length", berlin.error)
 
     def test_apply_finds_no_change_in_a_stream_with_an_instant(self) -> None:
         self.start()
@@ -172,10 +188,10 @@ class Answers(PostgresTest, TopicsTest):
                 with self.subTest(query=query, zone=zone):
                     self.assertEqual((self.found(client, query), client.notices), (self.expected(query, zone), []))
         self.assertEqual(Wire(self, self.port).run("SELECT at FROM readings WHERE device = 1 AND at = $1", MOMENT[1:-1]), [MOMENT[1:-1]])
-        # The HTTP API has the key as a text, and an interval in milliseconds.
+        # The HTTP API has a time and an interval as text.
         self.assert_rows("SELECT began, n FROM shifts WHERE began = '2024-03-31T02:30:00.000002';", [["2024-03-31T02:30:00.000002", 2]])
         self.ksql("CREATE MATERIALIZED VIEW lengths AS SELECT n, n * INTERVAL '1 day' + INTERVAL '25 hours' AS x FROM shifts_events WHERE n = 1 GROUP BY n;")
-        self.assert_rows("SELECT * FROM lengths;", [[1, 49 * 3_600_000]])
+        self.assert_rows("SELECT * FROM lengths;", [[1, "1 day 25:00:00"]])
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ class WhileStopped(TopicsTest):
         self.start()
         self.ksql(stream("anew", 1))
         self.produce("anew", 2)
-        queries = self.three_queries("anew")
+        queries = self.three_queries("anew", {"auto.offset.reset": "latest"})
         self.produce("anew", 1)
         self.assert_counts("anew", 1)
         self.stop()

@@ -134,7 +134,7 @@ class TypesTest(PostgresTest):
         with psycopg.connect(reference) as connection:
             connection.execute(f"CREATE TABLE written (id int PRIMARY KEY, {definitions([*SCALARS, *(f'{it}[]' for it in SCALARS), *['json'] * 3])})")
             fill(connection, [f"'{text}'" for _, _, text in NESTED])
-            connection.execute(f"{view}; CREATE UNIQUE INDEX typed_pkey ON typed (id)")
+            connection.execute(view)
         with psycopg.connect(url) as connection:
             types = [it[0] for it in SCALARS.values()]
             columns = definitions([*types, *(f"ARRAY<{it}>" for it in types), *(it[0] for it in NESTED)])

@@ -27,6 +27,7 @@ class Client:
         self.secret = hashlib.md5(f"{password}{user}".encode()).hexdigest().encode()
         self.socket = test.enterContext(socket.create_connection(("127.0.0.1", port), PATIENCE))
         self.input = test.enterContext(self.socket.makefile("rb"))
+        self.names: list[str] = []
         self.types: list[int] = []
         self.error = ""
         self.notices: list[str] = []
@@ -39,7 +40,8 @@ class Client:
             assert head, f"the connection ended during {text}"
             body = self.input.read(int.from_bytes(head[1:]) - 4)
             if head[:1] == b"T":
-                self.types = [int.from_bytes(it) for it in re.findall(b"(?s)[^\0]*\0.{6}(.{4}).{8}", body[2:])]
+                columns = re.findall(b"(?s)([^\0]*)\0.{6}(.{4}).{8}", body[2:])
+                self.names, self.types = [name.decode() for name, _ in columns], [int.from_bytes(it) for _, it in columns]
             elif head[:1] == b"D":
                 rows.append(list(self.cells(body)))
             elif head[:1] == b"R" and body[3] == 5:

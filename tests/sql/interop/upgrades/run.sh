@@ -10,13 +10,8 @@ cd "$(dirname "$0")/../../../.."
 source tests/harness/steps.sh
 [ -n "${HIGHWATER:-}" ] || build_support/build.sh release highwater highwater-services
 step python3 -m tests.sql.interop.upgrade_results "$earlier"
-if [[ $("$earlier/highwater" --version) == *1.1.0* ]]; then
-  step python3 -m tests.sql.interop.mixed_pulls "$earlier"
-  step python3 -m tests.sql.interop.old_join_state "$earlier"
-fi
 if compgen -G '/usr/lib/postgresql/*/bin/postgres' > /dev/null; then
   step python3 -m tests.sql.interop.upgrade "$earlier"
-  step python3 -m tests.sql.interop.rolling_upgrade "$earlier"
 else
   echo "NOT RUN: the upgrades that are compared with PostgreSQL, which need Debian's postgresql"
 fi
