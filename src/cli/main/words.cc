@@ -37,12 +37,9 @@ std::string unknown_verb(const CLI::App& app, const std::string& word) {
     verbs.push_back(verb->get_name());
   NearestWord nearest(lower_case(word));
   for (const std::string& verb : verbs) nearest.offer(verb);
-  if (nearest.found().empty())
-    if (const auto other =
-            std::ranges::find(other_names, lower_case(word), [](const auto& pair) { return pair.first; });
-        other != other_names.end())
-      return unknown(app, "", word, other->second);
-  return unknown(app, "", word, nearest.found());
+  const auto other = std::ranges::find(other_names, lower_case(word), [](const auto& pair) { return pair.first; });
+  const bool is_other_name = other != other_names.end() && app.get_parent() == nullptr;
+  return unknown(app, "", word, is_other_name ? other->second : nearest.found());
 }
 
 std::string unknown_option(const CLI::App& app, const std::string& word) {
