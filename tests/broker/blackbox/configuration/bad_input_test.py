@@ -5,6 +5,7 @@ import os
 import socket
 import unittest
 
+from tests.broker.support.feature_levels import finalized_levels
 from tests.harness.cases.node_case import NodeTest, run
 
 BAD_CONFIGURATION = 78
@@ -194,8 +195,9 @@ class FormatCommands(NodeTest):
         config = self.config()
         done = run("format", "-t", "tUOhAk6USMiDkpgJPWJdjg", "-c", config, "--standalone", "--release-version", "4.1")
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("4.1-IV1", done.stdout)
-        self.assertEqual(self.server(config).stop(), 0)
+        node = self.server(config)
+        self.assertEqual(finalized_levels(node.port)["metadata.version"], 27)  # 4.1-IV1
+        self.assertEqual(node.stop(), 0)
 
     def test_storage_info_tells_what_is_there(self):
         config = self.config()

@@ -65,7 +65,7 @@ class Upgrade(NodeTest):
         # The new directory comes first, and is formatted with the newest levels.
         config = self.config(log_dirs=f"{self.folder}/added,{self.data}", metadata_log_dir=self.data)
         (cluster_id,) = re.findall(r"cluster.id=(\S+)", pathlib.Path(self.data, "meta.properties").read_text(encoding="utf-8"))
-        self.assertIn("4.4-IV2", run("format", "-t", cluster_id, "-c", config, "--standalone", "--ignore-formatted").stdout)
+        self.assertIn(f"Formatted {self.folder}/added ", run("format", "-t", cluster_id, "-c", config, "--standalone", "--ignore-formatted").stdout)
         node = self.server(config)
         self.assertEqual(finalized_levels(node.port), OF_4_3)
 
