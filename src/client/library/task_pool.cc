@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/foundation/base/check.h"
+#include "common/foundation/base/reader_share.h"
 #include "common/io/linux/clock.h"
 #include "common/io/linux/start_thread.h"
 #include "common/io/linux/thread_cpu_time.h"
@@ -113,6 +114,10 @@ void TaskPool::dispatch(Instant now) {
 }
 
 bool TaskPool::start_worker(Scheduler::ThreadId id) {
+  // Each thread holds a stack, and the memory of its step.
+  constexpr std::size_t threads_without_memory = 64;
+  if (workers_.size() >= threads_without_memory && service_gauge().has_reached(MemoryPressure::shrink_caches))
+    return false;
   Worker& worker = workers_[id];
   worker.pool = this;
   worker.id = id;

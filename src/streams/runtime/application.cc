@@ -5,6 +5,7 @@
 #include <list>
 
 #include "client/internal/partitioner.h"
+#include "common/foundation/base/reader_share.h"
 #include "common/foundation/base/try.h"
 #include "streams/operators/query.h"
 #include "streams/runtime/global_tables.h"
@@ -61,6 +62,10 @@ class ApplicationBody {
       if (shared->task && (query.allows_stale || shared->role == TaskStatus::Role::active)) {
         const bool was_open = shared->has_open_storage();
         std::vector<StoredEntry> page = shared->task->store(store).next_page(cursor);
+        // Reads can open databases faster than their owners close them. One that was closed has nothing to flush.
+        if (!was_open && shared->has_open_storage() &&
+            service_gauge().has_reached(cursor.is_done ? MemoryPressure::throttle : MemoryPressure::refuse_new))
+          shared->storage->close_if_crowded();
         // Its idle owner must close the database again, or act on the error.
         if (shared->has_open_storage() != was_open || shared->task->error()) instance.wake_jobs();
         if (!shared->task->error()) return page;

@@ -1,8 +1,11 @@
 #include "streams/runtime/instance.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdio>
+
+#include "common/foundation/base/reader_share.h"
 
 namespace highwater::streams {
 namespace {
@@ -17,6 +20,16 @@ void add_health(Status& status, const JobHealth& health) {
     status.last_error_time = job.last_error_time->ms;
     status.last_error = job.last_error;
   }
+}
+
+// Each checkpoint opens a database, and on a slow disk those of all workers overlap. So they take turns while memory is
+// short. The holder of a turn waits for nothing but the disk.
+std::unique_lock<std::mutex> take_database_turn() {
+  static std::array<std::mutex, 8> turns;
+  static std::atomic<std::size_t> next = 0;
+  if (!service_gauge().has_reached(MemoryPressure::shrink_caches)) return {};
+  const kafka::BlockingScope blocking;
+  return std::unique_lock(turns.at(next++ % turns.size()));
 }
 
 }  // namespace
@@ -49,6 +62,7 @@ std::size_t SharedTask::cached_bytes() const {
 
 Result<void> SharedTask::checkpoint() const {
   if (!storage || task->error()) return check();
+  const auto turn = take_database_turn();
   for (Store* store : stores()) {
     store->drop_expired();
     store->save();
@@ -65,6 +79,7 @@ Result<std::shared_ptr<SharedTask>> Instance::open_task(TaskId id, const TopicLa
   if (const std::lock_guard lock(mutex_); !tasks_.emplace(id, shared).second) return nullptr;
   const Subtopology& part = plan.subtopologies.at(id.subtopology);
   Result<std::unique_ptr<DiskStorage>> storage;
+  const auto turn = take_database_turn();
   if (!part.stores.empty()) {
     std::string identity = "1";
     for (const std::size_t store : part.stores)

@@ -99,13 +99,11 @@ bool has_too_many_databases() {
 
 class RocksStorage final : public DiskStorage {
  public:
-  RocksStorage(std::string directory, std::string identity, BlockCache cache, rocksdb::Options options)
+  RocksStorage(std::string directory, std::string identity, BlockCache cache, std::int64_t compaction_interval_ms)
       : directory_(std::move(directory)),
         identity_(std::move(identity)),
         cache_(std::move(cache)),
-        options_(std::move(options)) {
-    options_.compaction_filter = &expiry_;
-  }
+        compaction_interval_ms_(compaction_interval_ms) {}
   ~RocksStorage() override {
     if (is_invalid_) (void)wipe();  // if that fails, the next owner finds the same fault
   }
@@ -209,10 +207,12 @@ class RocksStorage final : public DiskStorage {
   }
   Result<void> open_database() {
     if (database_) return {};
+    rocksdb::Options options = database_options(cache_, compaction_interval_ms_);
+    options.compaction_filter = &expiry_;
     // A directory that was deleted meanwhile must not pass for empty state.
-    options_.create_if_missing = !exists_;
+    options.create_if_missing = !exists_;
     rocksdb::DB* opened = nullptr;
-    const rocksdb::Status status = rocksdb::DB::Open(options_, directory_, &opened);
+    const rocksdb::Status status = rocksdb::DB::Open(options, directory_, &opened);
     database_.reset(opened);
     if (database_) ++open_databases;
     if (exists_ && status.IsInvalidArgument()) is_invalid_ = true;
@@ -235,9 +235,9 @@ class RocksStorage final : public DiskStorage {
   std::string directory_;
   std::string identity_;
   BlockCache cache_;
+  std::int64_t compaction_interval_ms_;
   ExpiryFilter expiry_;
   std::map<std::string, std::int64_t> unflushed_limits_;
-  rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB, CloseDatabase> database_;
   std::unique_ptr<Scanner> key_scanner_;
   std::unique_ptr<Scanner> range_scanner_;
@@ -254,8 +254,8 @@ BlockCache create_block_cache(std::size_t bytes) { return rocksdb::NewLRUCache(b
 
 Result<std::unique_ptr<DiskStorage>> DiskStorage::open(std::string directory, std::string identity,
                                                        const BlockCache& cache, std::int64_t compaction_interval_ms) {
-  auto storage = std::make_unique<RocksStorage>(std::move(directory), std::move(identity), cache,
-                                                database_options(cache, compaction_interval_ms));
+  auto storage =
+      std::make_unique<RocksStorage>(std::move(directory), std::move(identity), cache, compaction_interval_ms);
   if (const Result<void> opened = storage->open_existing(); !opened) return std::unexpected(opened.error());
   return storage;
 }

@@ -10,7 +10,7 @@
 namespace highwater::streams {
 namespace {
 
-constexpr std::size_t min_shrunk_buckets = 1'024;
+constexpr std::size_t min_shrunk_buckets = 16;
 
 std::uint32_t hash_of(std::string_view key) { return static_cast<std::uint32_t>(XXH3_64bits(key.data(), key.size())); }
 

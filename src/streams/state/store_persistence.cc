@@ -148,6 +148,9 @@ std::vector<Store::Row*> Store::unsaved_rows() {
 
 void Store::save() {
   if (error_) return;
+  // Otherwise these would keep the size of the largest commit, outside the cache's limit.
+  pending_.shrink_to_fit();
+  changed_rows_.shrink_to_fit();
   const std::vector<Row*> unsaved = unsaved_rows();
   if (unsaved.empty() && (offset_ == saved_offset_ ||
                           (saved_offset_ == 0 && rows_.size() == 0 && newest_ < 0 && offset_ < short_changelog)))
