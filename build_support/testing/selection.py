@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-FORMER_NAMES = Path(__file__).with_name("former_names.txt")
 SERVICES = "highwater-services"
 
 
@@ -31,13 +30,6 @@ def read_tests(build: Path) -> list[Test]:
     return [test for test in tests if "link" not in test.labels]
 
 
-def current_name(name: str) -> str:
-    """Replaces the longest prefix that former_names.txt has."""
-    renamed = dict(line.split() for line in FORMER_NAMES.read_text().splitlines() if line and not line.startswith("#"))
-    former = max((prefix for prefix in renamed if f"{name}_".startswith(f"{prefix}_")), key=len, default=None)
-    return name if former is None else renamed[former] + name.removeprefix(former)
-
-
 def select(tests: Sequence[Test], wanted: str) -> list[Test]:
     """A component, else a module or a black box, else the unit tests below a folder. Empty for an unknown name."""
     name = wanted.removeprefix("./").strip("/").removeprefix("src/").removeprefix("tests/").replace("/", "_")
@@ -45,10 +37,9 @@ def select(tests: Sequence[Test], wanted: str) -> list[Test]:
         return found
     # A module and a black box can have the same name, such as sql_pull. A path means the module.
     candidates = {name} if "/" in wanted else {name, f"blackbox_{name}"}
-    for names in (candidates, set(map(current_name, candidates))):
-        if found := [test for test in tests if test.name in names]:
-            return found
-    return [test for test in tests if "unit" in test.labels and test.name.startswith((f"{name}_", f"{current_name(name)}_"))]
+    if found := [test for test in tests if test.name in candidates]:
+        return found
+    return [test for test in tests if "unit" in test.labels and test.name.startswith(f"{name}_")]
 
 
 def reduced_services(component: str) -> str:

@@ -1,4 +1,4 @@
-"""`make test ONLY=NAME` finds its tests, also by their former names, and builds nothing that they do not need."""
+"""`make test ONLY=NAME` finds its tests, and builds nothing that they do not need."""
 
 import unittest
 
@@ -52,14 +52,6 @@ class Names(unittest.TestCase):
 
     def test_a_folder_is_the_unit_tests_below_it(self):
         self.assertEqual(names(select(TESTS, "connect/connectors/mysql")), ["connect_connectors_mysql_client", "connect_connectors_mysql_source"])
-
-    def test_former_names_keep_working(self):
-        for name, found in (("engine/log/storage", "broker_engine_log_storage"), ("engine/storage", "broker_engine_log_storage"),
-                            ("engine_storage_recovery_fuzz", "broker_engine_log_storage_recovery_fuzz"), ("node", "broker_node"),
-                            ("src/machines/sasl", "common_machines_sasl"), ("services/connectors/mysql", "connect_connectors_mysql_client"),
-                            ("services/connectors/mysql_source", "connect_connectors_mysql_source"),
-                            ("stumbles", "blackbox_common_mistakes"), ("blackbox_stumbles", "blackbox_common_mistakes")):
-            self.assertEqual(names(select(TESTS, name)), [found])
 
     def test_an_unknown_name_selects_nothing(self):
         for name in ("kca", "blackbox", "/", "conn"):
