@@ -95,7 +95,6 @@ std::vector<MirrorCommand> mirror_commands() {
        mirror_cli::verify_mirror,
        {name_rule,
         topic_rule,
-        {"--content", "", Takes::nothing, Need::none, "No effect: a mirror is always compared by content."},
         {"--rate", "", Takes::long_integer, Need::none,
          "Bytes per second to read from both clusters (default: 33554432)."},
         source_login_rule,
