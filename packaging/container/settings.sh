@@ -71,10 +71,10 @@ require_file() {
 
 # Appends a properties file as it is, and notes its values.
 put_file() {
-  local encoding=latin1 text line
+  local text line
   [[ -f $1 && -r $1 ]] || fail "$1 cannot be read: mount a file there and let user $(id -u) read it"
-  case $(od -An -tx1 -N2 "$1") in ' ff fe' | ' fe ff') encoding=UTF-16 ;; esac
-  text=$(iconv -f $encoding -t latin1 "$1") || fail "$1 cannot be read as a properties file"
+  [[ $(od -An -tx1 -N2 "$1") != @(' ff fe'|' fe ff') ]] || fail "$1 is UTF-16, not UTF-8: convert it with iconv -f UTF-16 -t UTF-8"
+  text=$(< "$1")
   properties+=$text$'\n\n'
   local LC_ALL=C pattern='^[[:space:]]*([[:alnum:]._-]+)[[:space:]]*[=:]?[[:space:]]*(.*)$' joined=''
   text=${text#$'\xef\xbb\xbf'}

@@ -37,7 +37,7 @@ struct Node {
 // Ignores case.
 bool is_same_word(std::string_view left, std::string_view right);
 
-// Reads UTF-8 or UTF-16, with any line ending. "-" is standard input.
+// Reads UTF-8, with any line ending. "-" is standard input.
 Result<std::string> read_text_file(const std::string& path);
 // `name` begins each Place.
 Result<std::vector<Node>> parse_yaml(const std::string& source, std::string_view name);

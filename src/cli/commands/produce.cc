@@ -10,11 +10,11 @@
 #include "cli/commands/record_codec.h"
 #include "cli/commands/schema_check.h"
 #include "cli/commands/segment_messages.h"
-#include "cli/record_io/input_text.h"
 #include "cli/record_io/interruption.h"
 #include "cli/record_io/outbox.h"
 #include "cli/record_io/standard_input.h"
 #include "client/admin/key_placement.h"
+#include "common/foundation/base/saved_text.h"
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/whole_number.h"
 #include "common/io/linux/clock.h"
@@ -33,10 +33,9 @@ namespace {
 
 constexpr std::array option_rules = {
     ArgumentRule{"topic", "", Takes::text, Need::required, "The topic to write to."},
-    ArgumentRule{
-        "--input", "", Takes::text, Need::none,
-        "What a line is: text, a value in UTF-8 or UTF-16; json, a whole record as `consume --json` prints it; "
-        "or bytes, a value that is never converted (default: text)."},
+    ArgumentRule{"--input", "", Takes::text, Need::none,
+                 "What a line is: text, a value; json, a whole record as `consume --json` prints it; "
+                 "or bytes, a value that may begin with a byte order mark (default: text)."},
     ArgumentRule{
         "--ignore", "", Takes::text, Need::none,
         "schema writes plain text to a topic that has a schema. With --input json, partition places the records by "
@@ -137,7 +136,7 @@ class Writer final : private Outbox::Listener {
     for (bool ended = segment != nullptr; !ended && !refusal_;) {
       const std::string chunk = co_await input_.next();
       ended = chunk.empty();
-      add_input(chunk);
+      lines_.add(chunk);
       if (ended) lines_.end();
       std::string line;
       while (!refusal_ && lines_.next(line)) {
@@ -172,20 +171,19 @@ class Writer final : private Outbox::Listener {
   const std::optional<Refusal>& refusal() const { return refusal_; }
 
  private:
-  void add_input(std::string_view chunk) {
-    if (reader_.format().kind == LineFormat::Kind::bytes) return lines_.add(chunk);
-    const bool was_utf16 = text_.is_utf16();
-    const Result<std::string> text = text_.convert(chunk);
-    if (!text) {
-      refusal_ = terse(fmt::format("The input cannot be read after line {}: {}. If it is binary, add --input bytes.",
-                                   reader_.number(), text.error().text))
-                     .error();
-      return;
-    }
-    if (!was_utf16 && text_.is_utf16()) complain("The input is UTF-16, and is written as UTF-8.\n");
-    lines_.add(*text);
+  // Values may be binary, so only a byte order mark says that the input is text.
+  Outcome<void> remove_mark(std::string& line) const {
+    if (reader_.number() > 0 || reader_.format().kind == LineFormat::Kind::bytes) return {};
+    if (!line.starts_with("\xEF\xBB\xBF") && !line.starts_with("\xFF\xFE") && !line.starts_with("\xFE\xFF")) return {};
+    Result<SavedText> saved = decode_saved_text(line);
+    if (!saved)
+      return terse(
+          fmt::format("The input cannot be read: {}. If it is binary, add --input bytes.", saved.error().text));
+    line = std::move(saved->text);
+    return {};
   }
   Outcome<std::optional<InputRecord>> read_placed(std::string line) {
+    HW_TRY(remove_mark(line));
     HW_ASSIGN(std::optional<InputRecord> record, reader_.read(std::move(line)));
     if (!record) return std::nullopt;
     const Outcome<std::int32_t> partition = placement_.partition_of(*record);
@@ -217,7 +215,6 @@ class Writer final : private Outbox::Listener {
   std::int64_t retained_since_;
   bool uncommitted_;
   StandardInput input_;
-  InputText text_;
   LineSplitter lines_;
   Progress progress_;
   std::uint64_t written_ = 0;

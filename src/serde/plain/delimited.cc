@@ -39,10 +39,8 @@ class DelimitedCodec final : public Encoder, public Decoder {
   }
 
   Result<Value> decode(std::string_view line) const override {
-    if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF")) {
-      const auto saved = decode_saved_text(line);
-      return saved ? decode(saved->text) : record_error(saved.error().text);
-    }
+    if (line.starts_with("\xFF\xFE") || line.starts_with("\xFE\xFF"))
+      return record_error(decode_saved_text(line).error().text);
     if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
     // A tool that splits a Windows file at LF leaves the CR.
     while (line.ends_with('\n') || line.ends_with('\r')) line.remove_suffix(1);

@@ -1,5 +1,5 @@
 // The CSV reader and writer of the tools (RFC 4180). The reader also accepts what spreadsheets and editors save: a byte
-// order mark, UTF-16, any line ending, semicolons or tabs, a "sep=" line, blank rows, and blanks around fields.
+// order mark, any line ending, semicolons or tabs, a "sep=" line, blank rows, and blanks around fields.
 #pragma once
 
 #include <cstddef>

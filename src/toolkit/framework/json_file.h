@@ -1,5 +1,5 @@
 // The JSON reader of the tools. Every error, of syntax or of content, names the file, line and column. A byte order
-// mark and UTF-16 are accepted. Prose after the document is ignored with a warning; more JSON there is an error.
+// mark is accepted. Prose after the document is ignored with a warning; more JSON there is an error.
 #pragma once
 
 #include <cstddef>

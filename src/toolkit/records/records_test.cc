@@ -153,7 +153,7 @@ TEST_CASE("files as people and spreadsheets save them are imported") {
                             "\r"
                             R"({"value": "ä"})"},
       {ImportFormat::csv, "Orders of March\r\n\r\n Key ;VALUE;\r\n1;\"{\"\"n\"\":1.50}\";\r\n;;\r\n;ä;\r\n"},
-      {ImportFormat::lines, "\xFF\xFE{\0\"\0n\0\"\0:\0001\0.\0005\0000\0}\0\r\0\n\0\xE4\0"s}};
+      {ImportFormat::lines, "\xEF\xBB\xBF{\"n\":1.50}\r\nä"}};
   for (const auto& [format, file] : files) {
     const auto records = read_records(file, format);
     REQUIRE_MESSAGE(records, file);

@@ -33,7 +33,7 @@ class OneNode(ToolTest):
         clean = f"{LONG},0,3\nparcels,0,4\n"
         for content in (clean, clean.replace(LONG, f'"{LONG}"') + "\n", re.sub(r"[^,\n]+", r'"\g<0>"', clean), "\ufeff" + clean,
                         clean.replace("\n", "\r\n\r\n"), "sep=;\n" + clean.replace(",", ";") + ";;\n", clean.replace(",", " , "),
-                        clean.replace(",", "\t").encode("utf-16"), "Topic,Partition,Offset\n" + clean,
+                        clean.replace(",", "\t").encode(), "Topic,Partition,Offset\n" + clean,
                         f"offset;group;topic;partition\n3;g;{LONG};0\n4;g;parcels;0"):
             with self.subTest(content):
                 self.assertEqual(self.reset(content, "--dry-run", "--export"), clean + "\n")

@@ -63,7 +63,7 @@ class ProducerSettings(NodeTest):
 
     def test_files_as_people_save_them_read_like_the_clean_one(self) -> None:
         clean = f"security.protocol=plaintext\nlinger.ms=1\n{ROUND_ROBIN}\n"
-        saved = [(clean, "utf-8"), (clean.replace("\n", " \r\n\r\n"), "utf-8-sig"), (clean, "utf-16"),
+        saved = [(clean, "utf-8"), (clean.replace("\n", " \r\n\r\n"), "utf-8-sig"),
                  (clean.replace("=", ' = "').replace("\n", '";\n'), "utf-8")]
         for count, (text, encoding) in enumerate(saved, 1):
             listed = self.tool("kafka-topics", "--list", "--command-config", self.file(text, encoding))

@@ -45,7 +45,7 @@ class Profiles(DocTest):
 
     def test_files_as_people_save_them(self):
         self.profiles.mkdir(parents=True)
-        for text, encoding in ((FILE.replace("\n", "\r\n"), "utf-8-sig"), (FILE, "utf-16"), ("# café\n\n" + FILE.strip(), "cp1252"),
+        for text, encoding in ((FILE.replace("\n", "\r\n"), "utf-8-sig"), ("# café\n\n" + FILE.strip(), "cp1252"),
                                (FILE.replace("=", ' = "').replace("\n", '" \n'), "ascii"), (FILE.replace("=", ": "), "ascii")):
             (self.profiles / "saved.properties").write_bytes(text.encode(encoding))
             (self.profiles / "current").write_bytes("saved\r\n".encode(encoding))

@@ -94,7 +94,7 @@ class RecordCommands(unittest.TestCase):
         original = self.exported("original")
         self.assertEqual((len(original), min(record["timestamp"] for record in original)), (len(SAMPLES) ** 2, 0))
         lines = self.consume("original --json")
-        sources = {"copy": lines.encode(), "windows": lines.replace("\n", "\r\n").encode("utf-16"),
+        sources = {"copy": lines.encode(), "windows": lines.replace("\n", "\r\n").encode("utf-8-sig"),
                    "imported": self.console.get("/api/topics/original/export").body}
         for topic, source in sources.items():
             self.create(topic, 3)
@@ -169,14 +169,14 @@ class RecordCommands(unittest.TestCase):
     def test_produce_takes_text_as_editors_save_it(self) -> None:
         self.create("saved", value=VISIT)
         for options in "--input text", "--schema":
-            for mark, encoding in ("\ufeff", "utf-8"), ("\ufeff", "utf-16-le"), ("\ufeff", "utf-16-be"), ("", "utf-16-le"), ("", "utf-16-be"):
-                self.assertIn("2 records", self.produce(f"saved {options}", (mark + VISITS.replace("\n", "\r\n")).encode(encoding)))
-        self.assertEqual(self.consume("saved --decode"), VISITS * 10)
+            self.assertIn("2 records", self.produce(f"saved {options}", VISITS.replace("\n", "\r\n").encode("utf-8-sig")))
+            self.assertIn("iconv -f UTF-16", self.produce(f"saved {options}", VISITS.encode("utf-16"), 1))
+        self.assertEqual(self.consume("saved --decode"), VISITS * 2)
         self.create("binary")
         self.assertIn("--input bytes", self.produce("binary", b"\xff\xfe\x00\xdc\n\0", 1))
         self.produce("binary --input bytes", b"\xff\xfe\x01\n")
-        self.produce("binary", b"a\0b\n")
-        self.assertEqual(self.consume("binary --decode"), "0xfffe01\n0x610062\n")
+        self.produce("binary", b"a\0b\0c\0d\0\n")
+        self.assertEqual(self.consume("binary --decode"), "0xfffe01\n0x6100620063006400\n")
 
     def test_the_console_and_consume_find_and_show_the_same(self) -> None:
         self.create("python", records=[{"value": json.dumps(json.loads(line), separators=(",", ":"))} for line in VISITS.splitlines()])

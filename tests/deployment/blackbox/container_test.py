@@ -31,6 +31,8 @@ class ContainerTest(NodeTest):
         self.refused(self.dry_run(KAFKA_NODE_ID="1", KAFKA_SSL_KEY_CREDENTIALS="key"), 78, "KAFKA_SSL_KEY_CREDENTIALS")
         Path(self.folder, "etc/kafka/secrets/key").write_text("\ufeffa\\b\r\n")
         Path(self.folder, "mnt/shared/config/server.properties").write_text("node.id=7", encoding="utf-16")
+        self.refused(self.dry_run(), 78, "iconv -f UTF-16")
+        Path(self.folder, "mnt/shared/config/server.properties").write_text("node.id=7")
         done = self.dry_run(KAFKA_A_B__C___D="$(x)=%s", KAFKA_HEAP_OPTS="-Xmx1g", KAFKA_SSL_KEY_CREDENTIALS="key",
                             KAFKA_ADVERTISED_LISTENERS="A://a:1,B://[::1]:2")
         self.assertIn("KAFKA_HEAP_OPTS has no effect", done.stderr)

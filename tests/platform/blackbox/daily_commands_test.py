@@ -161,7 +161,7 @@ class DailyCommands(DocTest):
         self.json("connector stop lines")
         offsets = self.json("connector offsets lines")
         offsets["offsets"][0]["offset"] = {"position": 4}
-        Path(self.folder, "file").write_text(json.dumps(offsets), encoding="utf-16")
+        Path(self.folder, "file").write_text(json.dumps(offsets), encoding="utf-8-sig")
         self.json("connector offsets lines --set file --yes")
         self.assertIn("--yes", self.shell("highwater connector offsets lines --reset < /dev/null", 1))
         self.assertEqual(positions(), [4])

@@ -49,7 +49,7 @@ class OpenCluster(HostTest):
         service = self.platform.start("sample", {"greeting": f"grüß ${{file:{secret}:word}} "})
         with open(service.config, encoding="utf-8") as file:
             text = file.read()
-        for encoding in ("utf-8", "utf-8-sig", "utf-16", "latin-1"):
+        for encoding in ("utf-8", "utf-8-sig", "latin-1"):
             service.stop()
             with open(service.config, "w", encoding=encoding, newline="\r\n") as file:
                 file.write(text)

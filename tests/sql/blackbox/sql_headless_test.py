@@ -59,7 +59,7 @@ class Headless(SqlTest):
         self.produce("a", 10, 20)
         self.await_last("A_SUM", {"N": 30})
         commands = self.commands()
-        self.run_file("\r\n-- a comment\r\n".join([source, total.lower().replace("create", "create or replace"), count]), "utf-16")
+        self.run_file("\r\n-- a comment\r\n".join([source, total.lower().replace("create", "create or replace"), count]), "utf-8-sig")
         self.assertEqual(self.commands(), commands)
         self.assertIn("CTAS_A_N_1 is paused", self.run_file(source + total).output)
         self.produce("a", 40)

@@ -31,7 +31,7 @@ class SqlLanguage(DocTest):
 
     def test_the_documented_example_passes_however_it_is_saved(self):
         command = re.search(r"(?s)```sh\n(.*?)```", PAGE)[1]
-        for saved in (EXAMPLE.encode(), EXAMPLE.replace("\n", "\r\n").encode("utf-8-sig"), EXAMPLE.encode("utf-16")):
+        for saved in (EXAMPLE.encode(), EXAMPLE.replace("\n", "\r\n").encode("utf-8-sig")):
             Path(self.folder, "revenue.json").write_bytes(saved)
             self.assertEqual(self.shell(command), "PASS\trevenue.json\trevenue per customer\n")
 

@@ -225,7 +225,7 @@ class Shell(SqlTest):
     def test_a_file_stops_at_its_first_error_however_it_is_saved(self):
         self.start()
         text = "SHOW TYPES;\nSHOW TOPICS; DESCRIBE\n  FUNCTION ucasee;\nCREATE TYPE t AS INT;\n"
-        for saved in (text.encode(), text.replace("\n", "\r\n").encode("utf-8-sig"), text.encode("utf-16")):
+        for saved in (text.encode(), text.replace("\n", "\r\n").encode("utf-8-sig")):
             Path(self.folder, "a.sql").write_bytes(saved)
             done = self.platform.command("sql", "-e", "RUN SCRIPT 'a.sql';", self.sql.url, cwd=self.folder)
             self.assertEqual(done.returncode, 1)

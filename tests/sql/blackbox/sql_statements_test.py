@@ -142,13 +142,15 @@ class Statements(SqlTest):
         self.ksql(stream("saved", 1))
         text, path = "-- Zürich\nINSERT INTO saved VALUES ('Zürich\n€', 1);\n", Path(self.folder, "saved.sql")
         windows = text.replace("\n", "\r\n")
-        encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-be")
+        encodings = ("utf-8", "utf-8-sig")
         for encoding in encodings:
             path.write_bytes(windows.encode(encoding))
             for arguments in (("-f", str(path)), ("-e", f"RUN SCRIPT '{path}';")):
                 self.assertEqual(self.shell_run(*arguments).stderr, "")
         self.ksql("\ufeff" + windows.replace("h\r\n€", "h\n€"))
         self.assertEqual(self.sql.post("/ksql", json.dumps({"ksql": text}, ensure_ascii=False).encode("utf-8-sig")).status, 200)
+        path.write_bytes(windows.encode("utf-16"))
+        self.assertIn("iconv -f UTF-16", self.shell_run("-f", str(path)).stderr)
         path.write_bytes(windows.encode("cp1252"))
         self.assertIn("line 2 is not UTF-8", self.shell_run("-f", str(path)).stderr)
         for encoding in ("utf-16", "utf-8-sig"):

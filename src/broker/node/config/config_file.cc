@@ -99,7 +99,7 @@ Result<ConfigFile> read_properties_file(const std::string& path) {
   const auto saved = decode_saved_text(*bytes);
   if (saved && saved->says_utf8) {
     file.otherwise.push_back(
-        {"", fmt::format("{} begins with a byte-order mark or is UTF-16: Apache Kafka does not read such a file. For "
+        {"", fmt::format("{} begins with a byte-order mark: Apache Kafka does not read such a file. For "
                          "Apache Kafka, save it as plain text without a mark",
                          path)});
   } else if (!is_utf8(*bytes)) {

@@ -244,7 +244,7 @@ Result<Properties> parse_properties(std::string_view bytes, TextEncoding encodin
   if (!saved) return std::unexpected(saved.error());
   const std::string_view text = saved->text;
   if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
-    return failure(fmt::format("line {}: unexpected zero byte: the file is damaged, or neither UTF-8 nor UTF-16",
+    return failure(fmt::format("line {}: unexpected zero byte: the file is damaged, or not UTF-8",
                                1 + std::ranges::count(text.substr(0, zero), '\n')));
   if (saved->says_utf8) return Parser(text, TextEncoding::utf_8).parse();
   if (encoding == TextEncoding::utf_8 && !is_utf8(text)) return failure("its text is not UTF-8");

@@ -43,17 +43,13 @@ TEST_CASE("properties of a reader are utf-8 and refused when they are not") {
   CHECK(parse_properties("a=\xE9", TextEncoding::utf_8).error().text == "its text is not UTF-8");
 }
 
-TEST_CASE("properties that an editor saved with a mark or as utf-16 are those of the clean file") {
+TEST_CASE("properties that an editor saved with a mark are those of the clean file") {
   using namespace std::string_view_literals;
   using namespace std::string_literals;
   const Properties clean = {{"a", "1"}, {"b", "\xC3\xA9"}};
   CHECK(parsed("\xEF\xBB\xBF"
                "a=1\r\nb=\xC3\xA9\r\n"sv) == clean);
-  CHECK(parsed("\xFF\xFE"
-               "a\0=\0"
-               "1\0\n\0b\0=\0\xE9\0"sv) == clean);
-  CHECK(parsed("\0a\0=\0"
-               "1\0\n\0b\0=\0\xE9"sv) == clean);
+  CHECK(parse_properties("x\0=\0"sv).error().text.contains("iconv"));
   CHECK(parse_properties("a=1\nb=\0"sv).error().text.starts_with("line 2: unexpected zero byte"));
   CHECK(parsed("a=\\u0000") == Properties{{"a", "\0"s}});
 }

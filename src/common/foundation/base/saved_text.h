@@ -1,5 +1,4 @@
-// Text as editors save it. A mark at its beginning (U+FEFF) says UTF-8 or UTF-16; where a zero byte stands beside the
-// first character, it is UTF-16 without a mark.
+// Text as editors save it: UTF-8, with or without a byte order mark.
 #pragma once
 
 #include <string>
@@ -11,10 +10,10 @@ namespace highwater {
 
 struct SavedText {
   std::string text;        // without its mark
-  bool says_utf8 = false;  // it had a mark or was UTF-16, and `text` is UTF-8; else these are the bytes that came
+  bool says_utf8 = false;  // it had a mark, and is valid; otherwise the caller checks it, or reads it as Latin-1
 };
 
-// Fails with what is wrong and how to save it.
+// Refuses UTF-16 and UTF-32, and names the command that converts them.
 Result<SavedText> decode_saved_text(std::string_view bytes);
 
 }  // namespace highwater

@@ -30,14 +30,15 @@ class ConfigFileSyntax(NodeTest):
             self.assertIn(word, told.stdout + told.stderr)
         self.assertEqual(sorted(os.listdir(self.folder)), before)
 
-    def test_marks_and_utf_16_are_read(self) -> None:
-        for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
-            self.data = os.path.join(self.folder, "data of " + encoding)
-            config = self.saved(self.config(num_partitions="7"), encoding)
-            self.format(config)
-            self.assertTrue(os.path.exists(os.path.join(self.data, "meta.properties")))
-            self.assertIn("acts     num.partitions=7", run("init", "--from", config).stdout)
+    def test_a_mark_is_read(self) -> None:
+        config = self.saved(self.config(num_partitions="7"), "utf-8-sig")
+        self.format(config)
+        self.assertIn("acts     num.partitions=7", run("init", "--from", config).stdout)
         self.assertEqual(self.server(config).stop(), 0)
+
+    def test_utf_16_is_refused_with_the_command_that_converts_it(self) -> None:
+        for encoding in ("UTF-16", "UTF-16LE", "UTF-16BE"):
+            self.refused_by_all(self.saved(self.config(), encoding), f"iconv -f {encoding} -t UTF-8")
 
     def test_quotes_are_told(self) -> None:
         for key, value in (("node.id", "1"), ("process.roles", "broker,controller"), ("auto.create.topics.enable", "true"),
