@@ -265,7 +265,7 @@ std::string release_of(const Observation& seen, NodeId broker) {
   if (own != nullptr && own->id != no_node) return own->release;
   const auto directories = seen.directories.find(broker);
   if (directories == seen.directories.end() || !directories->second || directories->second->empty()) return {};
-  if (reports_faults(directories->second)) return "<=1.3.0";
+  if (reports_faults(directories->second)) return {};  // Apache Kafka reports none
   // Apache Kafka does not tell its release, but each one adds a metadata.version.
   const auto level = seen.metadata_versions.find(broker);
   const metadata::MetadataVersion* const version =

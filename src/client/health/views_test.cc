@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(ThreeViews, "servers of another quorum or cluster are reported
 TEST_CASE_FIXTURE(ThreeViews, "a broker that does not tell its release gets the closest that is known") {
   CHECK(release_of(seen, 1) == "9.9.9");
   seen.reports[1] = admin::NodeReport{seen.cluster};
-  CHECK(release_of(seen, 1) == "<=1.3.0");
+  CHECK(release_of(seen, 1).empty());
   seen.directories[1]->front().fault = api::DirectoryFault::unknown;
   CHECK(release_of(seen, 1) == "kafka");
   seen.metadata_versions[1] = 21;

@@ -237,11 +237,11 @@ std::string_view refusal_text(const admin::Error& error) {
   if (error.is(api::ErrorCode::cluster_authorization_failed))
     return "Listing the clients needs DESCRIBE on the cluster.";
   if (!error.is_unsupported()) return {};
-  return "These brokers do not report their clients: they run Apache Kafka, or Highwater 1.1.0 or older.";
+  return "These brokers do not report their clients: they run Apache Kafka.";
 }
 
 std::string node_failure_text(const admin::Error& error) {
-  if (error.is_unsupported()) return "it runs Apache Kafka, or Highwater 1.1.0 or older";
+  if (error.is_unsupported()) return "it runs Apache Kafka";
   return std::string(error.from_broker() ? api::error_name(error.cause.code) : "no response");
 }
 
