@@ -96,12 +96,16 @@ class Actions:
         self.store.start()
 
     def rolling_restart(self, _):
-        """With this build, in the order of docs/upgrades.md."""
         for site in self.sites:
-            self.wait_healthy([site])
-            leader = int(re.search(r"LeaderId:\s+(\d+)", site.tool("metadata-quorum", "describe", "--status").stdout)[1])
-            for member in *sorted(site.nodes, key=lambda member: member.node.number == leader), *site.services:
+            self.restart_nodes(site)
+            for member in site.services:
                 self.restart_with(BINARY, member, site)
+
+    def restart_nodes(self, site):
+        self.wait_healthy([site])
+        leader = int(re.search(r"LeaderId:\s+(\d+)", site.tool("metadata-quorum", "describe", "--status").stdout)[1])
+        for member in sorted(site.nodes, key=lambda member: member.node.number == leader):
+            self.restart_with(BINARY, member, site)
 
     def restart_with(self, binary, member, site):
         self.stop(member)
@@ -109,9 +113,19 @@ class Actions:
         member.start()
         self.wait_healthy([site])
 
-    def upgrade(self, step):
+    def upgrade(self, _):
+        """As docs/upgrades.md describes: the nodes one at a time, and then all instances of each service together."""
         assert not any(member.runs(BINARY) for member in self.members.values()), "a process runs this build before the upgrade"
-        self.rolling_restart(step)
+        for site in self.sites:
+            self.restart_nodes(site)
+            for verb in "registry", "connect", "sql-server", "rest", "console":
+                instances = [member for member in site.services if member.kind.endswith(verb)]
+                for member in instances:
+                    self.stop(member)
+                for member in instances:
+                    member.use(BINARY)
+                    member.start()
+                self.wait_healthy([site])
         assert all(member.runs(BINARY) for member in self.members.values()), "a process was not upgraded"
 
     def roll_back(self, step):
