@@ -45,6 +45,15 @@ Schema keeping_null(const Schema& field) {
 
 bool is_shown_whole(const Column& column) { return column.mask.is_null() && column.max_length == SIZE_MAX; }
 
+std::string collation_entry(std::string_view name) {
+  std::string entry = "collate:";
+  for (const char letter : name) {
+    const bool is_plain = letter > 0 && (std::isalnum(letter) != 0 || std::string_view("_.@=;+-").contains(letter));
+    entry += is_plain ? letter : '_';
+  }
+  return entry;
+}
+
 }  // namespace
 
 std::string schema_name(std::string_view name, const Options& options) {
@@ -65,7 +74,7 @@ Table::Table(std::string name, Schema source_schema, const Options& options)
       source_schema_(std::move(source_schema)) {}
 
 Result<Table> Table::create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
-                            const Options& options, const Logger& log) {
+                            const Options& options, const Logger& log, std::string_view database_collation) {
   Table made(std::move(name), std::move(source_schema), options);
   std::map<int, Column> keys;
   std::set<std::string> field_names;
@@ -92,6 +101,7 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     // Release 1.3.0 reads a field's first entry, and knows no names of enums.
     if (info.stated_type.starts_with("enum:")) stated.push_back({column.field.name, "enum"});
     if (!info.stated_type.empty()) stated.push_back({column.field.name, info.stated_type});
+    if (!info.collation.empty()) stated.push_back({column.field.name, collation_entry(info.collation)});
     made.shorten(column, info, log);
     if (info.key_position && (!is_included || !is_shown_whole(column)))
       return failure(fmt::format(
@@ -104,6 +114,7 @@ Result<Table> Table::create(std::string name, std::span<const ColumnInfo> column
     made.value_columns_.push_back(std::move(column));
   }
   for (auto& [position, column] : keys) made.key_columns_.push_back(std::move(column));
+  if (!database_collation.empty()) stated.push_back({"", collation_entry(database_collation)});
   if (!stated.empty()) made.stated_types_ = {Type::string, Value::string(cdc::column_types_text(stated))};
   made.make_schemas();
   return made;

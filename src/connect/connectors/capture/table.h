@@ -30,6 +30,7 @@ struct ColumnInfo {
   bool is_plain = false;                  // one string of characters, or of bytes, that may be truncated
   std::optional<Schema> key_schema = {};  // if it differs in the key
   std::string stated_type = {};           // for cdc::column_types_header; empty for most types
+  std::string collation = {};             // the same; empty if it is the database's, or unknown
 };
 
 struct Column {
@@ -63,7 +64,7 @@ class Table {
   // Options::key_cells() and Options::describes() for the rest. A key with a hidden column is an error. The options
   // must outlive the table.
   static Result<Table> create(std::string name, std::span<const ColumnInfo> columns, Schema source_schema,
-                              const Options& options, const Logger& log);
+                              const Options& options, const Logger& log, std::string_view database_collation = {});
 
   const std::string& full_name() const { return name_; }
   const std::string& topic() const { return topic_; }

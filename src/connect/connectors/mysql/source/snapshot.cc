@@ -76,7 +76,8 @@ TaskResult<> Snapshot::start_table(const TableId& id, std::vector<Record>& recor
   const std::string name = id.to_string();
   const auto definition = catalog_.find(id);
   if (!definition) return fatal(fmt::format("The definition of {} cannot be read: {}", name, catalog_.why_unknown(id)));
-  auto table = Table::create(definition, options_, context_.log(), &gaps_);
+  auto table =
+      Table::create(definition, options_, context_.log(), &gaps_, read_collations(view_.connection, *definition));
   if (!table) return fatal(fmt::format("The table {} cannot be captured: {}", name, table.error().text));
   table_ = std::move(*table);
   const capture::HasKey key{!table_->events().key_columns().empty()};

@@ -8,6 +8,7 @@
 #include "common/foundation/base/try.h"
 #include "common/foundation/base/utf8.h"
 #include "common/foundation/base/whole_number.h"
+#include "connect/connectors/mysql/catalog/catalog.h"
 #include "connect/connectors/mysql/client/quoting.h"
 
 namespace highwater::connect::mysql_source {
@@ -48,6 +49,23 @@ std::unexpected<Failure> in_column(std::string_view name, const Failure& error) 
 }
 
 }  // namespace
+
+bool has_collation(const mysql_schema::Column& column) {
+  using enum mysql_schema::DataType;
+  return (column.type == character || column.type == varchar || column.type == text) && column.type_name != "JSON";
+}
+
+Collations read_collations(mysql::Connection& connection, const mysql_schema::Table& definition) {
+  Collations collations;
+  if (std::ranges::none_of(definition.columns, has_collation)) return collations;
+  const auto listed =
+      mysql_catalog::list_columns(connection, mysql::quote_name(definition.id.database, definition.id.table));
+  if (!listed) return collations;
+  for (const mysql_catalog::Column& column : *listed)
+    if (const auto cell = definition.find(column.name); cell && has_collation(definition.columns[*cell]))
+      collations[*cell] = column.collation;
+  return collations;
+}
 
 bool has_shared_key(const mysql_schema::Table& definition, const Options& options) {
   const auto names = map_items(definition.columns, &mysql_schema::Column::name);
@@ -98,7 +116,7 @@ Table::Table(std::shared_ptr<const mysql_schema::Table> definition, capture::Tab
 }
 
 Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
-                            const Logger& log, capture::Gaps* gaps) {
+                            const Logger& log, capture::Gaps* gaps, const Collations& collations) {
   const std::string name = definition->id.to_string();
   const std::vector<std::size_t> key = key_cells(*definition, options, log);
   std::vector<std::optional<ColumnType>> types;
@@ -122,6 +140,8 @@ Result<Table> Table::create(std::shared_ptr<const mysql_schema::Table> definitio
                       : type->schema();
     info.key_schema = type->schema();
     info.is_plain = type->is_plain();
+    if (const auto found = collations.find(columns.size() - 1); found != collations.end())
+      info.collation = found->second;
     types.back() = std::move(*type);
   }
   SourceBlock source(options, definition->id);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "connect/connectors/capture/signals.h"
+#include "connect/connectors/mysql/client/connection.h"
 #include "connect/connectors/mysql/source/options.h"
 
 namespace highwater::connect::mysql_source {
@@ -39,6 +41,12 @@ class SourceBlock {
   Value constant_;
 };
 
+using Collations = std::map<std::size_t, std::string>;  // by cell
+
+// Of the columns with text. A definition lacks them, so they are the server's present ones. None if it does not tell.
+Collations read_collations(mysql::Connection& connection, const mysql_schema::Table& definition);
+bool has_collation(const mysql_schema::Column& column);
+
 class Table {
  public:
   using Cells = std::span<const mysql_binlog::Cell>;
@@ -46,7 +54,7 @@ class Table {
   // The options and the gaps must outlive the table. With gaps, it applies Options::substitutes_values, and
   // lists zero dates and, in a copy, the years that enable.time.adjuster changes.
   static Result<Table> create(std::shared_ptr<const mysql_schema::Table> definition, const Options& options,
-                              const Logger& log, capture::Gaps* gaps = nullptr);
+                              const Logger& log, capture::Gaps* gaps = nullptr, const Collations& collations = {});
 
   const mysql_schema::Table& definition() const { return *definition_; }
   const std::string& full_name() const { return events_.full_name(); }

@@ -6,6 +6,7 @@
 
 #include "common/foundation/base/try.h"
 #include "connect/connectors/postgres/catalog/columns.h"
+#include "connect/connectors/postgres/source/collations.h"
 
 namespace highwater::connect::postgres_source {
 namespace {
@@ -151,6 +152,7 @@ const Attribute* find_attribute(const Relation& relation, std::size_t cell, cons
 TaskResult<Table> describe_table(postgres::Connection& connection, const Relation& relation,
                                  const Attributes& attributes, const Options& options, const Logger& log) {
   HW_ASSIGN(ColumnInfos columns, resolve_types(connection, relation));
+  HW_ASSIGN(auto collations, read_collation_names(connection, relation.id));
   for (std::size_t cell = 0; cell < columns.size(); ++cell) {
     const Attribute* attribute = find_attribute(relation, cell, attributes);
     if (attribute == nullptr) continue;
@@ -158,6 +160,7 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
     columns[cell].key_position = attribute->key_position;
     columns[cell].default_expression = attribute->default_expression;
     columns[cell].ignores_spelling = attribute->ignores_spelling;
+    columns[cell].collation = collations[attribute->number];
   }
   HW_TRY(check_generated_columns(relation, attributes, options, log));
   const bool has_own_key = key_from_options(relation, options, columns, log);
@@ -165,7 +168,7 @@ TaskResult<Table> describe_table(postgres::Connection& connection, const Relatio
   const auto create = [&](KeyFormat format) {
     ColumnInfos keyed = columns;
     if (!has_own_key && format != KeyFormat::first) prefer_primary_key(relation, attributes, keyed);
-    return Table::create(relation.schema, relation.name, keyed, format, options, log);
+    return Table::create(relation.schema, relation.name, keyed, format, options, log, collations[0]);
   };
   HW_ASSIGN(auto table, or_fatal(create(options.key_format)));
   if (options.key_format == KeyFormat::unknown) {

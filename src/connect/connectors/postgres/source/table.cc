@@ -100,7 +100,8 @@ const Cell& current_cell(const Tuple& tuple, const Tuple* previous, std::size_t 
 }  // namespace
 
 Result<Table> Table::create(const std::string& schema, const std::string& name, const std::vector<ColumnInfo>& columns,
-                            KeyFormat format, const Options& options, const Logger& log) {
+                            KeyFormat format, const Options& options, const Logger& log,
+                            std::string_view database_collation) {
   const std::string full_name = schema + "." + name;
   std::vector<CellType> cells;
   std::vector<capture::ColumnInfo> fields;
@@ -111,11 +112,13 @@ Result<Table> Table::create(const std::string& schema, const std::string& name, 
                       .type_name = info.type.name,
                       .key_position = info.key_position,
                       .is_plain = type && type->is_plain(),
-                      .stated_type = stated_type_of(info)});
+                      .stated_type = stated_type_of(info),
+                      .collation = info.collation});
     if (type) set_schemas(full_name, info, *type, format, options, fields.back());
   }
   const Schema block_schema = source_schema();
-  HW_ASSIGN(capture::Table events, capture::Table::create(full_name, fields, block_schema, options, log));
+  HW_ASSIGN(capture::Table events,
+            capture::Table::create(full_name, fields, block_schema, options, log, database_collation));
   Value source = capture::source_block(block_schema, "postgresql", options.prefix, options.database);
   source.mutable_items()[schema_field] = Value::string(schema);
   source.mutable_items()[table_field] = Value::string(name);

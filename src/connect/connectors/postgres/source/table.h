@@ -24,6 +24,7 @@ struct ColumnInfo {
   std::string default_expression;
   bool is_identity = false;       // a part of the replica identity
   bool ignores_spelling = false;  // by its collation
+  std::string collation = {};     // see capture::ColumnInfo
 };
 
 // Where a change happened.
@@ -53,7 +54,7 @@ class Table {
   // `columns` are those of a tuple. The options must outlive the table.
   static Result<Table> create(const std::string& schema, const std::string& name,
                               const std::vector<ColumnInfo>& columns, KeyFormat format, const Options& options,
-                              const Logger& log);
+                              const Logger& log, std::string_view database_collation = {});
 
   const std::string& full_name() const { return events_.full_name(); }
   const capture::Table& events() const { return events_; }
